@@ -140,6 +140,16 @@ pub enum Command {
         /// What.
         records: Vec<ProducerRecord>,
     },
+    /// Producer: send each of these records by itself, to the partition that it chooses for it. It answers with
+    /// [`Delivery::Taken`].
+    ProduceEach {
+        /// The application's handle for the first record; the others have those that follow.
+        first: SendId,
+        /// Where.
+        topic: Topic,
+        /// What.
+        records: Vec<ProducerRecord>,
+    },
     /// Producer: something about its transactions.
     Transaction(TransactionCommand),
     /// Consumer: read these partitions and no others from now on.
@@ -306,6 +316,17 @@ impl CommitError {
 /// What an application or an operator is told.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
+    /// Producer: so many records of a [`Command::ProduceEach`] stay together, and are one send from now on.
+    Taken {
+        /// The handle of the first.
+        send: SendId,
+        /// Where they go.
+        topic: Topic,
+        /// The value of the first.
+        value: Option<Bytes>,
+        /// How many they are.
+        count: usize,
+    },
     /// Producer: this send is done.
     Acked {
         /// Which send.
@@ -407,6 +428,7 @@ impl Delivery {
     /// A stable name, such as `Acked`.
     pub fn name(&self) -> &'static str {
         match self {
+            Delivery::Taken { .. } => "Taken",
             Delivery::Acked { .. } => "Acked",
             Delivery::Failed { .. } => "Failed",
             Delivery::Transaction { .. } => "Transaction",

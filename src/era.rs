@@ -284,8 +284,10 @@ impl Era {
     /// # Errors
     /// If Kafka never made such a release.
     pub fn parse(text: &str) -> Result<Era, UnknownRelease> {
+        let minor = text.split('.').nth(1).and_then(|minor| minor.parse().ok());
         RELEASES
             .iter()
+            .filter(|release| Some(release.minor) == minor)
             .find(|release| {
                 release.to_string() == text || (release.line() == text && release.is_last_of_its_line())
             })

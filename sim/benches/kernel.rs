@@ -8,6 +8,7 @@
 //! | `fork/first-step`           | the first steps of a fork: one on each node, each appending to a file              |
 //! | `reference/ERA`             | events of the reference run, with all checks and the hash                          |
 //! | `reference/ERA-quorum`      | the same with three controllers in place of ZooKeeper, where both can be           |
+//! | `same-work/records`         | records written and checked: the work that madsim-rdkafka is measured on           |
 //! | `shrink/FILE`               | shrinking a scenario, one candidate after the other                                |
 //! | `madsim/endpoint`           | messages of madsim's own endpoints, in the same run on the same machine            |
 //!
@@ -366,6 +367,17 @@ fn reference_runs(criterion: &mut Criterion, ready: &Ready, with: &str) {
     group.finish();
 }
 
+/// Many records, and no faults.
+fn same_work(criterion: &mut Criterion) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/same-work.json");
+    let ready = parse::read(&path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
+    let run = || run::run(&ready, &ready.eras[0], 1, false).unwrap_or_else(|problem| panic!("{problem}"));
+    let mut group = criterion.benchmark_group("same-work");
+    group.throughput(Throughput::Elements(run().figures.written));
+    group.bench_function("records", |bencher| bencher.iter(run));
+    group.finish();
+}
+
 /// Shrinking a scenario by one thread, and what forks save of it.
 fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
@@ -398,7 +410,7 @@ const ROUNDS: usize = 30;
 
 fn main() {
     let mut criterion = Criterion::default().sample_size(10).configure_from_args();
-    for benchmark in [ping_pong, hash, fork, endpoints, reference_run, shrinking] {
+    for benchmark in [ping_pong, hash, fork, endpoints, reference_run, same_work, shrinking] {
         benchmark(&mut criterion);
     }
     criterion.final_summary();

@@ -50,7 +50,7 @@ pub fn side_by_side<T: Send>(
     let enough = AtomicBool::new(false);
     let (length, template) = match count {
         // As many as there are seeds: somebody else says when it is enough.
-        count if count > usize::MAX / 2 => (None, "{spinner} {pos} in {elapsed}  {per_sec}  {msg}"),
+        count if count >= u32::MAX as usize => (None, "{spinner} {pos} in {elapsed}  {per_sec}  {msg}"),
         count => (Some(count as u64), "{bar:40} {pos} of {len}  {per_sec}  {eta} left  {msg}"),
     };
     let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::hidden());
@@ -111,6 +111,20 @@ pub fn meanwhile<T>(says: &str, job: impl FnOnce() -> T) -> T {
             }
         });
         // Gone, also where the job panics.
+        let _done = done;
+        job()
+    })
+}
+
+/// Does one job while another thread calls `look` again and again.
+pub fn sampled<T>(every: Duration, look: impl Fn() + Send, job: impl FnOnce() -> T) -> T {
+    let (done, waiting) = mpsc::channel::<()>();
+    std::thread::scope(|scope| {
+        scope.spawn(move || {
+            while waiting.recv_timeout(every) == Err(mpsc::RecvTimeoutError::Timeout) {
+                look();
+            }
+        });
         let _done = done;
         job()
     })

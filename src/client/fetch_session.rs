@@ -56,6 +56,9 @@ impl FetchSessionHandler {
             request.partitions.extend_from_slice(wanted);
             return;
         }
+        if self.partitions == wanted {
+            return;
+        }
         // Both lists are nearly always in the same order, so that the next is where the last was, and one further.
         let mut place = 0;
         let mut changed = Vec::new();
@@ -81,7 +84,10 @@ impl FetchSessionHandler {
                 }
             }
         }
-        request.partitions.append(&mut changed);
+        match request.partitions.is_empty() {
+            true => request.partitions = changed,
+            false => request.partitions.append(&mut changed),
+        }
     }
 
     /// A request was answered. False if the answer says nothing of any partition, because of its session.

@@ -54,12 +54,20 @@ impl Work {
     /// What is done by now, in the order in which it was. The others go on.
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<Portion> {
         let mut done: Vec<Portion> = Vec::new();
+        let mut add = |portion: Portion| match done.last_mut() {
+            Some(last) if last.partition == portion.partition && last.to == portion.from => {
+                last.to = portion.to
+            }
+            _ => done.push(portion),
+        };
         while let Some(index) = self.first_done().filter(|index| self.busy[*index].until <= now) {
             let Busy { until, partition, offset } = self.busy.remove(index);
-            let to = Offset(offset.0 + 1);
-            match done.last_mut() {
-                Some(last) if last.partition == partition && last.to == offset => last.to = to,
-                _ => done.push(Portion { partition, from: offset, to }),
+            add(Portion { partition, from: offset, to: offset + 1 });
+            if each == Micros::ZERO && threads == 1 && self.busy.is_empty() {
+                // What takes no time need not be gone through record by record.
+                self.waits
+                    .drain(..)
+                    .for_each(|portion| add(Portion { to: portion.to.max(portion.from + 1), ..portion }));
             }
             self.begin(until, each, threads);
         }

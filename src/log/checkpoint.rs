@@ -163,7 +163,7 @@ fn push_number(text: &mut String, number: i64) {
     if number < 0 {
         text.push('-');
     }
-    text.push_str(std::str::from_utf8(&digits[place..]).expect("digits are text"));
+    digits[place..].iter().for_each(|digit| text.push(char::from(*digit)));
 }
 
 /// Writes a `leader-epoch-checkpoint`.
@@ -191,14 +191,14 @@ pub(crate) fn replace(
     flush: DirectoryFlush,
     disk: &mut dyn Disk,
 ) -> Result<(), DiskError> {
-    let path = format!("{directory}/{name}");
-    let temporary = format!("{path}.tmp");
+    let temporary = [directory, "/", name, ".tmp"].concat();
+    let path = &temporary[..temporary.len() - ".tmp".len()];
     let file = disk.open(&temporary, true)?;
     disk.truncate(file, 0)?;
     disk.append(file, crate::disk::Extent::plain(text.into()))?;
     disk.flush(file)?;
     disk.close(file);
-    disk.rename(&temporary, &path)?;
+    disk.rename(&temporary, path)?;
     if flush.after_rename() {
         disk.flush_directory(directory)?;
     }

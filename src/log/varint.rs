@@ -71,8 +71,11 @@ impl Default for Gathered {
 /// How many bytes [`write()`] takes.
 #[inline]
 pub fn size(value: i64) -> usize {
-    let bits = 64 - (zigzag(value) | 1).leading_zeros() as usize;
-    bits.div_ceil(7)
+    match zigzag(value) {
+        ..0x80 => 1,
+        0x80..0x4000 => 2,
+        large => (large.ilog2() / 7 + 1) as usize,
+    }
 }
 
 /// Reads an unsigned number of at most `bytes` bytes from the front of `input`, which moves on. `None` if it is cut

@@ -48,6 +48,8 @@ pub struct Accumulator {
     pub held: u64,
     /// Where the next drain begins, so that a request that was full does not starve the partitions at the end.
     drain_from: Option<TopicPartition>,
+    /// The send that was gathered last, and where.
+    newest: Option<(SendId, TopicPartition)>,
 }
 
 /// What a batch takes beside its records.
@@ -105,6 +107,7 @@ impl Accumulator {
             filled: Vec::new(),
             held: 0,
             drain_from: None,
+            newest: None,
         }
     }
 
@@ -162,10 +165,12 @@ impl Accumulator {
         (now, wall): (Time, Timestamp),
     ) -> u64 {
         self.fill(partition);
+        self.newest = Some((send, partition));
         let (shape, ratios) = (self.shape, &mut self.ratios);
         let queue = self.queues.get_or_insert_with(partition, Queue::default);
         let (mut pieces, mut grown) = (0, 0);
-        for record in records {
+        let count = records.len();
+        for (index, record) in records.into_iter().enumerate() {
             let last = queue.batches.back_mut();
             let has_room =
                 last.and_then(|last| last.open.as_deref()).is_some_and(|open| open.has_room(&record, wall));
@@ -183,6 +188,7 @@ impl Accumulator {
             let last = queue.batches.back_mut().expect("there is one by now");
             let open = last.open.as_mut().expect("it takes records");
             let (first, before) = (open.count(), if has_room { open.size() } else { 0 });
+            open.expect(count - index);
             open.push(record, wall);
             grown += open.size() - before;
             if has_room && pieces == 0 {
@@ -194,6 +200,12 @@ impl Accumulator {
             batch.others.last_mut().unwrap_or(&mut batch.part).piece.1 = pieces;
         }
         grown
+    }
+
+    /// The batch that ends with a send, if nothing was gathered since and it still takes records.
+    pub(super) fn just_gathered(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
+        let (_, partition) = self.newest.filter(|(newest, _)| *newest == send)?;
+        Some((partition, self.queues.get_mut(partition)?.batches.back_mut()?.open.as_deref_mut()?))
     }
 
     /// A batch that is to be sent again, first in its queue, but for those with a smaller sequence number.

@@ -14,6 +14,7 @@ use crate::log::batch::{BatchHeader, MessageFormat, RecordSet};
 use crate::log::message_set;
 use crate::log::producer_state::sequence_after;
 use crate::log::records::{TRANSACTIONAL, numbered, seal};
+use crate::log::varint;
 use crate::time::Time;
 
 /// What a batch has of one send.
@@ -175,8 +176,7 @@ pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_
 
 /// The length of a number as a zigzag varint.
 fn varint_size(number: i64) -> u64 {
-    let zigzag = ((number << 1) ^ (number >> 63)) as u64;
-    u64::from((64 - (zigzag | 1).leading_zeros()).div_ceil(7))
+    varint::size(number) as u64
 }
 
 #[cfg(test)]

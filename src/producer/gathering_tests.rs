@@ -139,3 +139,40 @@ fn who_fails_before_a_partition_is_chosen_is_told_of_none() {
     assert_eq!((partition.is_known(), partition.to_string()), (false, "orders".to_owned()));
     assert!(!may_have_been_appended);
 }
+
+#[test]
+fn records_that_come_at_once_go_where_each_would_go_alone() {
+    let record = |number: usize| ProducerRecord {
+        key: (number % 50 > 40).then(|| Bytes::from(vec![(number / 3) as u8])),
+        value: Some(Bytes::from(vec![7; 1 + number * 37 % 90])),
+        headers: Vec::new(),
+    };
+    let to = TopicPartition::any_of("orders");
+    for release in ["0.10.2", "2.3", "2.8", "3.9"] {
+        for codec in ["none", "lz4"] {
+            let batches = |commands: Vec<Command>| {
+                let mut bench =
+                    producer(release, &[("batch.size", "700"), ("compression.type", codec), ("acks", "1")]);
+                send(&mut bench, 0, 0);
+                // Without leaders nothing is sent between two records.
+                bench.answer_metadata(&[1, 2], &[(None, 0); 3]);
+                commands.into_iter().for_each(|command| bench.command(command));
+                let all = bench.node.accumulator.all();
+                all.map(|batch| (batch.partition, batch.part.send, batch.size())).collect::<Vec<_>>()
+            };
+            let alone = |number| Command::Produce {
+                send: SendId(number as u64),
+                partition: to,
+                records: vec![record(number)],
+            };
+            let at_once = Command::ProduceEach {
+                first: SendId(1),
+                topic: to.topic,
+                records: (1..300).map(record).collect(),
+            };
+            let expected = batches((1..300).map(alone).collect());
+            assert!(expected.len() > 10);
+            assert_eq!(batches(vec![at_once]), expected, "{release} {codec}");
+        }
+    }
+}

@@ -18,6 +18,7 @@ pub mod accumulator;
 pub mod batches;
 #[cfg(test)]
 mod gathering_tests;
+mod many_sends;
 pub mod open_batch;
 pub mod outcome;
 pub mod partitioner;
@@ -385,6 +386,9 @@ impl Node for Producer {
         match input {
             Input::Command(Command::Produce { send, partition, records }) => {
                 self.on_send_in_turn(send, partition, records, env);
+            }
+            Input::Command(Command::ProduceEach { first, topic, records }) => {
+                self.on_many_sends(first, topic, records, env)
             }
             Input::Command(Command::Transaction(command)) => self.on_transaction(command, env),
             Input::Command(other) => unreachable!("no command for a producer: {other:?}"),

@@ -11,7 +11,7 @@
 //! Left out: before 0.11 Kafka guesses for all topics together, by another mean (KAFKA-3995); up to 2.4 its guess may fall
 //! below what it has seen (KAFKA-9700).
 
-use super::batches::record_size;
+use super::batches::{record_size, record_size_at_most};
 use crate::command::ProducerRecord;
 use crate::disk::HEADER_LENGTH;
 use crate::ids::Topic;
@@ -90,8 +90,17 @@ impl OpenBatch {
 
     /// Whether it takes this record.
     pub fn has_room(&self, record: &ProducerRecord, wall: Timestamp) -> bool {
-        self.records.is_empty()
-            || !self.is_full() && self.size() + self.added_by(record, wall) <= self.shape.batch_size
+        let room = self.shape.batch_size.saturating_sub(self.size());
+        self.records.is_empty() || record_size_at_most(record) <= room || self.added_by(record, wall) <= room
+    }
+
+    /// Up to so many records are about to come.
+    pub(super) fn expect(&mut self, records: usize) {
+        /// More may well go into other batches.
+        const LIKELY: usize = 128;
+        if self.records.len() == self.records.capacity() {
+            self.records.reserve(records.min(LIKELY));
+        }
     }
 
     /// Takes a record.

@@ -110,6 +110,17 @@ impl Partitioner {
         partition
     }
 
+    /// Whether the partition that has its turn keeps it after so many bytes more, for a record that fits into its last batch.
+    pub(super) fn stays_after(&self, topic: Topic) -> impl Fn(u64) -> bool + use<> {
+        let (spread, rule, batch_size) = (self.topics.get(&topic).copied(), self.rule, self.batch_size);
+        move |more| {
+            spread.is_some_and(|Spread { bytes, is_left, .. }| {
+                !rule
+                    .goes_on(SoFar { bytes: bytes + more, needs_a_batch: is_left, is_open: true }, batch_size)
+            })
+        }
+    }
+
     /// Counts what was appended: to a partition that was chosen for want of a key, or where it had to go.
     pub fn appended(&mut self, to: TopicPartition, had_to: bool, bytes: u64, begins_a_batch: bool) {
         let spread = self.topics.get_mut(&to.topic).filter(|spread| spread.partition == to.partition);

@@ -15,6 +15,7 @@ use crate::log::recovery::Known;
 use crate::rules::quorum::empty_follower::EmptyFollower;
 use crate::time::{Time, Timestamp};
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 /// `metadata.log.segment.bytes`.
 const SEGMENT_BYTES: u64 = 1 << 30;
@@ -46,7 +47,9 @@ pub enum Reader {
 impl MetadataLog {
     /// The partition that it is.
     pub fn partition() -> TopicPartition {
-        TopicPartition::new(METADATA_TOPIC, 0)
+        // Looking a name up takes a lock, which trials on other threads want, too.
+        static PARTITION: LazyLock<TopicPartition> = LazyLock::new(|| TopicPartition::new(METADATA_TOPIC, 0));
+        *PARTITION
     }
 
     /// Opens the log, making it if there is none. What was not flushed when the last life ended is looked through.

@@ -295,14 +295,13 @@ impl RaftClient {
     /// There is more in the log, or more of it is committed: whoever waits for that is answered.
     pub(super) fn answer_waiting(&mut self, env: &mut Env<'_>) {
         let end = self.log().map_or(Offset::ZERO, |log| log.end().offset);
-        let parked = std::mem::take(&mut self.parked);
-        let is_worth_it = |parked: &ParkedFetch| {
+        let mut waiting = std::mem::take(&mut self.parked);
+        let is_worth_it = |parked: &mut ParkedFetch| {
             parked.request.partitions[0].fetch_offset < end
                 || self.has_news(parked.reply_to, parked.request.replica)
         };
-        let (ready, waiting) = parked.into_iter().partition(is_worth_it);
+        let ready: Vec<ParkedFetch> = waiting.extract_if(.., is_worth_it).collect();
         self.parked = waiting;
-        let ready: Vec<ParkedFetch> = ready;
         for ParkedFetch { reply_to, request, .. } in ready {
             let answer = self.read_for(&request, env);
             self.answer(reply_to, request.replica, answer, env);
@@ -311,11 +310,8 @@ impl RaftClient {
 
     /// Whoever has waited long enough is told that there is nothing.
     pub(super) fn give_up_waiting(&mut self, env: &mut Env<'_>) {
-        let is_late = |parked: &ParkedFetch| parked.until <= env.now;
-        let (late, waiting) = std::mem::take(&mut self.parked).into_iter().partition(is_late);
-        self.parked = waiting;
-        let late: Vec<ParkedFetch> = late;
-        for ParkedFetch { reply_to, request, .. } in late {
+        while let Some(late) = self.parked.iter().position(|parked| parked.until <= env.now) {
+            let ParkedFetch { reply_to, request, .. } = self.parked.remove(late);
             self.answer(reply_to, request.replica, self.fetched(None), env);
         }
     }

@@ -111,6 +111,8 @@ pub struct Audited {
     pub is_named: bool,
     /// How many records were sent with it, itself among them.
     pub count: u64,
+    /// For how many sends of its application it stands.
+    pub sends: u64,
     /// Where it was sent.
     pub partition: TopicPartition,
     /// By whom.
@@ -133,6 +135,7 @@ impl Audited {
             name: Arc::clone(&account.name),
             is_named: send.is_named(),
             count: send.count as u64,
+            sends: send.sends(),
             partition: send.partition,
             producer: send.producer,
             acks: send.acks,
@@ -294,7 +297,12 @@ impl Audit {
         });
         let accounts = accounts.collect();
         let records = Records { sends: ledger.all_sends(), accounts, written_out: OnceLock::new() };
-        let lost = records.each().filter(|record| matches!(record.fate, Fate::Lost { .. })).collect();
+        let lost = records
+            .sends
+            .iter()
+            .zip(&records.accounts)
+            .filter(|(_, account)| matches!(account.fate, Fate::Lost { .. }));
+        let lost = lost.map(|(send, account)| Audited::of(send, account)).collect();
         Audit { records, lost, never_sent: Vec::new() }
     }
 

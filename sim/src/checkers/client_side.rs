@@ -225,10 +225,13 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let mut last: BTreeMap<(NodeId, TopicPartition), (Offset, &Send)> = BTreeMap::new();
     for send in ledger.sends() {
         let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
-        let place = (send.partition, offset);
+        let mut tell = |kind, named, by_loss| {
+            (0..send.sends() as i64)
+                .for_each(|more| tell(kind, (send.partition, offset + more), named, by_loss));
+        };
         let before = last.entry((send.producer, send.partition)).or_insert((offset, send));
         if offset < before.0 {
-            tell(Kind::NonmonotonicSend, place, Some(send), gone.has(before.1));
+            tell(Kind::NonmonotonicSend, Some(send), gone.has(before.1));
         }
         if offset >= before.0 {
             *before = (offset, send);
@@ -245,10 +248,10 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             send.batch.is_some_and(|own| own.crc != *crc && offsets.contains(&own.base_offset))
         };
         if read.iter().any(at_its_place) {
-            tell(Kind::InconsistentOffsets, place, None, false);
+            tell(Kind::InconsistentOffsets, None, false);
         }
         let is_passed = offset < client_side.read_to[&send.partition];
-        tell(if is_passed { Kind::LostWrite } else { Kind::Unseen }, place, Some(send), gone.has(send));
+        tell(if is_passed { Kind::LostWrite } else { Kind::Unseen }, Some(send), gone.has(send));
     }
     let anomaly = |(kind, found): (Kind, Found)| {
         let by_loss = found.values().filter(|(_, by_loss)| *by_loss).count();

@@ -69,6 +69,8 @@ pub struct Order {
     pub record: RecordName,
     /// How many records it has.
     pub count: usize,
+    /// For how many sends of the application it stands: one, or one for each record if the producer has put them together.
+    sends: usize,
     /// With which acknowledgement.
     pub acks: Acks,
 }
@@ -88,6 +90,11 @@ impl Send {
     /// What it is called: by its first record.
     pub fn name(&self) -> Arc<str> {
         self.record.text()
+    }
+
+    /// For how many sends of its application it stands.
+    pub fn sends(&self) -> u64 {
+        self.order.sends as u64
     }
 
     /// The entries after the first, if it became several.
@@ -195,10 +202,28 @@ impl Ledger {
     }
 
     pub(crate) fn on_handed(&mut self, producer: NodeId, handed: &Handed, at: Time) {
+        self.enter(producer, handed, 1, at);
+    }
+
+    /// A producer has made one send of so many that had a record each.
+    pub(crate) fn on_taken(
+        &mut self,
+        producer: NodeId,
+        send: SendId,
+        topic: Topic,
+        record: RecordName,
+        count: usize,
+        at: Time,
+    ) {
+        let partition = TopicPartition { topic, partition: TopicPartition::UNKNOWN };
+        self.enter(producer, &Handed::Records { send, partition, record, count }, count, at);
+    }
+
+    fn enter(&mut self, producer: NodeId, handed: &Handed, sends: usize, at: Time) {
         self.transactions.on_handed(producer, handed);
         let Handed::Records { send, partition, ref record, count } = *handed else { return };
         let acks = self.producers.get(&producer).map_or(Acks::All, |terms| terms.acks);
-        let order = Order { producer, record: record.clone(), count, acks };
+        let order = Order { producer, record: record.clone(), count, sends, acks };
         let alike = self.sends.iter().rev().take(NEAR).find(|known| *known.order == order);
         let entry = Send {
             id: send,
@@ -212,7 +237,7 @@ impl Ledger {
             order: alike.map_or_else(|| Arc::new(order), |known| Arc::clone(&known.order)),
         };
         Arc::make_mut(&mut self.open).insert(send);
-        *Arc::make_mut(&mut self.alike).entry((partition.topic, record.clone())).or_default() += 1;
+        *Arc::make_mut(&mut self.alike).entry((partition.topic, record.clone())).or_default() += sends as u32;
         // Handles ascend as they are given out; a busy producer may take its command after a later one elsewhere.
         match self.sends.last() {
             Some(last) if last.id >= entry.id => {

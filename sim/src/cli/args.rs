@@ -4,10 +4,12 @@ use super::course::Course;
 use super::help::Help;
 use super::new::New;
 use super::options::{
-    Overrides, Settings, Which, Workers, event, futures, lines, moments, seed, seeds, settings, time, trials,
-    wall_time,
+    Overrides, Settings, Which, Workers, event, futures, lines, moments, part, seed, seeds, settings, time,
+    trials, wall_time,
 };
+use super::sum::Sum;
 use super::view::View;
+use crate::explore::parts::Part;
 use crate::explore::profile::Profile;
 use crate::explore::search::FIRST_SEED;
 use crate::museum::wing::Wing;
@@ -93,6 +95,8 @@ pub enum Command {
     Compare(Compare),
     /// Look for flaws with random clusters, settings, workloads and faults.
     Explore(Explore),
+    /// Add up the parts of a search that ran on several machines.
+    Sum(Sum),
     /// Run a trial again that `trial explore` found, and tell its last moments.
     Replay(Replay),
     /// Show all flaws that exploring finds, and the trials that nothing explains.
@@ -127,6 +131,7 @@ writes both.")]
   trial run replication/min-isr --set min.insync.replicas=1
   trial run truncation/high-watermark --set broker-1.log.flush.interval.messages=1
   trial run replication/slow-follower --metrics
+  trial run replication/slow-follower --timings
   trial run truncation/high-watermark --seeds 0..1000 --format json
   trial run scenarios
 
@@ -152,6 +157,9 @@ pub struct Run {
     /// Measure brokers and clients, and print their metrics at the end, by Kafka's names.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
+    /// Print where the real time of the run goes, in place of its story: by kind of node and message, checks, network.
+    #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]
+    pub timings: bool,
     /// Write what is on every disk at the end into a folder, as Kafka's own tools read it: `kafka-dump-log.sh`. Of one file the disks
     /// of the era that is told; of several runs a folder each.
     #[arg(long, value_name = "DIR")]
@@ -360,6 +368,10 @@ pub struct Explore {
     /// The seed of the first trial; the others follow.
     #[arg(long, default_value_t = FIRST_SEED, allow_negative_numbers = true, value_parser = seed)]
     pub seed: u64,
+    /// Run only part K of N, and write its result into --found, for `trial sum`. With `auto/N` a Kubernetes Indexed Job, a Slurm
+    /// array or GNU parallel says which part. --trials counts the whole search, --for each part.
+    #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = part, conflicts_with = "twice")]
+    pub part: Option<Part>,
     /// How many at the same time.
     #[command(flatten)]
     pub workers: Workers,
@@ -494,10 +506,11 @@ const EXPLORE_HELP: &str = "Examples:
   trial explore --cluster replication/min-isr --profile elections
   trial explore --era 2.8.1 --profile durability --property acked-durable --found lost
   trial explore --era 3.0.0 --trials 3000 --twice
+  trial explore --trials 1000000 --part 3/100 --found million
 
 From each seed a random plan is drawn (cluster, settings, workload, faults), run, and checked. Then faults stop, and the \
 cluster must recover. For every trial that fails a line is printed that you can copy: `trial replay ...`. The first few \
-trials that break the same properties are also written as scenario files; no file is overwritten. Ctrl-C ends the search \
+trials that break the same properties are also written as scenario files, and so is the shortest of each kind; no file is overwritten. Ctrl-C ends the search \
 and prints the summary.
 Each failure is attributed: to the rule of a later release with which the same run holds, or to a known flaw that no \
 release with ZooKeeper fixes. What is left is unattributed: a flaw that nobody has described, or a mistake in Trial.
@@ -505,4 +518,5 @@ With --cluster the brokers, topics, settings and clients are those of a scenario
 setting is the same in every plan. Faults and records are random all the same.
 Exit codes: 0 no trial fails, 1 some do, 2 bad input, or a file that cannot be written, 130 stopped by Ctrl-C before \
 any failure. With --twice it is 0 if every trial came to the same twice, \
-and 1 at the first one that did not: failures are counted, but not printed or saved.";
+and 1 at the first one that did not: failures are counted, but not printed or saved. With --part it is 0 if the part has \
+finished, whatever it found, so that no scheduler runs it again.";

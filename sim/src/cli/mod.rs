@@ -22,7 +22,9 @@ mod replay;
 mod run;
 mod seeds;
 mod shrink;
+mod sum;
 mod sweep;
+mod timings;
 mod upgrade;
 mod view;
 mod why;
@@ -79,6 +81,7 @@ pub fn main() -> ExitCode {
         Command::Eras(eras) => eras::eras(eras, &mut out),
         Command::Compare(compare) => compare::compare(compare, &mut out),
         Command::Explore(explore) => explore::explore(explore, &mut out),
+        Command::Sum(sum) => sum::sum(sum, &mut out),
         Command::Museum(arguments) => museum::museum(arguments, &mut out),
         Command::Replay(replay) => replay::replay(replay, &mut out),
         Command::Shrink(shrink) => shrink::shrink(shrink, &mut out),

@@ -1,6 +1,7 @@
 //! Options that several commands have, and how the values of all options are read.
 
 use crate::explore::line;
+use crate::explore::parts::Part;
 use crate::scenario::eras::{can_run, read_override as rule};
 pub use crate::scenario::given::read as setting;
 use crate::scenario::words::Span;
@@ -70,6 +71,10 @@ pub fn seeds(text: &str) -> Result<Range<u64>, String> {
         return Err(format!("at most {MOST_SEEDS} seeds at a time"));
     }
     Ok(range)
+}
+
+pub fn part(text: &str) -> Result<Part, String> {
+    Part::read(text, &|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
 pub fn trials(text: &str) -> Result<usize, String> {

@@ -4,7 +4,7 @@ use super::args::{Format, Run};
 use super::disks::Disks;
 use super::new::SCHEMA;
 use super::out::Out;
-use super::{Outcome, jobs, seeds};
+use super::{Outcome, jobs, seeds, timings};
 use crate::builtin;
 use crate::metrics;
 use crate::scenario::compare::{differences, fits};
@@ -31,6 +31,9 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
             let names = ready.unused.join(", ");
             out.error(&format!("note: {}: nothing here depends on {names}\n", ready.parsed.source.name));
         }
+    }
+    if arguments.timings {
+        return timings::run(arguments, &all, out);
     }
     let is_one = all.len() == 1 && arguments.seeds.is_none() && arguments.format == Format::Text;
     let disks = arguments.disks.as_deref().map(|folder| Disks::prepare(folder, !is_one, out)).transpose()?;

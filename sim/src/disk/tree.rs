@@ -136,10 +136,12 @@ impl Tree {
 
     /// Gives an entry another name, in place of a file of that name.
     pub fn rename(&mut self, from: &str, to: &str, now: Time) -> Result<(), DiskError> {
-        let entry = self.resolve(from).ok_or(DiskError::NotFound)?;
         let (old_parent, old_name) = split(from).ok_or(DiskError::NotFound)?;
         let (new_parent, new_name) = split(to).ok_or(DiskError::NotFound)?;
-        let (old_parent, new_parent) = (self.directory(old_parent)?, self.directory(new_parent)?);
+        let stays = old_parent == new_parent;
+        let old_parent = self.directory(old_parent)?;
+        let new_parent = if stays { old_parent } else { self.directory(new_parent)? };
+        let entry = *self.directories[old_parent as usize].live.get(old_name).ok_or(DiskError::NotFound)?;
         if old_parent == new_parent {
             self.change(old_parent, Operation::Rename(old_name.into(), new_name.into()), now);
         } else {

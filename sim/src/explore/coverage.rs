@@ -12,7 +12,7 @@ use kafka::zookeeper::znode::PartitionState;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How a partition stands in ZooKeeper.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Standing {
     /// Led, and every replica is in the ISR.
     Whole,

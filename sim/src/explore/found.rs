@@ -9,9 +9,10 @@ use super::trial::{Failure, Outcome};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::write::write;
-use std::io::Error;
+use std::fs::File;
+use std::hash::{BuildHasher, RandomState};
+use std::io::{Error, Write};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
 
 /// A directory for what is found.
 #[derive(Clone, Debug)]
@@ -71,12 +72,11 @@ impl Found {
     }
 }
 
-/// A name beside a file's that nobody else writes to: several searches may have one directory, and several threads.
+/// A name beside a file's that nobody else writes to: searches on several machines may have one directory. It is random, since
+/// processes in containers all have the same id.
 fn aside(path: &Path) -> PathBuf {
-    static WRITTEN: AtomicU64 = AtomicU64::new(0);
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let (process, number) = (std::process::id(), WRITTEN.fetch_add(1, Ordering::Relaxed));
-    path.with_file_name(format!(".{name}.{process}-{number}.part"))
+    path.with_file_name(format!(".{name}.{:016x}.part", RandomState::new().hash_one(std::process::id())))
 }
 
 /// Writes a file, whole or not at all: beside its place, and then renamed.
@@ -85,7 +85,8 @@ fn aside(path: &Path) -> PathBuf {
 /// If it cannot be written.
 pub fn write_whole(path: &Path, text: &str) -> Result<(), Problem> {
     let part = aside(path);
-    let written = std::fs::write(&part, text).and_then(|()| std::fs::rename(&part, path));
+    let fill = |mut file: File| file.write_all(text.as_bytes()).and_then(|()| file.sync_data());
+    let written = File::create(&part).and_then(fill).and_then(|()| std::fs::rename(&part, path));
     written.map_err(|error| {
         let _ = std::fs::remove_file(&part);
         Problem::new(format!("{} cannot be written: {error}", path.display()))

@@ -3,7 +3,7 @@
 //!
 //! A [`plan`] is an ordinary scenario, drawn and not written: its cluster and settings, or those that somebody gives
 //! ([`ground`]), its workload ([`workload`]), its faults ([`faults`] and [`bursts`] of them, within a [`budget`]) and its end ([`settle`]), by a [`profile`]. [`draw`] is where every random number
-//! comes from. [`trial`] runs one, [`search`] many; [`coverage`] is what they have seen between them. A failing one has
+//! comes from. [`trial`] runs one, [`search`] many, whole or in [`parts`]; [`coverage`] is what they have seen between them. A failing one has
 //! a [`mod@line`] by which anybody draws it again, and the steps that were carried out become a file ([`found`]).
 //!
 //! Built on it, and on the scenario alone: whatever makes a found file smaller or explains it.
@@ -20,6 +20,7 @@ pub mod ground;
 mod groups;
 pub mod line;
 mod metadata;
+pub mod parts;
 pub mod plan;
 pub mod profile;
 mod quorum;

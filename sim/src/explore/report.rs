@@ -12,6 +12,18 @@ use kafka::rules::Rules;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
+/// What a search says first: what it asks, from which seed on, and a remark.
+pub fn head(question: &Question, seed: u64, remark: &str) -> String {
+    let (version, Question { era, profile, ground, .. }) = (env!("CARGO_PKG_VERSION"), question);
+    let mut text = format!("trial {version}  era {era}  profile {profile}  seeds from {seed}{remark}\n");
+    if !ground.is_drawn() {
+        let cluster = ground.cluster.iter().map(|own| format!("cluster of {}", own.file));
+        let set = ground.set.iter().map(|(name, value)| format!("{name}={value}"));
+        text += &format!("{}\n", cluster.chain(set).collect::<Vec<_>>().join("  "));
+    }
+    text
+}
+
 /// The one line of a failing trial, to be copied.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
@@ -63,7 +75,7 @@ fn records(count: u64) -> String {
 }
 
 /// A number with its thousands apart.
-fn number(count: u64) -> String {
+pub(crate) fn number(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::new();
     for (index, digit) in digits.chars().enumerate() {
@@ -96,6 +108,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
             text += &table(&rows, &[]);
             if summary.attributed > 0 {
                 text += &causes(summary);
+                text += &shortest(summary);
             }
         }
     }
@@ -169,6 +182,23 @@ fn causes(summary: &Summary) -> String {
     }
 }
 
+/// Each kind of failure, with its shortest plan.
+fn shortest(summary: &Summary) -> String {
+    let mut rows = vec![["shortest plan", "steps", "trials", "kind of failure"].map(str::to_owned).to_vec()];
+    for ((properties, causes), plan) in &summary.shortest {
+        let causes: Vec<&str> = causes.iter().map(Cause::name).collect();
+        let why = if causes.is_empty() { "CAUSE NOT KNOWN".to_owned() } else { causes.join(", ") };
+        let name = plan.file.clone().unwrap_or_else(|| format!("seed {}", plan.seed));
+        rows.push(vec![
+            name,
+            number(plan.steps),
+            number(plan.trials),
+            format!("{}: {why}", properties.join(", ")),
+        ]);
+    }
+    format!("\n{}", table(&rows, &[3]))
+}
+
 fn paragraph(title: &str, parts: &[String]) -> String {
     let lines = wrapped(&format!("{title}: {}", parts.join(", ")), PAGE);
     format!("\n{}\n", lines.join("\n"))
@@ -233,6 +263,14 @@ pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Valu
         "causes": summary.causes.iter().map(|(cause, kind)| {
             json!({ "cause": cause_json(cause), "trials": kind.trials, "first_seed": kind.first })
         }).collect::<Vec<_>>(),
+        "shortest_plans": summary.shortest.iter().map(|((fails_by, causes), plan)| json!({
+            "fails_by": fails_by,
+            "causes": causes.iter().map(cause_json).collect::<Vec<_>>(),
+            "trials": plan.trials,
+            "steps": plan.steps,
+            "seed": plan.seed,
+            "file": plan.file,
+        })).collect::<Vec<_>>(),
         "unattributed": summary.unattributed,
         "from_one_seed_alone": summary.alone,
         "excused": summary.excused,

@@ -3,6 +3,7 @@
 use super::coverage::Coverage;
 use super::trial::{Outcome, Question};
 use crate::checkers::transactions::Count;
+use crate::scenario::step::Step;
 use crate::why::cure::Cause;
 use crate::world::World;
 use std::collections::BTreeMap;
@@ -20,7 +21,23 @@ pub struct Kind {
     pub first: u64,
 }
 
-/// What trials came to, so far.
+/// A kind of failure: the properties that break, by name, and why they do.
+pub type Way = (Vec<&'static str>, Vec<Cause>);
+
+/// The shortest plan of those that fail in one way; of equally short ones that of the lowest seed.
+#[derive(Clone, Debug)]
+pub struct Shortest {
+    /// How many trials failed so.
+    pub trials: u64,
+    /// How many steps it has, those of triggers among them.
+    pub steps: u64,
+    /// Its seed.
+    pub seed: u64,
+    /// The name of its file, once that is written.
+    pub file: Option<String>,
+}
+
+/// What trials came to, so far. Nothing in it depends on their order.
 #[derive(Clone, Default, Debug)]
 pub struct Summary {
     /// How many trials.
@@ -29,12 +46,14 @@ pub struct Summary {
     pub failing: u64,
     /// How many events.
     pub events: u64,
-    /// Over the hashes of all trials, in their order: the same on any machine.
+    /// Over the hashes of all trials, each with its seed: the same on any machine.
     pub hash: u64,
     /// By property: a trial that violates several counts for each.
     pub properties: BTreeMap<&'static str, Kind>,
     /// By all properties that one trial fails by, in order.
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
+    /// The shortest plan of each kind of failure.
+    pub shortest: BTreeMap<Way, Shortest>,
     /// Declared losses: by what, how many records, in how many trials.
     pub declared: BTreeMap<&'static str, (u64, u64)>,
     /// How many records applications wanted to send, and how many were written.
@@ -62,41 +81,91 @@ pub struct Summary {
 impl Summary {
     /// Takes in a trial. Says how many failed in the same way before.
     pub fn take(&mut self, outcome: &Outcome) -> u64 {
-        self.trials += 1;
-        self.events += outcome.events;
-        let both = [self.hash.to_le_bytes(), outcome.hash.to_le_bytes()].concat();
-        self.hash = xxhash_rust::xxh3::xxh3_64(&both);
-        self.coverage.add(&outcome.coverage);
-        for (by, records) in &outcome.declared {
-            let known = self.declared.entry(by).or_default();
-            *known = (known.0 + records, known.1 + 1);
-        }
-        let (wanted, written) = outcome.records;
-        self.records = (self.records.0 + wanted, self.records.1 + written);
-        self.silent += u64::from(wanted > 0 && written == 0);
-        self.quorum = (self.quorum.0 + outcome.quorum.0, self.quorum.1 + outcome.quorum.1);
-        self.transactions += outcome.transactions;
-        self.excused += u64::from(!outcome.excuses.is_empty());
-        if !outcome.fails() {
-            return 0;
-        }
-        self.failing += 1;
-        let fresh = Kind { trials: 0, first: outcome.seed };
-        for property in &outcome.fails_by {
-            self.properties.entry(property).or_insert_with(|| fresh.clone()).trials += 1;
-        }
-        if let Some(attribution) = outcome.failure.as_ref().and_then(|failure| failure.attribution.as_ref()) {
-            for cause in attribution.causes() {
-                self.causes.entry(cause.clone()).or_insert_with(|| fresh.clone()).trials += 1;
-            }
-            self.attributed += 1;
-            self.unattributed += u64::from(!attribution.is_complete());
-            self.alone += u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
-        }
-        let kind = self.kinds.entry(outcome.fails_by.clone()).or_insert(fresh);
-        kind.trials += 1;
-        kind.trials - 1
+        let before = self.kinds.get(&outcome.fails_by).map_or(0, |kind| kind.trials);
+        self.add(&Summary::of(outcome));
+        before
     }
+
+    /// Of one trial.
+    fn of(outcome: &Outcome) -> Summary {
+        let Outcome { seed, events, records, quorum, transactions, .. } = *outcome;
+        let mut one = Summary {
+            trials: 1,
+            events,
+            hash: xxhash_rust::xxh3::xxh3_64_with_seed(&outcome.hash.to_le_bytes(), seed),
+            declared: outcome.declared.iter().map(|(by, records)| (*by, (*records, 1))).collect(),
+            records,
+            silent: u64::from(records.0 > 0 && records.1 == 0),
+            excused: u64::from(!outcome.excuses.is_empty()),
+            quorum,
+            transactions,
+            coverage: outcome.coverage.clone(),
+            ..Summary::default()
+        };
+        let kind = Kind { trials: 1, first: seed };
+        if outcome.fails() {
+            one.failing = 1;
+            one.properties = outcome.fails_by.iter().map(|property| (*property, kind.clone())).collect();
+            one.kinds.insert(outcome.fails_by.clone(), kind.clone());
+        }
+        let Some(failure) = &outcome.failure else { return one };
+        if let Some(attribution) = &failure.attribution {
+            one.causes =
+                attribution.causes().into_iter().map(|cause| (cause.clone(), kind.clone())).collect();
+            one.attributed = 1;
+            one.unattributed = u64::from(!attribution.is_complete());
+            one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
+        }
+        // A failure of which a part is not explained must not hide among those that are.
+        let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
+        let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
+        one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);
+        one
+    }
+
+    /// Takes in other trials.
+    pub fn add(&mut self, other: &Summary) {
+        let both = |own: &mut (u64, u64), other: &(u64, u64)| *own = (own.0 + other.0, own.1 + other.1);
+        let kinds = |own: &mut Kind, other: &Kind| {
+            *own = Kind { trials: own.trials + other.trials, first: own.first.min(other.first) };
+        };
+        self.trials += other.trials;
+        self.failing += other.failing;
+        self.events += other.events;
+        self.hash = self.hash.wrapping_add(other.hash);
+        self.silent += other.silent;
+        self.excused += other.excused;
+        self.transactions += other.transactions;
+        self.attributed += other.attributed;
+        self.unattributed += other.unattributed;
+        self.alone += other.alone;
+        self.coverage.add(&other.coverage);
+        both(&mut self.records, &other.records);
+        both(&mut self.quorum, &other.quorum);
+        merge(&mut self.declared, &other.declared, both);
+        merge(&mut self.properties, &other.properties, kinds);
+        merge(&mut self.kinds, &other.kinds, kinds);
+        merge(&mut self.causes, &other.causes, kinds);
+        merge(&mut self.shortest, &other.shortest, |own, other| {
+            let shorter = if (other.steps, other.seed) < (own.steps, own.seed) { other } else { &*own };
+            *own = Shortest { trials: own.trials + other.trials, ..shorter.clone() };
+        });
+    }
+}
+
+fn merge<K: Ord + Clone, V: Clone>(
+    own: &mut BTreeMap<K, V>,
+    other: &BTreeMap<K, V>,
+    add: impl Fn(&mut V, &V),
+) {
+    for (key, value) in other {
+        own.entry(key.clone()).and_modify(|own| add(own, value)).or_insert_with(|| value.clone());
+    }
+}
+
+fn length(steps: &[Step]) -> u64 {
+    let within = |step: &Step| if let Step::When(when) = step.bare() { length(&when.steps) } else { 0 };
+    steps.iter().map(|step| 1 + within(step)).sum()
 }
 
 /// Two runs of one trial that are not the same.

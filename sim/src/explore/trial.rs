@@ -256,8 +256,8 @@ impl Question {
         let (checks, nodes) = (&result.world.checks, &result.world.nodes);
         let excuses = excuses(&checks.history, nodes);
         let mut declared = BTreeMap::new();
-        for by in result.audit.lost().filter_map(|(_, declared)| declared) {
-            *declared.entry(by).or_default() += 1;
+        for (by, count) in result.audit.lost().filter_map(|(lost, declared)| Some((declared?, lost.count))) {
+            *declared.entry(by).or_default() += count;
         }
         let fails_by = self.fails_by(&result);
         let failure = (!fails_by.is_empty()).then(|| {

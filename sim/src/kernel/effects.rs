@@ -1,11 +1,13 @@
 //! What a step wanted done: carried out in order, and what the recorder is told of it.
 
+use super::probe::Chore;
 use super::{Kernel, Pending};
 use crate::kernel::work::{Item, Work};
 use crate::moments::Scene;
 use crate::net::connection::Direction;
 use crate::net::rules::Verdict;
 use crate::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied};
+use crate::record_name::RecordName;
 use crate::trace::recorder::Known;
 use crate::world::World;
 use crate::world::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
@@ -113,6 +115,10 @@ impl World {
     }
 
     fn deliver(&mut self, node: NodeId, id: EventId, mut delivery: Delivery) {
+        if let Delivery::Taken { send, topic, value, count } = delivery {
+            let record = RecordName::of(value.as_deref());
+            return self.checks.ledger.on_taken(node, send, topic, record, count, self.nodes.now);
+        }
         if let Delivery::Polled { from, position, batches, .. } = &mut delivery {
             as_in_the_log(batches);
             let records = |batch: &RecordBatch| {
@@ -171,6 +177,7 @@ impl World {
     #[cold]
     #[inline(never)]
     pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
+        self.kernel.turns_to(Chore::Story);
         if self.metrics.is_on() {
             self.metrics.take(self.nodes.now, node, &fact, &self.checks.ledger);
         }
@@ -180,6 +187,7 @@ impl World {
         }
         let known = Known { nodes: &self.nodes, ledger: &self.checks.ledger };
         self.recorder.record(id, cause, self.nodes.now, node, fact, known);
+        self.kernel.turns_to(Chore::Kernel);
     }
 
     /// Tells the recorder what became of a packet, if it is a message.

@@ -6,16 +6,18 @@
 //! what the original draws.
 //!
 //! A latency is asked for with every message. Its word is addressed by (link, stretch of 8 ms) and then mixed with
-//! the microsecond: 64 neighbouring words come out of one computation and are kept in a small cache, so that a link
-//! computes twice in a second however many messages it carries. The cache is no state: a clone begins with an empty
-//! one.
+//! the microsecond: the 16 neighbouring words of a block are kept in a small cache. The cache is no state: a clone begins with an
+//! empty one.
+//!
+//! Blocks are computed here, one at a time. `rand_chacha`, with which a test compares them, computes four wherever it is sent, and
+//! most links are too quiet to use the other three.
 
 use kafka::ids::NodeId;
 use kafka::node::Purpose;
 use kafka::phases::Periodic;
 use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
-use rand_core::{RngCore, SeedableRng};
+use rand_core::SeedableRng;
 
 /// What a draw is about, beside a node's own purposes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -35,64 +37,82 @@ pub enum Domain {
 
 /// The trial's table of random words.
 pub struct Entropy {
-    table: ChaCha8Rng,
-    cache: Vec<Option<Box<Line>>>,
+    key: [u32; 8],
+    cache: Vec<Line>,
 }
 
-/// 64 words of a stream.
+/// A block of a stream. No stream is 0.
+#[derive(Copy, Clone, Default)]
 struct Line {
     stream: u64,
-    window: u64,
+    block: u64,
     words: [u32; WORDS],
 }
 
-impl Default for Line {
-    fn default() -> Self {
-        Line { stream: 0, window: 0, words: [0; WORDS] }
-    }
-}
-
-/// Words that ChaCha computes at once.
-const WORDS: usize = 64;
+/// Words in a block.
+const WORDS: usize = 16;
 /// Places for lines: some hundreds of links share them without much quarrel.
 const LINE_INDEX_BITS: u32 = 8;
 /// A word covers 8192 µs of send time.
 const WORD_BITS: u32 = 13;
-/// A line covers 64 words.
-const LINE_BITS: u32 = WORD_BITS + 6;
 
 impl Clone for Entropy {
     fn clone(&self) -> Self {
-        Entropy { table: self.table.clone(), cache: Vec::new() }
+        Entropy { key: self.key, cache: Vec::new() }
     }
+}
+
+/// One block of ChaCha8.
+fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
+    #[inline(always)]
+    fn quarter_round(x: &mut [u32; WORDS], a: usize, b: usize, c: usize, d: usize) {
+        x[a] = x[a].wrapping_add(x[b]);
+        x[d] = (x[d] ^ x[a]).rotate_left(16);
+        x[c] = x[c].wrapping_add(x[d]);
+        x[b] = (x[b] ^ x[c]).rotate_left(12);
+        x[a] = x[a].wrapping_add(x[b]);
+        x[d] = (x[d] ^ x[a]).rotate_left(8);
+        x[c] = x[c].wrapping_add(x[d]);
+        x[b] = (x[b] ^ x[c]).rotate_left(7);
+    }
+    let mut input = [0; WORDS];
+    // "expand 32-byte k"
+    input[..4].copy_from_slice(&[0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574]);
+    input[4..12].copy_from_slice(key);
+    input[12..].copy_from_slice(&[block as u32, (block >> 32) as u32, stream as u32, (stream >> 32) as u32]);
+    let mut x = input;
+    for _ in 0..4 {
+        quarter_round(&mut x, 0, 4, 8, 12);
+        quarter_round(&mut x, 1, 5, 9, 13);
+        quarter_round(&mut x, 2, 6, 10, 14);
+        quarter_round(&mut x, 3, 7, 11, 15);
+        quarter_round(&mut x, 0, 5, 10, 15);
+        quarter_round(&mut x, 1, 6, 11, 12);
+        quarter_round(&mut x, 2, 7, 8, 13);
+        quarter_round(&mut x, 3, 4, 9, 14);
+    }
+    std::array::from_fn(|index| x[index].wrapping_add(input[index]))
 }
 
 impl Entropy {
     /// The table of this seed.
     pub fn new(seed: u64) -> Entropy {
-        Entropy { table: ChaCha8Rng::seed_from_u64(seed), cache: Vec::new() }
+        let bytes = ChaCha8Rng::seed_from_u64(seed).get_seed();
+        let key = std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[index]));
+        Entropy { key, cache: Vec::new() }
     }
 
     /// The draw about a link (or a node: `from` equal to `to`) at a moment.
     pub fn at(&mut self, domain: Domain, from: NodeId, to: NodeId, at: Time) -> u64 {
         let stream = (domain as u64) << 56 | u64::from(from.0) << 16 | u64::from(to.0);
-        let window = at.0 >> LINE_BITS;
+        let block = (at.0 >> WORD_BITS) / WORDS as u64;
         let place = (stream.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> (64 - LINE_INDEX_BITS)) as usize;
         if self.cache.is_empty() {
-            self.cache.resize_with(1 << LINE_INDEX_BITS, || None);
+            self.cache.resize(1 << LINE_INDEX_BITS, Line::default());
         }
-        let line = self.cache[place].get_or_insert_default();
-        if (line.stream, line.window) != (stream, window) {
-            let mut rng = self.table.clone();
-            rng.set_stream(stream);
-            rng.set_word_pos(u128::from(window) * WORDS as u128);
-            // All at once: the words are little-endian, so the bytes are theirs.
-            let mut bytes = [0; 4 * WORDS];
-            rng.fill_bytes(&mut bytes);
-            for (word, bytes) in line.words.iter_mut().zip(bytes.as_chunks().0) {
-                *word = u32::from_le_bytes(*bytes);
-            }
-            (line.stream, line.window) = (stream, window);
+        let line = &mut self.cache[place];
+        if (line.stream, line.block) != (stream, block) {
+            *line = Line { stream, block, words: chacha8(&self.key, stream, block) };
         }
         let word = line.words[(at.0 >> WORD_BITS) as usize % WORDS];
         mix(u64::from(word) << 32 | (at.0 & ((1 << WORD_BITS) - 1)))
@@ -114,12 +134,11 @@ impl Entropy {
     }
 
     fn ordinal(&self, domain: Domain, purpose: u8, node: NodeId, life: u32, ordinal: u32) -> u64 {
-        let mut rng = self.table.clone();
-        rng.set_stream(
-            (domain as u64) << 56 | u64::from(purpose) << 48 | u64::from(node.0) << 32 | u64::from(life),
-        );
-        rng.set_word_pos(2 * u128::from(ordinal));
-        rng.next_u64()
+        let stream =
+            (domain as u64) << 56 | u64::from(purpose) << 48 | u64::from(node.0) << 32 | u64::from(life);
+        let word = 2 * u64::from(ordinal);
+        let (words, place) = (chacha8(&self.key, stream, word / WORDS as u64), word as usize % WORDS);
+        u64::from(words[place]) | u64::from(words[place + 1]) << 32
     }
 }
 
@@ -138,9 +157,21 @@ pub fn mix(word: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand_core::RngCore;
 
     const A: NodeId = NodeId(1);
     const B: NodeId = NodeId(2);
+
+    #[test]
+    fn blocks_are_those_of_chacha8() {
+        for (seed, stream, block) in [(0, 1, 0), (7, 3 << 56 | 9, 5), (u64::MAX, u64::MAX, 1 << 40)] {
+            let mut known = ChaCha8Rng::seed_from_u64(seed);
+            known.set_stream(stream);
+            known.set_word_pos(u128::from(block) * WORDS as u128);
+            let words: [u32; WORDS] = std::array::from_fn(|_| known.next_u32());
+            assert_eq!(chacha8(&Entropy::new(seed).key, stream, block), words);
+        }
+    }
 
     #[test]
     fn a_draw_depends_on_its_address_alone() {
@@ -167,7 +198,7 @@ mod tests {
             entropy.at(Domain::Latency, B, A, Time(5)),
             entropy.at(Domain::Latency, A, B, Time(6)),
             entropy.at(Domain::Latency, A, B, Time(5 + (1 << WORD_BITS))),
-            entropy.at(Domain::Latency, A, B, Time(5 + (1 << LINE_BITS))),
+            entropy.at(Domain::Latency, A, B, Time(5 + ((WORDS as u64) << WORD_BITS))),
             entropy.at(Domain::Tie, A, B, Time(5)),
             entropy.of_node(A, 1, Purpose::BackOff, 0),
             entropy.of_node(A, 1, Purpose::BackOff, 1),

@@ -17,6 +17,7 @@ pub mod entropy;
 pub mod hash;
 pub mod host;
 pub mod machine;
+pub mod probe;
 pub mod queue;
 pub mod step;
 mod under_way;
@@ -34,6 +35,7 @@ use kafka::ids::{ConnectionId, NodeId, TopicPartition};
 use kafka::node::Effect;
 use kafka::time::{Micros, Time};
 use machine::Machine;
+use probe::{Chore, Probe};
 use queue::{Key, Queue, Turns};
 use std::sync::Arc;
 
@@ -54,7 +56,20 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// How many records consumers were given.
     pub delivered_records: u64,
+    /// How many events have changed a replica or a process's life, or told an application something.
+    pub changes: u64,
+    /// Where it says what it does, if anybody wants to know.
+    pub probe: Option<Arc<Probe>>,
     pub scratch: Scratch,
+}
+
+impl Kernel {
+    #[inline]
+    pub fn turns_to(&self, chore: Chore) {
+        if let Some(probe) = &self.probe {
+            probe.turns_to(chore);
+        }
+    }
 }
 
 /// What lasts for one event, kept for its memory.

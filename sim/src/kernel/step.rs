@@ -3,6 +3,7 @@
 use super::encoding::{self, EventKind};
 use super::host;
 use super::machine::{LONGEST_SPIN, NodeEntropy, Spin};
+use super::probe::Chore;
 use super::queue::Key;
 use super::work::{Item, Work};
 use super::{Kernel, Pending};
@@ -21,6 +22,7 @@ use std::sync::Arc;
 impl World {
     /// Pops one event and acts on it. `None` if there is none at or before `until`; virtual time is then `until`.
     pub fn step(&mut self, until: Time) -> Option<EventId> {
+        self.kernel.turns_to(Chore::Kernel);
         loop {
             let scheduler = &mut self.kernel.scheduler;
             let (node, turn) = scheduler.turns.next();
@@ -31,6 +33,7 @@ impl World {
                     self.nodes.now = self.nodes.now.max(until);
                 }
                 host::follow(self.nodes.now);
+                self.kernel.turns_to(Chore::Scenario);
                 return None;
             }
             assert!(first.at >= self.nodes.now, "time goes back from {:?} to {first:?}", self.nodes.now);
@@ -342,7 +345,7 @@ impl World {
     fn run(&mut self, node: NodeId, id: EventId, input: Input) {
         let index = usize::from(node.0);
         let now = self.nodes.now;
-        let Kernel { scheduler, machines, scratch, step_cost, .. } = &mut self.kernel;
+        let Kernel { scheduler, machines, scratch, step_cost, probe, .. } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
         let woken = matches!(input, Input::Wake);
@@ -365,6 +368,9 @@ impl World {
                 marks: &mut scratch.marked,
                 notes_wanted: self.recorder.wants_notes() || self.metrics.is_on(),
             };
+            if let Some(probe) = probe {
+                probe.steps(process, &input);
+            }
             process.step(input, &mut env);
         }
         let disk_cost = machine.disk.take_cost();
@@ -391,6 +397,7 @@ impl World {
             self.kernel.scratch.controller = Some(node);
             self.metrics.look(&self.nodes, node);
         }
+        self.kernel.turns_to(Chore::Kernel);
         let leaves = now + cost;
         for effect in effects.drain(..) {
             self.carry_out(node, id, leaves, effect);
@@ -422,7 +429,9 @@ impl World {
     /// Checkers look at what the event changed.
     pub(crate) fn finish(&mut self, event: EventId) {
         let kernel = &mut self.kernel;
+        kernel.turns_to(Chore::Checks);
         let scratch = &mut kernel.scratch;
+        kernel.changes += u64::from(scratch.marks.len() + scratch.deliveries.len() + scratch.lives.len() > 0);
         let observed = Observed {
             event,
             at: self.nodes.now,
@@ -450,8 +459,10 @@ impl World {
         scratch.lives.clear();
         scratch.ended = None;
         if self.recorder.asks_for_waits(self.nodes.now) {
+            self.kernel.turns_to(Chore::Story);
             self.tell_waits(event);
         }
+        self.kernel.turns_to(Chore::Scenario);
     }
 
     /// Clients that wait for long: nobody else would say why nothing happens.

@@ -78,8 +78,8 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let unnamed = audit.records.each().filter(|record| !record.is_named);
     let (mut sent, mut kept) = (0, 0);
     for record in unnamed {
-        sent += 1;
-        kept += u32::from(record.fate.is_kept());
+        sent += record.sends;
+        kept += if record.fate.is_kept() { record.sends } else { 0 };
     }
     if rows.is_empty() && sent == 0 {
         return;

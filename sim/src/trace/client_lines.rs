@@ -233,6 +233,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 scene.broker(*broker)
             ),
         ),
+        Delivery::Taken { count, .. } => plain(Zoom::Effects, format!("takes {count} records")),
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {

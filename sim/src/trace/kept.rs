@@ -169,6 +169,7 @@ fn told(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
         Kept { source, kind, partition: partition.filter(|of| of.is_known()), records, fields }
     };
     match delivery {
+        Delivery::Taken { .. } => kept(None, Vec::new(), Vec::new()),
         Delivery::Acked { send, partition, base_offset, broker } => {
             let fields = vec![("offset", base_offset.value(naming)), ("broker", broker.value(naming))];
             kept(Some(*partition), scene.name_of(*send).into_iter().collect(), fields)

@@ -146,6 +146,8 @@ impl World {
                 events: 0,
                 cause: EventId::default(),
                 delivered_records: 0,
+                changes: 0,
+                probe: None,
                 scratch: Scratch::default(),
             },
         }
@@ -186,6 +188,13 @@ impl World {
     /// How many events have been acted on.
     pub fn events(&self) -> u64 {
         self.kernel.events
+    }
+
+    /// Grows with every change of a replica, of a partition's agreed state, of which processes run, and of what applications were
+    /// told. Who looks at nothing else need not look again while it is the same.
+    pub(crate) fn version(&self) -> u64 {
+        let agreed = self.nodes.control_plane();
+        self.kernel.changes + agreed.partition_states_version() + agreed.assignments_version()
     }
 
     /// From now on metrics are kept. It changes no hash.

@@ -40,6 +40,7 @@ mod noise;
 #[path = "../pages/mod.rs"]
 mod pages;
 mod partitioner;
+mod parts;
 mod planted;
 #[path = "../probe/mod.rs"]
 mod probe;
@@ -52,6 +53,7 @@ mod slow_link;
 #[cfg(feature = "proptest")]
 mod strategies;
 mod tidy;
+mod timings;
 mod upgrades;
 mod vectors;
 mod view;

@@ -258,7 +258,9 @@ impl History {
         let before = (!restarted).then_some(seen.high_watermark);
         let start = view.log.start_offset();
         let (kept, dropped) = seen.take_log(view.log.batches(), start);
-        share_log(&mut ghost.replicas, index, kept);
+        if kept < seen.batches.len() {
+            share_log(&mut ghost.replicas, index, kept);
+        }
         let seen = &mut ghost.replicas[index];
         let start_rose = seen.start < start;
         let lost_over_restart = if restarted && seen.life > 0 && !ghost.damaged.contains(&node) {

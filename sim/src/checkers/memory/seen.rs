@@ -87,7 +87,9 @@ impl Seen {
         while kept > 0 && self.batches.get(kept - 1) != Some(&now[kept - 1]) {
             kept -= 1;
         }
-        dropped.extend(self.batches.split_off(kept));
+        if kept < self.batches.len() {
+            dropped.extend(self.batches.split_off(kept));
+        }
         self.batches.extend(now[kept..].iter().copied());
         (kept, dropped)
     }

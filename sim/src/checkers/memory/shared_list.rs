@@ -139,6 +139,9 @@ impl<T: Clone> SharedList<T> {
 
     /// Puts an element before the one of this number; what follows is moved.
     pub fn insert(&mut self, index: usize, element: T) {
+        if index >= self.len() {
+            return self.push(element);
+        }
         let after = self.split_off(index);
         self.push(element);
         self.extend(after);

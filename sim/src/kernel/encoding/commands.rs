@@ -2,10 +2,20 @@
 
 use super::{brokers, groups, head, option_bytes, quorum, topic, topic_partition, transactions, with_id};
 use crate::kernel::hash::RunningHash;
-use kafka::command::{Command, Placement, StartAt};
+use kafka::command::{Command, Placement, ProducerRecord, StartAt};
 use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
+
+fn record(hash: &mut RunningHash, record: &ProducerRecord) {
+    option_bytes(hash, record.key.as_deref());
+    option_bytes(hash, record.value.as_deref());
+    hash.put(record.headers.len() as u64);
+    for (name, value) in &record.headers {
+        hash.put_bytes(name.as_bytes());
+        option_bytes(hash, value.as_deref());
+    }
+}
 
 /// A command.
 pub fn command(hash: &mut RunningHash, command: &Command) {
@@ -19,15 +29,13 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
             head(hash, 3, 0, records.len());
             hash.put(send.0);
             topic_partition(hash, *partition);
-            for record in records {
-                option_bytes(hash, record.key.as_deref());
-                option_bytes(hash, record.value.as_deref());
-                hash.put(record.headers.len() as u64);
-                for (name, value) in &record.headers {
-                    hash.put_bytes(name.as_bytes());
-                    option_bytes(hash, value.as_deref());
-                }
-            }
+            records.iter().for_each(|one| record(hash, one));
+        }
+        Command::ProduceEach { first, topic, records } => {
+            head(hash, 40, 0, records.len());
+            hash.put(first.0);
+            hash.put_bytes(topic.name().as_bytes());
+            records.iter().for_each(|one| record(hash, one));
         }
         Command::Transaction(command) => transactions::command(hash, command),
         Command::Assign(partitions) => {

@@ -204,6 +204,7 @@ pub fn note_names() -> impl Iterator<Item = &'static str> {
         ZooKeeperNote::NAMES,
         GroupNote::NAMES,
         ClientNote::NAMES,
+        kafka::note::TransactionNote::NAMES,
     ];
     all.into_iter().flatten().copied()
 }

@@ -13,7 +13,7 @@ use super::operate::Order;
 use super::sends::Sends;
 use super::traffic::Traffic;
 use super::watch::{Watch, asks_for_quiet, asks_for_reads};
-use super::{Budget, Onlooker, RunResult, Runner, Stop, Trigger, any_condition};
+use super::{Budget, Onlooker, RunResult, Runner, Stop, Triggers, any_condition};
 use crate::kernel::host::host;
 use crate::scenario::file::Scenario;
 use crate::scenario::source::Path;
@@ -53,8 +53,8 @@ pub struct Fork {
     operator_said: Option<Result<(), OperatorError>>,
     listed: Vec<OngoingReassignment>,
     orders: VecDeque<Order>,
-    triggers: Vec<Trigger>,
-    quiet: Option<u64>,
+    triggers: Triggers,
+    quiet: Option<super::Fingerprint>,
     quiet_since: Time,
     violations_told: usize,
     passed_over: Option<BTreeSet<String>>,

@@ -238,8 +238,8 @@ impl Runner<'_> {
                 in_vain.missed.push(Miss::new(path, verb, "it was not done before the end"));
             }
         }
-        for trigger in std::mem::take(&mut self.triggers) {
-            in_vain.missed.extend(self.never_fired(&trigger));
+        for trigger in std::mem::take(&mut self.triggers).all() {
+            in_vain.missed.extend(self.never_fired(trigger));
         }
         let positions = &self.ready.parsed.positions;
         in_vain.missed.sort_by_key(|miss| positions.find(&miss.path).start);

@@ -30,6 +30,7 @@ mod result;
 pub(in crate::scenario) mod sends;
 pub(in crate::scenario) mod traffic;
 pub(in crate::scenario) mod transforms;
+mod triggers;
 pub(in crate::scenario) mod watch;
 
 pub(in crate::scenario) use act::At;
@@ -41,6 +42,7 @@ pub use result::{Aborted, RunResult, Unmet};
 
 use crate::checkers::Checks;
 use crate::kernel::host::host;
+use crate::kernel::probe::{Chore, Probe};
 use crate::scenario::condition::Condition;
 use crate::scenario::file::{Phases, Scenario, Ties};
 use crate::scenario::plan::plan;
@@ -55,13 +57,14 @@ use kafka::command::{Delivery, OperatorError};
 use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
-use kafka::time::{Micros, Time};
+use kafka::time::Time;
 use operate::Order;
-use quiet::fingerprint;
+use quiet::Fingerprint;
 use sends::{Sends, Told};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use traffic::Traffic;
+use triggers::{Trigger, Triggers};
 use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
 
 /// Why a run ends early.
@@ -94,6 +97,23 @@ pub fn run(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResul
 pub fn run_measured(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
     let mut result = strictly(ready, era, seed, record, |runner| runner.world.measure())?;
     look_elsewhere(ready, era, seed, &mut result);
+    Ok(result)
+}
+
+/// Runs a scenario, records its story, and tells a probe what it does.
+///
+/// # Errors
+/// If the scenario asks for what cannot be at that moment.
+pub fn run_probed(
+    ready: &Ready,
+    era: &Era,
+    seed: u64,
+    probe: &Arc<Probe>,
+) -> Result<RunResult, Box<Aborted>> {
+    let mut result =
+        strictly(ready, era, seed, true, |runner| runner.world.kernel.probe = Some(Arc::clone(probe)))?;
+    look_elsewhere(ready, era, seed, &mut result);
+    probe.turns_to(Chore::World);
     Ok(result)
 }
 
@@ -233,8 +253,8 @@ pub(in crate::scenario) struct Runner<'a> {
     pub in_vain: Option<InVain>,
     /// Every reason for which the run has not reached what its file is about.
     not_reached: Vec<Unmet>,
-    triggers: Vec<Trigger>,
-    quiet: Option<u64>,
+    triggers: Triggers,
+    quiet: Option<Fingerprint>,
     quiet_since: Time,
     reads_wanted: bool,
     violations_told: usize,
@@ -254,21 +274,6 @@ pub(in crate::scenario) struct Runner<'a> {
     /// Which forks are kept.
     keep: Keep,
     forks: Vec<Fork>,
-}
-
-/// A `when` that waits.
-#[derive(Clone)]
-struct Trigger {
-    when: Arc<When>,
-    path: Path,
-    /// Since when it waits.
-    since: Time,
-    /// Whether it need not fire.
-    may_miss: bool,
-    /// When it is forgotten, if its condition has not held by then.
-    until: Time,
-    /// When its steps are due, once its condition has held.
-    due: Option<Time>,
 }
 
 impl<'a> Runner<'a> {
@@ -303,8 +308,8 @@ impl<'a> Runner<'a> {
             orders: VecDeque::new(),
             in_vain: (!may_miss(ready.scenario())).then(InVain::default),
             not_reached: Vec::new(),
-            triggers: Vec::new(),
-            quiet: any_condition(&ready.scenario().steps, &asks_for_quiet).then_some(0),
+            triggers: Triggers::default(),
+            quiet: any_condition(&ready.scenario().steps, &asks_for_quiet).then(Fingerprint::default),
             quiet_since: Time::ZERO,
             reads_wanted: any_condition(&ready.scenario().steps, &asks_for_reads),
             violations_told: 0,
@@ -370,7 +375,7 @@ impl<'a> Runner<'a> {
     fn attempt_perhaps(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         let result = step.act(self, &At::new(step, &path, in_trigger));
         self.waits_until = None;
-        match (step, self.triggers.last_mut(), self.orders.back_mut()) {
+        match (step, self.triggers.waiting.last_mut(), self.orders.back_mut()) {
             (Step::When(_), Some(trigger), _) => trigger.may_miss = true,
             (step, _, Some(order)) if in_trigger && step.kind() == Kind::Operator => *order = Order::GivenUp,
             _ => {}
@@ -403,7 +408,7 @@ impl<'a> Runner<'a> {
     /// The scenario without the steps that were passed over and the triggers that never fired.
     fn realised(&self) -> Scenario {
         let mut gone = self.passed_over.clone().unwrap_or_default();
-        gone.extend(self.triggers.iter().map(|trigger| trigger.path.to_string()));
+        gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
         // What is left need not do anything: it was drawn, or is about to be tried without its neighbours.
@@ -443,7 +448,7 @@ impl<'a> Runner<'a> {
                 return Ok(true);
             }
             let traffic = self.traffic.next().unwrap_or(Time::NEVER);
-            let due = self.triggers.iter().filter_map(|trigger| trigger.due).min().unwrap_or(Time::NEVER);
+            let due = self.triggers.next_due();
             if self.world.step(until.min(traffic).min(due)).is_some() {
                 self.after_event()?;
                 self.check_budget(path)?;
@@ -481,11 +486,8 @@ impl<'a> Runner<'a> {
         }
         operator_said.iter().for_each(|outcome| self.on_operator(outcome));
         self.go_on_with_transforms();
-        if let Some(before) = &mut self.quiet {
-            let is = fingerprint(&self.world);
-            if std::mem::replace(before, is) != is {
-                self.quiet_since = now;
-            }
+        if self.quiet.as_mut().is_some_and(|before| before.has_changed(&self.world)) {
+            self.quiet_since = now;
         }
         self.tell_violations();
         if let Some(onlooker) = &mut self.onlooker
@@ -498,35 +500,6 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// Carries out what waits for a condition that holds now, or for a moment that has come.
-    fn pull_triggers(&mut self) -> Result<(), Stop> {
-        let now = self.world.now();
-        let mut index = 0;
-        while index < self.triggers.len() {
-            let trigger = &self.triggers[index];
-            let due = match trigger.due {
-                Some(due) => Some(due),
-                None if now > trigger.until => None,
-                None if !self.watch_since(trigger.since).holds(&trigger.when.condition) => None,
-                None => Some(now + trigger.when.after.map_or(Micros::ZERO, |span| span.0)),
-            };
-            if due.is_none_or(|due| due > now) {
-                self.triggers[index].due = due;
-                index += 1;
-                continue;
-            }
-            let waits_until = self.waits_until;
-            let Trigger { when, path, .. } = self.triggers.remove(index);
-            let after = when.after.map_or(String::new(), |after| format!("{after} after "));
-            self.world.recorder.step(now, &format!("{after}when {}", when.condition));
-            for (number, step) in when.steps.iter().enumerate() {
-                self.attempt(step, path.key("do").index(number), true)?;
-            }
-            self.waits_until = waits_until;
-        }
-        Ok(())
-    }
-
     /// New violations go into the story.
     fn tell_violations(&mut self) {
         let World { checks, recorder, .. } = &mut self.world;
@@ -534,14 +507,6 @@ impl<'a> Runner<'a> {
             recorder.violated(violation.at, violation.property, &violation.report);
         }
         self.violations_told = checks.violations().len();
-    }
-
-    /// From now on the trigger waits.
-    pub fn arm(&mut self, when: &When, path: Path) {
-        let since = self.world.now();
-        let until = when.within.map_or(Time::NEVER, |span| since + span.0);
-        let when = Arc::new(when.clone());
-        self.triggers.push(Trigger { when, path, since, may_miss: false, until, due: None });
     }
 
     /// Where a step stands in its file.

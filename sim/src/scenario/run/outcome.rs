@@ -3,6 +3,7 @@
 use super::{RunResult, Runner, Stop};
 use crate::checkers::audit::{Audit, NeverSent};
 use crate::figures::Figures;
+use crate::kernel::probe::Chore;
 use crate::scenario::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenario::look::Look;
 use crate::world::{EventId, World};
@@ -22,6 +23,7 @@ impl Runner<'_> {
 
     /// Accounts for every record, draws the verdict and closes the world.
     pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
+        self.world.kernel.turns_to(Chore::Audit);
         let (unmet, is_cut) = match stopped {
             Some(Stop::Unmet(unmet)) => (Some(unmet), false),
             Some(Stop::Enough) => (None, true),
@@ -62,7 +64,7 @@ impl Runner<'_> {
         for (record, declared) in audit.lost() {
             match self.sends.batch_of(&record.name).filter(|_| record.is_named) {
                 Some(values) => verdict.loses.extend(values.iter().cloned()),
-                None => nameless_losses += 1,
+                None => nameless_losses += record.sends,
             }
             allowed_by.push(declared.and_then(DeclaredLoss::parse));
         }

@@ -16,12 +16,33 @@ use crate::world::nodes::{Process, Status};
 use kafka::broker::view::Role as ReplicaRole;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
-use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
+use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
 use std::hash::Hasher;
 
 /// A follower asks again after half a second (`replica.fetch.wait.max.ms`): one that has not for so long is silent.
 const SILENT: i64 = 1000;
+
+/// All that must stay as it is in a quiet cluster, in a few numbers.
+#[derive(Copy, Clone, Default)]
+pub(super) struct Fingerprint {
+    /// The version of the world, and its controller, when it was taken.
+    taken_at: Option<(u64, (Option<BrokerId>, Option<ControllerEpoch>))>,
+    hash: u64,
+}
+
+impl Fingerprint {
+    /// Takes it again, unless it cannot be another.
+    pub(super) fn has_changed(&mut self, world: &World) -> bool {
+        let now = (world.version(), Look(world).controller());
+        if self.taken_at.replace(now) == Some(now) {
+            debug_assert_eq!(self.hash, fingerprint(world), "a replica has changed without a mark");
+            return false;
+        }
+        let is = fingerprint(world);
+        std::mem::replace(&mut self.hash, is) != is
+    }
+}
 
 impl Watch<'_> {
     /// Whether the cluster has been quiet for so long.
@@ -114,7 +135,7 @@ fn silent(look: Look<'_>, follower: BrokerId, of: TopicPartition) -> String {
 }
 
 /// Everything that `quiet` looks at, as one number: replicas, partitions' states, the controller.
-pub fn fingerprint(world: &World) -> u64 {
+fn fingerprint(world: &World) -> u64 {
     let mut hash = xxhash_rust::xxh3::Xxh3::new();
     hash.write_u64(world.nodes.control_plane().partition_states_version());
     let (controller, epoch) = Look(world).controller();

@@ -89,6 +89,29 @@ impl Sends {
         }
     }
 
+    /// The same for one turn of a workload: however many records it has, its producer takes them in one step.
+    pub fn produce_at_once(
+        &mut self,
+        by: NodeId,
+        to: TopicPartition,
+        payload: Payload,
+        key: Option<&str>,
+    ) -> Vec<Command> {
+        match payload {
+            Payload::Filler(count @ 2.., size) if !to.is_known() => {
+                *self.fillers.entry(by).or_default() += count;
+                let first = self.next();
+                self.sent += count - 1;
+                vec![Command::ProduceEach {
+                    first,
+                    topic: to.topic,
+                    records: self.nameless((count, size), key),
+                }]
+            }
+            payload => self.produce(by, to, payload, key),
+        }
+    }
+
     /// The command by which a producer sends these named records in one batch.
     fn named(
         &mut self,
@@ -132,8 +155,11 @@ impl Sends {
     }
 
     /// The command by which a producer sends so many nameless records of this size.
-    fn filler(&mut self, partition: TopicPartition, (count, size): (u64, u32), key: Option<&str>) -> Command {
-        let send = self.next();
+    fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> Command {
+        Command::Produce { send: self.next(), partition, records: self.nameless(load, key) }
+    }
+
+    fn nameless(&mut self, (count, size): (u64, u32), key: Option<&str>) -> Vec<ProducerRecord> {
         let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
         // One piece of memory for all of them.
         let size = size as usize;
@@ -150,8 +176,7 @@ impl Sends {
             let value = Some(values.slice(start..start + size));
             ProducerRecord { key: key.clone(), value, headers: Vec::new() }
         };
-        let records = (0..values.len()).step_by(size).map(record).collect();
-        Command::Produce { send, partition, records }
+        (0..values.len()).step_by(size).map(record).collect()
     }
 
     fn next(&mut self) -> SendId {

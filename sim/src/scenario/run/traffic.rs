@@ -95,7 +95,7 @@ impl Traffic {
                     Payload::Filler(*records, *size)
                 }),
             };
-            let due = payload.map(|payload| sends.produce(source.producer, partition, payload, key));
+            let due = payload.map(|payload| sends.produce_at_once(source.producer, partition, payload, key));
             source.turn += 1;
             source.next = now + source.every;
             commands.extend(due.into_iter().flatten().map(|command| (source.producer, command)));

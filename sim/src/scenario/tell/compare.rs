@@ -96,8 +96,8 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     for (record, declared) in result.audit.lost() {
         if !record.is_named {
             match nameless.iter_mut().find(|(by, _)| *by == declared) {
-                Some((_, count)) => *count += 1,
-                None => nameless.push((declared, 1)),
+                Some((_, count)) => *count += record.sends,
+                None => nameless.push((declared, record.sends)),
             }
         } else if !expected.loses.iter().any(|name| **name == *record.name) {
             let by = declared.map_or(String::new(), |declared| format!(", as {declared} allows"));

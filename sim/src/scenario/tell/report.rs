@@ -183,7 +183,7 @@ fn kept(result: &RunResult) -> String {
     for record in result.audit.records.each().filter(|record| record.fate.is_kept()) {
         match record.is_named {
             true => kept.push(record.name.to_string()),
-            false => others += 1,
+            false => others += record.sends,
         }
     }
     if others > 0 {

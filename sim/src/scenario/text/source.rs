@@ -12,7 +12,7 @@ use std::fmt;
 use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path as FilePath;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 /// No scenario file is larger.
 pub use crate::limits::FILE_BYTES as LARGEST;
@@ -185,11 +185,21 @@ pub enum Segment {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Path(Arc<Way>);
 
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+/// Checking a file makes a path for every value, and reads none unless there is a problem. So a path only points to the one before.
+#[derive(Debug, Default)]
 struct Way {
-    segments: Vec<Segment>,
+    last: Option<(Path, Segment)>,
     of_key: bool,
+    segments: OnceLock<Vec<Segment>>,
 }
+
+impl PartialEq for Way {
+    fn eq(&self, other: &Way) -> bool {
+        self.last == other.last && self.of_key == other.of_key
+    }
+}
+
+impl Eq for Way {}
 
 impl Path {
     /// The value of `key` in this.
@@ -208,13 +218,15 @@ impl Path {
     }
 
     fn on(&self, segment: Segment, of_key: bool) -> Path {
-        let segments = self.0.segments.iter().cloned().chain([segment]).collect();
-        Path(Arc::new(Way { segments, of_key: of_key || self.0.of_key }))
+        let last = Some((self.clone(), segment));
+        Path(Arc::new(Way { last, segments: OnceLock::new(), of_key: of_key || self.0.of_key }))
     }
 
     /// The way, step by step.
     pub fn segments(&self) -> &[Segment] {
-        &self.0.segments
+        let whole =
+            |(before, last): &(Path, Segment)| [before.segments(), std::slice::from_ref(last)].concat();
+        self.0.segments.get_or_init(|| self.0.last.as_ref().map(whole).unwrap_or_default())
     }
 }
 
@@ -261,7 +273,7 @@ impl Positions {
 
     fn spot(&self, path: &Path) -> &Spot {
         let mut spot = &self.0;
-        for segment in &path.0.segments {
+        for segment in path.segments() {
             match spot.parts.iter().find(|(part, _)| part == segment) {
                 Some((_, part)) => spot = part,
                 // A list of one may stand without its brackets.

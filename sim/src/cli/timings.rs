@@ -1,0 +1,123 @@
+//! `trial run --timings`: where the real time of a run goes.
+//!
+//! Another thread looks several thousand times a second at what the run is doing ([`Probe`]). A short run is repeated until there
+//! are enough looks. Events are counted exactly.
+
+use super::Outcome;
+use super::args::{Format, Run};
+use super::jobs::{Watch, sampled};
+use super::out::Out;
+use super::run::{demanded, identity, outcome};
+use crate::explore::report::number;
+use crate::kernel::probe::{Activity, Probe};
+use crate::scenario::problem::Problem;
+use crate::scenario::report;
+use crate::scenario::run::{RunResult, first_era, run_probed, seed_of};
+use crate::scenario::validate::Ready;
+use crate::trace::layout::table;
+use serde_json::{Value, json};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A run is repeated until so much time has passed.
+const AT_LEAST: Duration = Duration::from_secs(1);
+/// The time between two looks.
+const EVERY: Duration = Duration::from_micros(200);
+/// The table has so many rows, and one for all the rest.
+const ROWS: usize = 16;
+
+struct Timings {
+    runs: u32,
+    /// Of one run.
+    time: Duration,
+    /// The longest first; events are those of one run.
+    activities: Vec<Activity>,
+}
+
+/// Times one run of each scenario.
+pub fn run(arguments: &Run, all: &[Ready], out: &mut Out) -> Result<Outcome, Problem> {
+    let mut worst = Outcome::AsExpected;
+    for ready in all {
+        let (result, timings) = measure(ready, seed_of(ready, arguments.which.seed))?;
+        let wanted = demanded(arguments, ready, &result.era);
+        let ends = outcome(wanted, &result);
+        worst = worst.max(ends);
+        match arguments.format {
+            Format::Json => {
+                let mut run = report::json(ready, &result, wanted);
+                run["timings"] = timings.json();
+                out.line(&run.to_string());
+            }
+            Format::Text => {
+                let remark = if ends == Outcome::Differs { "NOT AS EXPECTED: " } else { "" };
+                out.line(&identity(ready, &result.era, result.seed));
+                out.line(&format!("{remark}{}\n\n{}", report::in_full(&result), timings.text(&result)));
+            }
+        }
+    }
+    Ok(worst)
+}
+
+fn measure(ready: &Ready, seed: u64) -> Result<(RunResult, Timings), Problem> {
+    let (probe, watch, mut runs) = (Arc::new(Probe::default()), Watch::start(), 0);
+    let repeat = || loop {
+        let result = run_probed(ready, first_era(ready), seed, &probe);
+        runs += 1;
+        if result.is_err() || watch.elapsed() >= AT_LEAST {
+            return result;
+        }
+    };
+    let result = sampled(EVERY, || probe.look(), repeat)?;
+    let mut activities = probe.activities();
+    activities.iter_mut().for_each(|activity| activity.events /= u64::from(runs));
+    activities.sort_by_key(|activity| Reverse((activity.looks, activity.events)));
+    Ok((result, Timings { runs, time: watch.elapsed() / runs, activities }))
+}
+
+impl Timings {
+    fn looks(&self) -> u64 {
+        self.activities.iter().map(|activity| activity.looks).sum()
+    }
+
+    fn share(&self, activity: &Activity) -> f64 {
+        activity.looks as f64 / self.looks().max(1) as f64
+    }
+
+    fn text(&self, result: &RunResult) -> String {
+        let millis = self.time.as_secs_f64() * 1e3;
+        let (first, rest) = self.activities.split_at(ROWS.min(self.activities.len()));
+        let rest = (!rest.is_empty()).then(|| Activity {
+            who: "",
+            what: format!("{} more", rest.len()),
+            events: rest.iter().map(|activity| activity.events).sum(),
+            looks: rest.iter().map(|activity| activity.looks).sum(),
+        });
+        let mut rows = vec![["share", "ms", "events", "who", "what"].map(str::to_owned).to_vec()];
+        rows.extend(first.iter().chain(&rest).map(|activity| {
+            let (share, Activity { who, what, events, .. }) = (self.share(activity), activity);
+            let events = if *events > 0 { number(*events) } else { String::new() };
+            vec![
+                format!("{:.0} %", share * 100.0),
+                format!("{:.2}", share * millis),
+                events,
+                (*who).to_owned(),
+                what.clone(),
+            ]
+        }));
+        format!(
+            "{}\n{millis:.2} ms for {} events and {} ms of virtual time; {} samples of {}\n",
+            table(&rows, &[]),
+            number(result.events),
+            number(result.virtual_millis()),
+            number(self.looks()),
+            if self.runs == 1 { "one run".to_owned() } else { format!("{} runs", self.runs) },
+        )
+    }
+
+    fn json(&self) -> Value {
+        let each = |one: &Activity| json!({ "who": one.who, "what": one.what, "events": one.events, "share": self.share(one) });
+        let activities: Vec<Value> = self.activities.iter().map(each).collect();
+        json!({ "runs": self.runs, "samples": self.looks(), "run_us": self.time.as_micros() as u64, "activities": activities })
+    }
+}

@@ -1,0 +1,244 @@
+//! The file of a part that has finished: JSON, for the same Trial that wrote it.
+//!
+//! Its name does not end in `.json`, so that `trial run FOLDER` takes the plans beside it and nothing else.
+
+use super::place::{MOST_PARTS, Part};
+use super::search::{BUILD, Search};
+use crate::checkers::PROPERTIES;
+use crate::checkers::transactions::Count;
+use crate::explore::coverage::{Coverage, Move};
+use crate::explore::found::write_whole;
+use crate::explore::profile::FaultKind;
+use crate::explore::search::{Kind, Shortest, Summary};
+use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS};
+use crate::scenario::file::DeclaredLoss;
+use crate::scenario::problem::Problem;
+use crate::scenario::validate::note_names;
+use crate::why::change::Change;
+use crate::why::cure::Cause;
+use crate::why::known::Known;
+use kafka::era::Era;
+use kafka::note::Decided;
+use kafka::rules::Rules;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+
+/// How the names of such files begin and end.
+pub(super) const NAMED: (&str, &str) = ("part-", ".result");
+
+/// A part that has finished.
+#[derive(Clone, Debug)]
+pub struct Finished {
+    /// What it is a part of.
+    pub search: Search,
+    /// Which part it is, from 1.
+    pub number: u64,
+    /// How long it took.
+    pub millis: u64,
+    /// What its trials came to.
+    pub summary: Summary,
+}
+
+/// Where the file of a part stands.
+pub(super) fn path_of(folder: &Path, Part { number, of }: Part) -> PathBuf {
+    let (width, (begin, end)) = (of.to_string().len(), NAMED);
+    folder.join(format!("{begin}{number:0width$}-of-{of}{end}"))
+}
+
+impl Finished {
+    /// Writes its file into a folder.
+    ///
+    /// # Errors
+    /// If it cannot be written.
+    pub fn write(&self, folder: &Path) -> Result<(), Problem> {
+        let Finished { search, number, millis, summary } = self;
+        let content =
+            json!({ "search": search, "number": number, "millis": millis, "summary": summary.store() });
+        let file = json!({ "trial": BUILD, "checksum": checksum(&content), "content": content });
+        write_whole(&path_of(folder, Part { number: *number, of: search.parts }), &format!("{file}\n"))
+    }
+
+    /// Reads a file.
+    ///
+    /// # Errors
+    /// If it cannot be read, is not as it was written, or another Trial wrote it.
+    pub fn read(path: &Path) -> Result<Finished, Problem> {
+        let name = path.display();
+        let damaged =
+            || Problem::new(format!("{name} is damaged")).help("delete it, and run that part again");
+        let bytes =
+            std::fs::read(path).map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))?;
+        let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+        let file: Value = serde_json::from_slice(text).map_err(|_| damaged())?;
+        let build = file["trial"].as_str().ok_or_else(damaged)?;
+        if build != BUILD {
+            return Err(Problem::new(format!(
+                "{name} was written by trial {build}, and this is trial {BUILD}"
+            ))
+            .help("one version must run all parts of a search, and sum them up"));
+        }
+        let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
+        content.and_then(Finished::load).ok_or_else(damaged)
+    }
+
+    fn load(content: &Value) -> Option<Finished> {
+        let search =
+            Search::deserialize(&content["search"]).ok().filter(|search| search.parts <= MOST_PARTS)?;
+        Some(Finished {
+            number: content["number"].as_u64().filter(|number| (1..=search.parts).contains(number))?,
+            millis: content["millis"].as_u64()?,
+            summary: Summary::load(&content["summary"])?,
+            search,
+        })
+    }
+}
+
+/// Of what a value says, however its text is laid out.
+fn checksum(content: &Value) -> String {
+    let mut sorted = content.clone();
+    sorted.sort_all_objects();
+    format!("{:016x}", xxhash_rust::xxh3::xxh3_64(sorted.to_string().as_bytes()))
+}
+
+/// What stands in a summary. Serde cannot derive this: names are `&'static str`, and keys of maps are not all text.
+trait Stored: Sized {
+    fn store(&self) -> Value;
+    fn load(value: &Value) -> Option<Self>;
+}
+
+/// As serde has them.
+macro_rules! plain {
+    ($($type:ty),*) => {$(
+        impl Stored for $type {
+            fn store(&self) -> Value {
+                self.serialize(serde_json::value::Serializer).expect("it is plain data")
+            }
+
+            fn load(value: &Value) -> Option<Self> {
+                Self::deserialize(value).ok()
+            }
+        }
+    )*};
+}
+
+/// Field by field. A field that is missing here does not compile.
+macro_rules! fields {
+    ($($type:ident { $($field:ident),* })*) => {$(
+        impl Stored for $type {
+            fn store(&self) -> Value {
+                Value::from_iter([$((stringify!($field), self.$field.store())),*])
+            }
+
+            fn load(value: &Value) -> Option<Self> {
+                Some($type { $($field: Stored::load(value.get(stringify!($field))?)?),* })
+            }
+        }
+    )*};
+}
+
+plain!(u64, Option<String>, Move);
+
+fields! {
+    Summary {
+        trials, failing, events, hash, properties, kinds, shortest, declared, records, silent, excused, quorum, transactions,
+        causes, attributed, unattributed, alone, coverage
+    }
+    Kind { trials, first }
+    Shortest { trials, steps, seed, file }
+    Count { begun, committed, aborted, struck }
+    Coverage { notes, decided, faults, moves }
+    Decided { rule, value }
+    Change { rule, from, to, source, since }
+}
+
+impl Stored for &'static str {
+    fn store(&self) -> Value {
+        Value::from(*self)
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        static NAMES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| {
+            let mut names: BTreeSet<&str> = note_names().chain([NEVER_ENDS, UNDECLARED_LOSS]).collect();
+            names.extend(PROPERTIES.iter().map(|property| property.name));
+            names.extend(DeclaredLoss::ALL.map(DeclaredLoss::name));
+            for rule in Rules::list() {
+                names.insert(rule.name);
+                names.extend(rule.values.iter().flat_map(|value| [value.name, value.source]));
+            }
+            names
+        });
+        NAMES.get(value.as_str()?).copied()
+    }
+}
+
+impl Stored for kafka::era::Release {
+    fn store(&self) -> Value {
+        self.to_string().into()
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        Some(Era::parse(value.as_str()?).ok()?.release)
+    }
+}
+
+impl Stored for FaultKind {
+    fn store(&self) -> Value {
+        self.name().into()
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        FaultKind::all().find(|kind| value == kind.name())
+    }
+}
+
+impl Stored for Cause {
+    fn store(&self) -> Value {
+        match self {
+            Cause::Rule(change) => json!(["rule", change.store()]),
+            Cause::Release(release) => json!(["release", release.store()]),
+            Cause::Known(name) => json!(["known", name]),
+        }
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        match value[0].as_str()? {
+            "rule" => Stored::load(&value[1]).map(Cause::Rule),
+            "release" => Stored::load(&value[1]).map(Cause::Release),
+            "known" => Known::named(value[1].as_str()?).map(|known| Cause::Known(known.name)),
+            _ => None,
+        }
+    }
+}
+
+impl<A: Stored, B: Stored> Stored for (A, B) {
+    fn store(&self) -> Value {
+        json!([self.0.store(), self.1.store()])
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        A::load(&value[0]).zip(B::load(&value[1]))
+    }
+}
+
+impl<T: Stored> Stored for Vec<T> {
+    fn store(&self) -> Value {
+        self.iter().map(T::store).collect()
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        value.as_array()?.iter().map(T::load).collect()
+    }
+}
+
+impl<K: Stored + Ord, V: Stored> Stored for BTreeMap<K, V> {
+    fn store(&self) -> Value {
+        self.iter().map(|(key, value)| json!([key.store(), value.store()])).collect()
+    }
+
+    fn load(value: &Value) -> Option<Self> {
+        value.as_array()?.iter().map(<(K, V)>::load).collect()
+    }
+}

@@ -1,0 +1,138 @@
+//! Which part of a search a process runs: as it is told, or as the scheduler that started it has numbered it.
+
+use std::fmt;
+
+/// A search is cut into so many parts at most.
+pub(super) const MOST_PARTS: u64 = 100_000;
+
+/// One of the parts of a search.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Part {
+    /// Which one, from 1.
+    pub number: u64,
+    /// How many there are.
+    pub of: u64,
+}
+
+/// A program that starts many jobs, and tells each one its index.
+struct Scheduler {
+    name: &'static str,
+    variable: &'static str,
+    /// The part that has this index, of so many.
+    number: fn(index: u64, of: u64) -> u64,
+}
+
+const SCHEDULERS: [Scheduler; 3] = [
+    Scheduler {
+        name: "a Kubernetes Indexed Job",
+        variable: "JOB_COMPLETION_INDEX",
+        number: |index, _| index.saturating_add(1),
+    },
+    // An array may begin at 0 or at 1. Its bounds say nothing: a task that is submitted again is an array of its own.
+    Scheduler {
+        name: "a Slurm array",
+        variable: "SLURM_ARRAY_TASK_ID",
+        number: |index, of| if index == 0 { of } else { index },
+    },
+    Scheduler { name: "GNU parallel", variable: "PARALLEL_SEQ", number: |index, _| index },
+];
+
+impl Part {
+    /// A search that is not cut.
+    pub const WHOLE: Part = Part { number: 1, of: 1 };
+
+    /// Reads `3/100`, or `auto/100`, for which it asks `environment` for the variables of schedulers.
+    ///
+    /// # Errors
+    /// What would be right.
+    pub fn read(text: &str, environment: &dyn Fn(&str) -> Option<String>) -> Result<Part, String> {
+        let (number, of) = text.split_once('/').ok_or("expected K/N, as in 3/100, or auto/N")?;
+        let of = of.trim().parse().ok().filter(|of| (1..=MOST_PARTS).contains(of));
+        let of = of.ok_or_else(|| format!("expected 1 to {MOST_PARTS} parts behind the slash"))?;
+        let part = |number| (1..=of).contains(&number).then_some(Part { number, of });
+        if number.trim() != "auto" {
+            let part = number.trim().parse().ok().and_then(part);
+            return part.ok_or_else(|| format!("expected a part from 1 to {of}, or auto, before the slash"));
+        }
+        let set = |scheduler: &'static Scheduler| Some((scheduler, environment(scheduler.variable)?));
+        match &SCHEDULERS.iter().filter_map(set).collect::<Vec<_>>()[..] {
+            [] => {
+                let all = SCHEDULERS.map(|one| format!("{} of {}", one.variable, one.name));
+                Err(format!(
+                    "none of these variables is set: {}; name the part, as in 1/{of}",
+                    all.join(", ")
+                ))
+            }
+            [(Scheduler { variable, number, .. }, index)] => {
+                let part = index.trim().parse().ok().and_then(|index| part(number(index, of)));
+                part.ok_or_else(|| {
+                    format!("{variable} is {index:?}, which is none of {of} parts; start {of} jobs")
+                })
+            }
+            [(one, _), (other, _), ..] => Err(format!(
+                "both {} and {} are set; name the part, as in 1/{of}",
+                one.variable, other.variable
+            )),
+        }
+    }
+
+    /// How many of the trials of the whole search are its own.
+    pub fn share_of(self, trials: u64) -> u64 {
+        trials.saturating_sub(self.number - 1).div_ceil(self.of)
+    }
+
+    /// Which trial of the whole search its own trial of this index is. Both count from 0.
+    pub fn in_whole(self, index: u64) -> u64 {
+        index * self.of + (self.number - 1)
+    }
+}
+
+impl fmt::Display for Part {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "part {} of {}", self.number, self.of)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_trial_belongs_to_one_part() {
+        for (trials, of) in [(10, 1), (10, 3), (10, 10), (3, 7), (3000, 100)] {
+            let own = |part: Part| (0..part.share_of(trials)).map(move |index| part.in_whole(index));
+            let mut all: Vec<u64> = (1..=of).flat_map(|number| own(Part { number, of })).collect();
+            all.sort_unstable();
+            assert_eq!(all, (0..trials).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn a_part_is_named_or_taken_from_one_scheduler() {
+        for (text, variables, expected) in [
+            ("3/10", "PARALLEL_SEQ=7", Ok(3)),
+            ("auto/10", "PARALLEL_SEQ=7", Ok(7)),
+            ("auto/10", "JOB_COMPLETION_INDEX=0", Ok(1)),
+            ("auto/10", "SLURM_ARRAY_TASK_ID=4", Ok(4)),
+            ("auto/10", "SLURM_ARRAY_TASK_ID=0", Ok(10)),
+            ("auto/10", "JOB_COMPLETION_INDEX=10", Err("none of 10 parts")),
+            ("auto/10", "PARALLEL_SEQ=x", Err("none of 10 parts")),
+            ("auto/10", "PARALLEL_SEQ=1 SLURM_ARRAY_TASK_ID=1", Err("both")),
+            ("auto/10", "", Err("none of these variables")),
+            ("0/10", "", Err("from 1 to 10")),
+            ("11/10", "", Err("from 1 to 10")),
+            ("1/0", "", Err("behind the slash")),
+            ("3", "", Err("K/N")),
+        ] {
+            let environment = |name: &str| {
+                let mut all = variables.split(' ').filter_map(|both| both.split_once('='));
+                all.find(|(known, _)| *known == name).map(|(_, value)| value.to_owned())
+            };
+            match (Part::read(text, &environment), expected) {
+                (Ok(part), Ok(number)) => assert_eq!(part, Part { number, of: 10 }),
+                (Err(said), Err(words)) => assert!(said.contains(words), "{said}"),
+                (read, _) => panic!("{text} with {variables}: {read:?}"),
+            }
+        }
+    }
+}

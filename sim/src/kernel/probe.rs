@@ -1,0 +1,122 @@
+//! What a run is doing at this moment, for somebody on another thread who looks now and then: `trial run --timings`.
+//!
+//! A run cannot time itself, since real clocks stand still inside its host. So it only says what it turns to, which is one store.
+
+use crate::world::nodes::Process;
+use kafka::messages::ApiKey;
+use kafka::node::Input;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+
+/// What the simulator does between the steps of nodes.
+#[derive(Copy, Clone)]
+pub(crate) enum Chore {
+    World,
+    Kernel,
+    Checks,
+    Story,
+    Scenario,
+    Audit,
+}
+
+const CHORES: [&str; 6] = [
+    "making and dropping the world",
+    "queue, network and hash",
+    "checks",
+    "recording the story",
+    "steps, workloads and conditions",
+    "the audit at the end",
+];
+const NODES: [&str; 7] =
+    ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
+/// Inputs that are no messages. A request and an answer of each API follow them.
+const PLAIN: [&str; 5] = ["starts", "timers", "commands", "watches", "connections"];
+const INPUTS: usize = PLAIN.len() + 2 * ApiKey::ALL.len();
+
+/// Where a run says what it does, and where the looks at it are counted.
+pub struct Probe {
+    now: AtomicUsize,
+    /// The chores, then each input of each kind of node.
+    counts: Vec<Counts>,
+}
+
+#[derive(Default)]
+struct Counts {
+    events: AtomicU64,
+    looks: AtomicU64,
+}
+
+/// One thing that runs have spent time on.
+#[derive(Clone, Debug)]
+pub struct Activity {
+    /// A kind of node, or Trial itself.
+    pub who: &'static str,
+    /// What it did, or what it was given.
+    pub what: String,
+    /// How many events these were; none of what Trial does itself.
+    pub events: u64,
+    /// How often a look found a run at it.
+    pub looks: u64,
+}
+
+impl Default for Probe {
+    fn default() -> Probe {
+        let counts = (0..CHORES.len() + NODES.len() * INPUTS).map(|_| Counts::default()).collect();
+        Probe { now: AtomicUsize::new(Chore::World as usize), counts }
+    }
+}
+
+impl Probe {
+    pub(crate) fn turns_to(&self, chore: Chore) {
+        self.now.store(chore as usize, Relaxed);
+    }
+
+    #[cold]
+    pub(crate) fn steps(&self, process: &Process, input: &Input) {
+        let node = match process {
+            Process::ZooKeeper(_) => 0,
+            Process::Broker(_) => 1,
+            Process::Controller(_) => 2,
+            Process::Producer(_) => 3,
+            Process::Consumer(_) => 4,
+            Process::Operator(_) => 5,
+            Process::Custom(_) => 6,
+        };
+        let request_of = |api: ApiKey| PLAIN.len() + 2 * api as usize;
+        let input = match input {
+            Input::Start => 0,
+            Input::Wake => 1,
+            Input::Command(_) => 2,
+            Input::Pushed { .. } => 3,
+            Input::Channel { .. } | Input::PeerGone { .. } | Input::Answer { answer: Err(_), .. } => 4,
+            Input::Request { request, .. } => request_of(request.api()),
+            Input::Answer { answer: Ok(response), .. } => {
+                request_of(response.api().expect("an answer is of an API")) + 1
+            }
+        };
+        let place = CHORES.len() + node * INPUTS + input;
+        self.counts[place].events.fetch_add(1, Relaxed);
+        self.now.store(place, Relaxed);
+    }
+
+    /// Counts what the run is doing now.
+    pub fn look(&self) {
+        self.counts[self.now.load(Relaxed)].looks.fetch_add(1, Relaxed);
+    }
+
+    /// All that has happened, or was seen.
+    pub fn activities(&self) -> Vec<Activity> {
+        let messages = ApiKey::ALL
+            .iter()
+            .flat_map(|api| ["requests", "answers"].map(|way| format!("{} {way}", api.name())));
+        let inputs = PLAIN.into_iter().map(str::to_owned).chain(messages);
+        let of_nodes = NODES.into_iter().flat_map(|who| inputs.clone().map(move |what| (who, what)));
+        let names = CHORES.into_iter().map(|what| ("Trial", what.to_owned())).chain(of_nodes);
+        let all = names.zip(&self.counts).map(|((who, what), Counts { events, looks })| Activity {
+            who,
+            what,
+            events: events.load(Relaxed),
+            looks: looks.load(Relaxed),
+        });
+        all.filter(|activity| activity.events + activity.looks > 0).collect()
+    }
+}
