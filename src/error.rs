@@ -97,6 +97,8 @@ errors! {
     RebalanceInProgress = 27, "REBALANCE_IN_PROGRESS", retriable: false, metadata: false;
     /// A commit does not fit one batch.
     InvalidCommitOffsetSize = 28, "INVALID_COMMIT_OFFSET_SIZE", retriable: false, metadata: false;
+    /// The log does not take a record with this timestamp.
+    InvalidTimestamp = 32, "INVALID_TIMESTAMP", retriable: false, metadata: false;
     /// The peer does not speak this version.
     UnsupportedVersion = 35, "UNSUPPORTED_VERSION", retriable: false, metadata: false;
     /// A topic of this name exists.

@@ -200,6 +200,26 @@ impl DataPlane {
         failed
     }
 
+    /// The same, but it breaks off after so many replicas: no fetcher starts, and no coordinator hears of it.
+    pub(in crate::broker) fn take_first_roles(
+        &mut self,
+        count: usize,
+        to_lead: &[LeaderAndIsrPartition],
+        to_follow: &[LeaderAndIsrPartition],
+        configs: &dyn ConfigRepository,
+        env: &mut Env<'_>,
+    ) {
+        to_lead.iter().for_each(|state| self.fetchers.remove(state.partition));
+        let leaders = count.min(to_lead.len());
+        self.make_leaders(&to_lead[..leaders], configs, env);
+        for state in &to_follow[..count - leaders] {
+            if self.replicas.metadata.live_broker(state.leader).is_some() {
+                // If the disk fails, the process ends.
+                let _ = self.replicas.make_follower(state, configs.topic_config(state.partition.topic), env);
+            }
+        }
+    }
+
     fn make_leaders(
         &mut self,
         states: &[LeaderAndIsrPartition],

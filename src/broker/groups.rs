@@ -282,7 +282,13 @@ impl DataPlane {
                 return;
             }
             for store in stores {
-                self.store_for(Owner::Groups, store, env);
+                let led = self.replicas.partition(store.partition).filter(|replica| replica.is_leader());
+                let stamps = led.is_some_and(|replica| replica.log.config().log_append_time);
+                if env.decide(self.era.rules.coordinator_timestamps, |rule| rule.are_refused(stamps)) {
+                    self.groups.make_mut().on_stored(store.ticket, Err(KafkaError::InvalidTimestamp), env);
+                } else {
+                    self.store_for(Owner::Groups, store, env);
+                }
             }
             for (ticket, result) in stored {
                 self.groups.make_mut().on_stored(ticket, result, env);

@@ -240,6 +240,12 @@ impl Broker {
     fn on_answer(&mut self, call: CallId, answer: Result<Response, Disconnected>, env: &mut Env<'_>) {
         match call.part() {
             TRANSACTIONS => self.data.on_transaction_answer(call, answer, env),
+            FETCHERS if matches!(answer, Ok(Response::ListOffsets(_))) => {
+                self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env);
+                if self.data.fetchers.is_exiting() {
+                    self.control.start_shutdown(&mut self.data, env);
+                }
+            }
             FETCHERS => self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env),
             _ => self.control.on_answer(call, answer, &mut self.data, env),
         }

@@ -14,6 +14,7 @@ const OF_TOPICS: &[(&str, &str)] = &[
     ("min.insync.replicas", "min.insync.replicas"),
     ("unclean.leader.election.enable", "unclean.leader.election.enable"),
     ("log.message.timestamp.type", "message.timestamp.type"),
+    ("log.message.timestamp.after.max.ms", "message.timestamp.after.max.ms"),
     ("log.cleanup.policy", "cleanup.policy"),
 ];
 

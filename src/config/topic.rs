@@ -1,11 +1,12 @@
 //! A topic's settings (`LogConfig`), and the broker's defaults for them, whose names differ (`log.segment.bytes`).
 //!
-//! Left out: retention by age and size, compaction, compression (a batch is opaque), limits on timestamps.
+//! Left out: retention by age and size, compaction, compression (a batch is opaque), limits on timestamps other
+//! than `message.timestamp.after.max.ms`.
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
 use crate::era::Era;
-use crate::time::Micros;
+use crate::time::{Micros, Timestamp};
 
 /// `cleanup.policy`: `delete`, `compact`, or both.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -39,6 +40,8 @@ pub struct TopicConfig {
     pub unclean_leader_election: bool,
     /// `message.timestamp.type` is LogAppendTime.
     pub log_append_time: bool,
+    /// `message.timestamp.after.max.ms`; `None` is no limit.
+    pub timestamp_after_max: Option<Micros>,
     /// What `cleanup.policy` says.
     pub cleanup: CleanupPolicy,
 }
@@ -55,6 +58,7 @@ settings! {
         min_insync_replicas: number("min.insync.replicas") else base.min_insync_replicas,
         unclean_leader_election: boolean("unclean.leader.election.enable") else base.unclean_leader_election,
         log_append_time: log_append_time("message.timestamp.type") else base.log_append_time,
+        timestamp_after_max: span_or_never("message.timestamp.after.max.ms") else base.timestamp_after_max,
         cleanup: cleanup_policy("cleanup.policy") else base.cleanup,
         ..
     }
@@ -72,6 +76,7 @@ settings! {
         min_insync_replicas: number("min.insync.replicas") else 1,
         unclean_leader_election: boolean("unclean.leader.election.enable") else false,
         log_append_time: log_append_time("log.message.timestamp.type") else false,
+        timestamp_after_max: span_or_never("log.message.timestamp.after.max.ms") else None,
         cleanup: cleanup_policy("log.cleanup.policy") else CleanupPolicy { delete: true, compact: false },
         ..
     }
@@ -84,6 +89,12 @@ impl TopicConfig {
     /// The first setting that cannot be.
     pub fn with(&self, era: &Era, settings: &[(String, String)]) -> Result<TopicConfig, ConfigError> {
         overlay(&Values::given(ConfigKind::Topic, era, settings)?, self)
+    }
+
+    /// Whether a leader whose clock shows `wall` refuses a record of this time (KIP-937).
+    pub fn is_too_far_ahead(&self, timestamp: Timestamp, wall: Timestamp) -> bool {
+        let exceeds = |limit: Micros| timestamp.0.abs_diff(wall.0) > limit.millis();
+        timestamp > wall && !self.log_append_time && self.timestamp_after_max.is_some_and(exceeds)
     }
 
     /// What a broker's settings say of topics that have none of their own.

@@ -224,6 +224,9 @@ impl KafkaController {
         self.channels.shutdown(w.env);
         self.batch.clear();
         self.rebalance_at = None;
-        self.context = Default::default();
+        let moves = std::mem::take(&mut self.context).being_reassigned;
+        if !moves.is_empty() && w.env.decide(self.era.rules.resigned_moves, |rule| rule.are_kept()) {
+            self.context.being_reassigned = moves;
+        }
     }
 }

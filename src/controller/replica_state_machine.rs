@@ -18,8 +18,7 @@
 //! - To `ReplicaDeletionStarted`: StopReplica with deletion. The rest is only noted in memory.
 //!
 //! Left out: what differs in small between releases: up to 1.0 a replica becoming new reads its leader from ZooKeeper
-//! instead of memory, up to 1.1 a replica whose partition never had a leader does not become offline, and up to 2.2
-//! only a replica whose deletion has started can become ineligible.
+//! instead of memory, and up to 2.2 only a replica whose deletion has started can become ineligible.
 
 use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
@@ -213,6 +212,9 @@ impl KafkaController {
         let has_leadership = |partition: &TopicPartition| self.context.leadership.contains_key(partition);
         let (with, without): (Vec<_>, Vec<_>) = partitions.into_iter().partition(has_leadership);
         for partition in without {
+            if !w.env.decide(self.era.rules.stateless_replica, |rule| rule.goes_offline()) {
+                break;
+            }
             self.set_replica_state(PartitionAndReplica { partition, replica: broker }, OfflineReplica, w);
         }
         self.next(vec![Step::Replicas(ReplicaStep::LeaveIsr(broker, with))]);

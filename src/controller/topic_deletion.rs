@@ -7,7 +7,7 @@
 //! 3. Its replicas go to `OfflineReplica` (StopReplica, and out of the ISR) and to `ReplicaDeletionStarted`
 //!    (StopReplica with deletion); those on dead brokers become ineligible, and with them the topic.
 //! 4. A broker that answers makes its replicas `ReplicaDeletionSuccessful`, or ineligible. When all are successful
-//!    the topic's znodes go.
+//!    the topic's znodes go, with two round trips for each.
 //! 5. A broker that comes back makes its topics eligible again.
 //!
 //! With `delete.topic.enable=false`, the default up to 0.11, the child is deleted and nothing else happens.
@@ -23,11 +23,9 @@ use super::{About, Event, KafkaController, PartitionStep, ReplicaStep, Step};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
-use crate::messages::zookeeper::{OpResult, ZkError};
+use crate::messages::zookeeper::{Op, OpResult, Path, ZkError};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{
-    DELETE_TOPICS, partition_path, partitions_path, state_path, topic_config_path, topic_path,
-};
+use crate::zookeeper::znode::{DELETE_TOPICS, topic_config_path, topic_path};
 use std::collections::BTreeSet;
 
 /// What is left to do to delete topics.
@@ -37,7 +35,7 @@ pub(super) enum DeletionStep {
     Look,
     /// They have been read.
     Listed,
-    /// These may not be deleted: their marks go.
+    /// These are deleted, or may not be: their marks go.
     Unmark(Vec<Topic>),
     /// Go on with whatever can be (`resumeDeletions`).
     Resume,
@@ -58,8 +56,12 @@ pub(super) enum DeletionStep {
     DeleteReplicas(Vec<Topic>),
     /// This topic's replicas are all gone: so goes the topic.
     Complete(Topic),
-    /// Delete its znodes.
-    DeleteZnodes(Topic),
+    /// Delete a znode with all below it (`deleteRecursive`): list its children.
+    ListTree(Path),
+    /// They have been listed.
+    TreeListed(Path),
+    /// Delete a znode without children.
+    DeleteZnode(Path),
     /// Its znodes are gone.
     Completed(Topic),
 }
@@ -93,10 +95,18 @@ impl KafkaController {
                 let replicas = self.context.replicas_in(topic, ReplicaState::ReplicaDeletionSuccessful);
                 self.next(vec![
                     Step::Replicas(ReplicaStep::Change(replicas, ReplicaState::NonExistentReplica)),
-                    Step::Deletion(DeletionStep::DeleteZnodes(topic)),
+                    Step::Deletion(DeletionStep::ListTree(topic_path(topic))),
+                    Step::Deletion(DeletionStep::DeleteZnode(topic_config_path(topic))),
+                    Step::Deletion(DeletionStep::Unmark(vec![topic])),
+                    Step::Deletion(DeletionStep::Completed(topic)),
                 ]);
             }
-            DeletionStep::DeleteZnodes(topic) => self.delete_znodes(topic, w),
+            DeletionStep::ListTree(path) => {
+                let list = Op::GetChildren { path: path.clone(), watch: false };
+                self.ask(vec![list], Step::Deletion(DeletionStep::TreeListed(path)), w);
+            }
+            DeletionStep::TreeListed(path) => self.delete_tree(path, &outcome[0]),
+            DeletionStep::DeleteZnode(path) => self.write(vec![calls::delete(path)], Step::Done, w),
             DeletionStep::Completed(topic) => self.context.remove_topic(topic),
         }
     }
@@ -256,17 +266,12 @@ impl KafkaController {
         self.next(steps);
     }
 
-    fn delete_znodes(&mut self, topic: Topic, w: &mut Work<'_, '_>) {
-        let partitions = self.context.partitions_of(topic);
-        let mut ops = Vec::new();
-        for partition in &partitions {
-            ops.push(calls::delete(state_path(*partition)));
-            ops.push(calls::delete(partition_path(*partition)));
-        }
-        ops.push(calls::delete(partitions_path(topic)));
-        ops.push(calls::delete(topic_path(topic)));
-        ops.push(calls::delete(topic_config_path(topic)));
-        ops.push(calls::delete(format!("{DELETE_TOPICS}/{topic}")));
-        self.write(ops, Step::Deletion(DeletionStep::Completed(topic)), w);
+    /// Children go first, one after the other: a controller that dies meanwhile leaves half a topic.
+    fn delete_tree(&mut self, path: Path, listed: &Result<OpResult, ZkError>) {
+        let children = calls::children(listed).iter();
+        let mut steps: Vec<_> =
+            children.map(|name| DeletionStep::ListTree(format!("{path}/{name}").into())).collect();
+        steps.extend(listed.is_ok().then_some(DeletionStep::DeleteZnode(path)));
+        self.next(steps.into_iter().map(Step::Deletion).collect());
     }
 }

@@ -6,8 +6,7 @@
 //!    `OnlinePartition` (leader and ISR are written, the replicas are told) and the replicas to `OnlineReplica`.
 //! 3. A topic's assignment that changes may have more partitions: they go the same way.
 //!
-//! Left out: partitions added to a topic that is being deleted are ignored, not taken out of its znode again
-//! (KAFKA-6612).
+//! Partitions that are added to a topic that is being deleted are not created (rule `late-partitions`).
 
 use super::calls::{self, Work};
 use super::election::Strategy;
@@ -15,8 +14,9 @@ use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{KafkaController, PartitionStep, ReplicaStep, Step};
 use crate::ids::{Topic, TopicPartition};
+use crate::messages::zookeeper::Op;
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{TOPICS, topic_path};
+use crate::zookeeper::znode::{TOPICS, ZnodeData, topic_path};
 use std::collections::BTreeSet;
 
 /// What is left to do about topics.
@@ -62,11 +62,29 @@ impl KafkaController {
             }
             TopicStep::PartitionsRead(topic) => {
                 // The znode of a topic that this event does not know yet belongs to a `TopicChange` behind it.
-                if self.context.topics.contains(&topic) && !self.context.is_queued_for_deletion(topic) {
+                if self.context.topics.contains(&topic) {
+                    if self.context.is_queued_for_deletion(topic) {
+                        return self.restore_assignment(topic, &outcome, w);
+                    }
                     let new = self.load_assignments(topic, &outcome[0]);
                     self.create_partitions(new);
                 }
             }
+        }
+    }
+
+    /// Takes new partitions out of the znode of a topic that is being deleted.
+    fn restore_assignment(&mut self, topic: Topic, read: &Outcome, w: &mut Work<'_, '_>) {
+        let Some((ZnodeData::Topic(found), _)) = calls::data(&read[0]) else { return };
+        let mut known = (**found).clone();
+        known.retain(|&partition, _| {
+            self.context.assignments.contains_key(&TopicPartition { topic, partition })
+        });
+        if known.len() < found.len()
+            && w.env.decide(self.era.rules.late_partitions, |rule| rule.are_taken_out())
+        {
+            let data = ZnodeData::Topic(known.into());
+            self.write(vec![Op::SetData { path: topic_path(topic), data, version: None }], Step::Done, w);
         }
     }
 

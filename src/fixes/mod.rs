@@ -111,6 +111,9 @@ reasons! {
     LiveSettings("live-settings"): "Settings of running brokers are changed without ZooKeeper only.",
     Mixed("mixed"): "No node changes its release during a run.",
     Migration("migration"): "The move from ZooKeeper is left out.",
+    NewCoordinator("new-coordinator"): "The group coordinator that 4.0 has brought is not built: here every release has the older one.",
+    Ensemble("ensemble"): "There is one ZooKeeper. It never loses its data, and ends a session in one step.",
+    NoCause("no-cause"): "No fault and no setting that exists here leads to it in a release that has the flaw.",
 }
 
 impl Fix {

@@ -109,7 +109,15 @@ impl Group {
         if !self.supports(&request.protocol_type, &request.protocols) {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
-        let id = generate_member_id(request, turn.env.entropy);
+        let id = match &request.instance {
+            Some(instance)
+                if turn.env.decide(turn.era.rules.static_member_id, |rule| rule.is_state_time()) =>
+            {
+                let since = self.state_since.ok_or(KafkaError::UnknownServerError)?;
+                format!("{instance}-{}", since.0).into()
+            }
+            _ => generate_member_id(request, turn.env.entropy),
+        };
         if let Some(old) = self.static_member(request.instance.as_ref()) {
             self.rejoin_static(asker, &old, &id, request, turn);
             return Ok(());

@@ -176,11 +176,30 @@ pub fn write_epochs(
     flush: DirectoryFlush,
     disk: &mut dyn Disk,
 ) -> Result<(), DiskError> {
+    replace(directory, super::leader_epochs::FILE_NAME, text_of_epochs(entries), flush, disk)
+}
+
+/// The same without any flush (rule `trimmed-epochs`): a power failure may leave half a file.
+pub(super) fn write_epochs_unflushed(
+    directory: &str,
+    entries: &[EpochEntry],
+    disk: &mut dyn Disk,
+) -> Result<(), DiskError> {
+    let path = format!("{directory}/{}", super::leader_epochs::FILE_NAME);
+    let temporary = format!("{path}.tmp");
+    let file = disk.open(&temporary, true)?;
+    disk.truncate(file, 0)?;
+    disk.append(file, crate::disk::Extent::plain(text_of_epochs(entries).into()))?;
+    disk.close(file);
+    disk.rename(&temporary, &path)
+}
+
+fn text_of_epochs(entries: &[EpochEntry]) -> String {
     let mut text = format!("0\n{}\n", entries.len());
     for entry in entries {
         let _ = writeln!(text, "{} {}", entry.epoch, entry.start);
     }
-    replace(directory, super::leader_epochs::FILE_NAME, text, flush, disk)
+    text
 }
 
 /// Puts a new content in the place of a file's, whole or not at all.

@@ -37,6 +37,7 @@ use crate::era::{Era, Release};
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::metadata::version::MetadataVersion;
 use crate::rules::clean_marker::CleanMarker;
+use crate::rules::deleted_directory::DeletedDirectory;
 use crate::rules::long_topic_name::LongTopicName;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
@@ -73,7 +74,8 @@ pub enum OpenError {
         /// Whom it names.
         found: Option<BrokerId>,
     },
-    /// A file is not what Kafka writes: the checkpoint of high watermarks, or something in this partition.
+    /// A file is not what Kafka writes: the checkpoint of high watermarks, a deleted directory, or something in this
+    /// partition.
     Malformed {
         /// Where.
         partition: Option<TopicPartition>,
@@ -109,6 +111,7 @@ pub struct LogManager {
     log_start_checkpoint: bool,
     topic_ids: bool,
     long_topic_name: LongTopicName,
+    deleted_directory: DeletedDirectory,
     /// Directories to delete, and when.
     deletions: Vec<(Time, String)>,
 }
@@ -134,6 +137,7 @@ impl LogManager {
             log_start_checkpoint: look_up(LOG_START_CHECKPOINT),
             topic_ids: look_up(TOPIC_IDS),
             long_topic_name: era.rules.long_topic_name,
+            deleted_directory: era.rules.deleted_directory,
             deletions: Vec::new(),
         };
         let is_new = manager.make_directory(disk)?;
@@ -213,10 +217,11 @@ impl LogManager {
         };
         let mut logs = Vec::new();
         for name in disk.list(&self.directory)? {
-            if disk.list(&self.path(&name)).is_err() {
-                continue;
-            }
+            let Ok(files) = disk.list(&self.path(&name)) else { continue };
             if name.ends_with("-delete") {
+                if !self.deleted_directory.loads(&name, &files) {
+                    return Err(OpenError::Malformed { partition: None });
+                }
                 self.deletions.push((now + DELETE_DELAY, self.path(&name)));
                 continue;
             }

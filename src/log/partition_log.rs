@@ -41,6 +41,7 @@ use crate::error::KafkaError;
 use crate::group::OFFSETS_TOPIC;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::rules::directory_flush::DirectoryFlush;
+use crate::rules::empty_segment::EmptySegment;
 use crate::rules::empty_transaction::EmptyTransaction;
 use crate::rules::epoch_entries::EpochEntries;
 use crate::rules::first_sequence::FirstSequence;
@@ -54,6 +55,9 @@ use crate::rules::producer_snapshot::ProducerSnapshot;
 use crate::rules::recovered_epochs::RecoveredEpochs;
 use crate::rules::recovered_point::RecoveredPoint;
 use crate::rules::remembered_batches::RememberedBatches;
+use crate::rules::rolled_producers::RolledProducers;
+use crate::rules::short_snapshot::ShortSnapshot;
+use crate::rules::trimmed_epochs::TrimmedEpochs;
 use crate::rules::truncation;
 use crate::time::{Time, Timestamp};
 use std::sync::Arc;
@@ -71,6 +75,10 @@ pub enum LogError {
     LargerThanSegment,
     /// A follower was given a batch that does not follow its log end.
     NotNext,
+    /// An empty segment had to be rolled (rule `empty-segment`).
+    SegmentExists,
+    /// A timestamp is further ahead than `message.timestamp.after.max.ms`.
+    InvalidTimestamp,
     /// An idempotent producer sends a batch again that the log has.
     Duplicate {
         /// The offset of its first record there.
@@ -159,6 +167,14 @@ pub struct LogRules {
     pub empty_transaction: EmptyTransaction,
     /// Rule `lost-segments`.
     pub lost_segments: LostSegments,
+    /// Rule `empty-segment`.
+    pub empty_segment: EmptySegment,
+    /// Rule `short-snapshot`.
+    pub short_snapshot: ShortSnapshot,
+    /// Rule `rolled-producers`.
+    pub rolled_producers: RolledProducers,
+    /// Rule `trimmed-epochs`.
+    pub trimmed_epochs: TrimmedEpochs,
     /// Rule `producer-snapshot`.
     pub producer_snapshot: ProducerSnapshot,
     /// Rule `follower-sequences`.
@@ -184,6 +200,10 @@ impl LogRules {
             marker_memory: era.rules.marker_memory,
             empty_transaction: era.rules.empty_transaction,
             lost_segments: era.rules.lost_segments,
+            empty_segment: era.rules.empty_segment,
+            short_snapshot: era.rules.short_snapshot,
+            rolled_producers: era.rules.rolled_producers,
+            trimmed_epochs: era.rules.trimmed_epochs,
             producer_snapshot: era.rules.producer_snapshot,
             follower_sequences: era.rules.follower_sequences,
             planted: era.rules.planted,
@@ -485,6 +505,9 @@ impl PartitionLog {
         if !counts || !create_time || !batch.is_valid() {
             return Err(LogError::Corrupt);
         }
+        if self.config.is_too_far_ahead(batch.header.max_timestamp, wall) {
+            return Err(LogError::InvalidTimestamp);
+        }
         if batch.size() > self.config.segment_bytes {
             return Err(LogError::LargerThanSegment);
         }
@@ -550,7 +573,7 @@ impl PartitionLog {
         if self.active.must_roll(&added, &self.config, now) {
             // The first offset in a compressed entry is not known: the log end is below it.
             let base = if entries[0].header.magic < 2 { self.end } else { first_offset };
-            self.roll(base, now, disk)?;
+            self.roll(base, &entries[0], now, disk)?;
         }
         let mut position = self.active.size as u32;
         let interval = self.config.index_interval_bytes;
@@ -571,8 +594,17 @@ impl PartitionLog {
         Ok(())
     }
 
-    fn roll(&mut self, base: Offset, now: Time, disk: &mut dyn Disk) -> Result<(), LogError> {
+    fn roll(
+        &mut self,
+        base: Offset,
+        first: &RecordBatch,
+        now: Time,
+        disk: &mut dyn Disk,
+    ) -> Result<(), LogError> {
         if self.active.size == 0 && self.active.base == base {
+            if self.rules.empty_segment.fails() {
+                return Err(LogError::SegmentExists);
+            }
             self.active = Segment::create(&self.directory, base, now, disk)?;
             return Ok(());
         }
@@ -580,7 +612,7 @@ impl PartitionLog {
         let next = Segment::create(&self.directory, base, now, disk)?;
         Arc::make_mut(&mut self.closed).push(self.active);
         self.active = next;
-        self.producers.take_snapshot(&self.directory, base, &self.rules, disk)?;
+        self.producers.take_snapshot_before(first, &self.directory, base, &self.rules, disk)?;
         self.flush_up_to(base, now, disk)
     }
 

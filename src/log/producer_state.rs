@@ -295,7 +295,7 @@ impl ProducerStates {
         (start, end): (Offset, Offset),
         rules: &LogRules,
         disk: &mut dyn Disk,
-    ) -> Result<Offset, DiskError> {
+    ) -> Result<Offset, LogError> {
         self.delete_snapshots(directory, |offset| offset > end || offset <= start, disk)?;
         self.producers = Arc::default();
         self.transactions = OpenTransactions::default();
@@ -304,7 +304,11 @@ impl ProducerStates {
             let length = disk.length(file) as usize;
             let bytes = disk.read(file, 0, length);
             disk.close(file);
-            if let Some(producers) = decode(&bytes?) {
+            let bytes = bytes?;
+            if rules.short_snapshot.fails() && is_short(&bytes) {
+                return Err(LogError::Corrupt);
+            }
+            if let Some(producers) = decode(&bytes) {
                 self.transactions = OpenTransactions::of(&producers);
                 self.producers = Arc::new(producers);
                 self.log_starts_at(start, rules);
@@ -335,6 +339,25 @@ impl ProducerStates {
         disk.close(file);
         self.snapshots.push(end);
         Ok(())
+    }
+
+    /// The same before `next` begins a new segment (rule `rolled-producers`).
+    pub(super) fn take_snapshot_before(
+        &mut self,
+        next: &RecordBatch,
+        directory: &str,
+        end: Offset,
+        rules: &LogRules,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        let known = Arc::clone(&self.producers);
+        let is_plain = next.header.attributes & TRANSACTIONAL == 0;
+        if rules.rolled_producers.is_ahead() && is_plain && known.contains_key(&next.header.producer_id) {
+            self.learn(next, rules);
+        }
+        let taken = self.take_snapshot(directory, end, rules, disk);
+        self.producers = known;
+        taken
     }
 
     /// Deletes snapshots.
@@ -389,6 +412,12 @@ fn marker(batch: &RecordBatch) -> Option<(bool, i32)> {
 const HEAD: usize = 10;
 /// Bytes of an entry.
 const ENTRY: usize = 46;
+
+/// Whether a snapshot ends before its last entry does.
+fn is_short(bytes: &[u8]) -> bool {
+    let Some(([.., a, b, c, d], entries)) = bytes.split_first_chunk::<HEAD>() else { return true };
+    entries.len() / ENTRY < u32::from_be_bytes([*a, *b, *c, *d]) as usize
+}
 
 /// A snapshot as Kafka writes it: version 1, the CRC32C of what follows it, and of each producer id, epoch, last
 /// sequence, last offset, offset delta, timestamp, the coordinator's epoch and the first offset of what is open.

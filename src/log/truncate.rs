@@ -13,6 +13,7 @@
 //! but no rule of a release ever cuts inside a batch.
 
 use super::batch::RecordBatch;
+use super::checkpoint;
 use super::partition_log::{LogError, PartitionLog};
 use super::segment::Segment;
 use crate::disk::Disk;
@@ -36,7 +37,7 @@ impl PartitionLog {
         if offset >= self.end {
             let trims = trim_epochs_at_end && !self.rules.planted.leaves_epochs();
             if trims && self.epochs.truncate_from_end(self.end) {
-                self.write_epochs(disk)?;
+                self.write_trimmed_epochs(disk)?;
             }
             return Ok(Vec::new());
         }
@@ -65,12 +66,19 @@ impl PartitionLog {
         self.recovery_point = self.recovery_point.min(offset);
         let one_more = i64::from(self.rules.planted.trims_epochs_one_short());
         if !self.rules.planted.leaves_epochs() && self.epochs.truncate_from_end(offset + one_more) {
-            self.write_epochs(disk)?;
+            self.write_trimmed_epochs(disk)?;
         }
         self.aborts.truncate(&self.directory, offset, disk)?;
         self.reload_producers(disk)?;
         assert!(self.start <= self.end, "a log does not begin behind its end");
         Ok(dropped)
+    }
+
+    fn write_trimmed_epochs(&self, disk: &mut dyn Disk) -> Result<(), LogError> {
+        match self.rules.trimmed_epochs.are_flushed() {
+            true => self.write_epochs(disk),
+            false => Ok(checkpoint::write_epochs_unflushed(&self.directory, self.epochs.entries(), disk)?),
+        }
     }
 
     /// Learns anew who has written what is in the log.
@@ -170,7 +178,7 @@ impl PartitionLog {
             self.start = offset;
             self.producers.log_starts_at(offset, &self.rules);
             if self.epochs.truncate_from_start(offset) {
-                self.write_epochs(disk)?;
+                self.write_trimmed_epochs(disk)?;
             }
         }
         Ok(())

@@ -43,6 +43,8 @@ notes! {
             /// Why, by Kafka's name.
             error: crate::error::KafkaError,
         },
+        /// Its ports are closed, and its shutdown never ends.
+        ShutdownHangs,
         /// Its log directory failed.
         LogDirectoryFailed,
     }

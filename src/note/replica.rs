@@ -106,6 +106,14 @@ notes! {
             /// Where the first one that is left begins.
             first: Offset,
         },
+        /// Its fetcher has given it up until the next election.
+        PartitionFailed,
+        /// It leads, and its high watermark lies below its log.
+        HighWatermarkLost,
+        /// The check for lagging followers has ended at it: a member of its ISR is not assigned.
+        LagCheckFailed,
+        /// Its log could not be created: the session expired while its settings were read.
+        SettingsUnread,
         /// The fetcher that served it has ended, and does nothing any more.
         FetcherEnded {
             /// From whom it fetched.

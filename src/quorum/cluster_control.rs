@@ -173,8 +173,10 @@ impl QuorumController {
             shutdown_offset: None,
         });
         (contact.last, contact.metadata_offset) = (env.now, request.metadata_offset);
-        if next == ControlState::ControlledShutdown && contact.shutdown_offset.is_none() {
-            contact.shutdown_offset = Some(end);
+        if next == ControlState::ControlledShutdown {
+            let goal =
+                env.decide(self.era.rules.shutdown_offset, |rule| rule.after(contact.shutdown_offset, end));
+            contact.shutdown_offset = Some(goal);
         }
         let state = BrokerState {
             is_caught_up,

@@ -34,7 +34,7 @@ mod topic_control;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
-use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
+use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
 use crate::messages::create_topics::CreateTopicsRequest;
@@ -99,6 +99,8 @@ pub struct QuorumController {
     waiting: VecDeque<Waiting>,
     tasks: Timers<Task>,
     registration: Registration,
+    /// Deleted topics with which new names still collide (rule `deleted-name`).
+    deleted_names: Vec<Topic>,
 }
 
 /// What is decided: records to write, and what to answer once they are committed.
@@ -126,6 +128,7 @@ impl QuorumController {
             waiting: VecDeque::new(),
             tasks: Timers::default(),
             registration: Registration::default(),
+            deleted_names: Vec::new(),
         }
     }
 
@@ -165,6 +168,7 @@ impl QuorumController {
             RaftEvent::Committed(batch) => self.on_committed(batch, env),
             RaftEvent::Snapshot { last, batches } => {
                 self.committed = image_of(batches);
+                self.deleted_names.clear();
                 self.see_registration();
                 (self.committed_to, self.changed_at) = (*last, *last);
                 self.snapshots.on_loaded(env.now);
@@ -181,7 +185,13 @@ impl QuorumController {
         assert_eq!(batch.header.base_offset, self.committed_to + 1, "each batch is committed once, in order");
         self.committed_to = batch.header.last_offset();
         for record in decode(batch) {
-            if self.committed.replay(&record) != Change::Nothing {
+            let change = self.committed.replay(&record);
+            if let Change::TopicRemoved(topic, _) = change
+                && env.decide(self.era.rules.deleted_name, |rule| rule.stays(topic.name()))
+            {
+                self.deleted_names.push(topic);
+            }
+            if change != Change::Nothing {
                 self.changed_at = self.committed_to;
             }
             if matches!(record, MetadataRecord::RegisterController(_)) {

@@ -1,7 +1,8 @@
 //! Controllers register, too (`ControllerRegistrationManager`, KIP-919): from `metadata.version` 3.7-IV0 on the active one knows which
 //! levels of features the others support, and raises none that one of them does not.
 //!
-//! Each process asks until its registration stands in the log. That of a controller that is gone for good stays there, and counts.
+//! Each process asks until its registration stands in the log (but see rule `late-registration`).
+//! That of a controller that is gone for good stays there, and counts.
 //!
 //! Left out: taking it away (KIP-1312, 4.4).
 
@@ -28,6 +29,8 @@ pub(super) struct Registration {
     /// Whether that stands in the log.
     is_there: bool,
     asks_again_at: Time,
+    /// Since when it has asked in vain.
+    asks_since: Option<Time>,
 }
 
 impl QuorumController {
@@ -35,12 +38,20 @@ impl QuorumController {
     pub(super) fn see_registration(&mut self) {
         let known = self.committed.controllers.get(&self.own).map(|known| known.incarnation);
         self.registration.is_there = known.is_some() && known == self.registration.incarnation;
+        if self.registration.is_there {
+            self.registration.asks_since = None;
+        }
     }
 
     /// Registers, unless that is done or not known yet.
     pub(super) fn register(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let is_due = !self.registration.is_there && self.registration.asks_again_at <= env.now;
         if !is_due || !self.committed.metadata_version().is_controller_registration_supported() {
+            return;
+        }
+        let waited = env.now.since(*self.registration.asks_since.get_or_insert(env.now));
+        if env.decide(self.era.rules.late_registration, |rule| rule.has_given_up(waited)) {
+            self.registration.asks_again_at = Time::NEVER;
             return;
         }
         let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));

@@ -47,8 +47,8 @@ impl QuorumController {
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
         }
-        let colliding =
-            self.state.topic_ids.keys().find(|other| topic_name::collide(topic.name(), other.name()));
+        let mut names = self.state.topic_ids.keys().chain(&self.deleted_names);
+        let colliding = names.find(|other| topic_name::collide(topic.name(), other.name()));
         if let Some(other) = colliding {
             return refuse(
                 KafkaError::InvalidTopic,

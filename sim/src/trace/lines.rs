@@ -254,6 +254,18 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let segments = if *count == 1 { "the segment" } else { "the segments" };
             plain(Zoom::Story, format!("{of}removes {segments} below offset {first} from its disk"))
         }
+        ReplicaNote::PartitionFailed => {
+            plain(Zoom::Story, format!("{of}STOPS copying: it cannot take its leader's answer"))
+        }
+        ReplicaNote::HighWatermarkLost => {
+            plain(Zoom::Story, format!("{of}CANNOT COMMIT: its old high watermark is not in its log"))
+        }
+        ReplicaNote::LagCheckFailed => {
+            plain(Zoom::Story, format!("{of}the check for lag FAILS: a member of the ISR is not assigned"))
+        }
+        ReplicaNote::SettingsUnread => {
+            plain(Zoom::Story, format!("{of}CANNOT create the log: ZooKeeper has not told its settings"))
+        }
         ReplicaNote::FetcherEnded { leader, .. } => {
             let leader = scene.broker(*leader);
             plain(Zoom::Story, format!("{of}its fetcher from {leader} ENDS: what came cannot be appended"))
@@ -448,6 +460,9 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
                 error.name(scene.era())
             ),
         ),
+        BrokerNote::ShutdownHangs => {
+            plain(Zoom::Story, "HANGS with closed ports: its shutdown and a fetcher wait for each other")
+        }
         BrokerNote::LogDirectoryFailed => plain(Zoom::Story, "its log directory FAILED"),
     }
 }

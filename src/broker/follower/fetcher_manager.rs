@@ -125,6 +125,11 @@ impl FetcherManager {
         });
     }
 
+    /// Whether a fetcher waits for the end of the process (rule `halting-follower`).
+    pub(in crate::broker) fn is_exiting(&self) -> bool {
+        self.fetchers.iter().any(|fetcher| fetcher.exits)
+    }
+
     /// Ends all fetchers: the broker stops.
     pub fn shut_down(&mut self, env: &mut Env<'_>) {
         for mut fetcher in self.fetchers.drain(..) {

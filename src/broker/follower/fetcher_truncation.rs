@@ -219,6 +219,10 @@ impl ReplicaFetcher {
             return;
         }
         match follower_out_of_range::decide(rule, listed, end, replica.log.config().unclean_leader_election) {
+            OutOfRange::Halt if env.decide(era.rules.halting_follower, |rule| rule.hangs()) => {
+                self.ended = true;
+                self.exits = true;
+            }
             OutOfRange::Halt => {
                 self.out_of_range.clear();
                 self.partitions = FetchStates::default();

@@ -42,6 +42,7 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(tp) else { return Ok(()) };
         // Most answers bring nothing for most of their partitions.
         if batches.is_empty()
+            && !partition.lost_high_watermark
             && partition.bounded(leader_high_watermark) == partition.high_watermark
             && !self.era.rules.planted.takes_any_high_watermark()
             && leader_log_start.is_none_or(|start| start <= partition.log.start_offset())
@@ -49,6 +50,7 @@ impl ReplicaManager {
             return self.end_log_work(Ok(()), env);
         }
         let partition = Arc::make_mut(partition);
+        partition.lost_high_watermark = false;
         let mut appended = Ok(());
         let mut count = 0;
         for batch in batches {
@@ -151,6 +153,7 @@ impl ReplicaManager {
     ) -> Result<(), LogError> {
         let Some(partition) = self.partitions.get_mut(tp).map(Arc::make_mut) else { return Ok(()) };
         let (from, start) = (partition.log.end_offset(), partition.log.start_offset());
+        partition.lost_high_watermark = self.era.rules.emptied_log.loses(partition.high_watermark, at);
         let cut = partition.log.truncate_to(start, true, &mut *env.disk).and_then(|dropped| {
             partition.log.truncate_fully_and_start_at(at, &mut *env.disk)?;
             Ok(dropped)

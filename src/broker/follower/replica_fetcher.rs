@@ -69,7 +69,9 @@ pub struct ReplicaFetcher {
     has_asked: bool,
     asleep: Option<Asleep>,
     /// Its thread has ended: it keeps its partitions and does nothing for them any more.
-    ended: bool,
+    pub(in crate::broker) ended: bool,
+    /// Its thread waits for the end of the process, and holds its lock (rule `halting-follower`).
+    pub(in crate::broker) exits: bool,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -142,6 +144,7 @@ impl ReplicaFetcher {
             has_asked: false,
             asleep: None,
             ended: false,
+            exits: false,
         }
     }
 
@@ -543,6 +546,11 @@ impl ReplicaFetcher {
                         diverged.push((partition, found));
                         continue;
                     }
+                    if found.is_some() && fetched.log_start_offset > Some(offset) {
+                        env.note(|| Note::Ruled(Decided::by(era.rules.divergence_below_start)));
+                        self.give_up(partition, env);
+                        continue;
+                    }
                     let appended = self.append(*state, fetched, era, replicas, env);
                     if self.ended {
                         break;
@@ -610,7 +618,11 @@ impl ReplicaFetcher {
             }
             Err(LogError::Corrupt) => false,
             Err(
-                LogError::NotNext | LogError::TooLarge | LogError::LargerThanSegment | LogError::Sequence(_),
+                LogError::NotNext
+                | LogError::SegmentExists
+                | LogError::TooLarge
+                | LogError::LargerThanSegment
+                | LogError::Sequence(_),
             ) if rule.ends_fetcher() => {
                 let (leader, decided) = (self.leader, Decided::by(rule));
                 let note = ReplicaNote::FetcherEnded { leader, decided };
@@ -618,12 +630,17 @@ impl ReplicaFetcher {
                 self.ended = true;
                 true
             }
-            // The partition has failed: nothing more until the controller speaks.
             Err(_) => {
-                self.partitions.remove(state.partition);
+                self.give_up(state.partition, env);
                 true
             }
         }
+    }
+
+    /// The partition has failed: nothing more until the controller speaks.
+    fn give_up(&mut self, partition: TopicPartition, env: &mut Env<'_>) {
+        self.partitions.remove(partition);
+        env.note(|| Note::Replica(partition, ReplicaNote::PartitionFailed));
     }
 
     pub(in crate::broker) fn on_fenced(

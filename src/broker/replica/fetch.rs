@@ -27,8 +27,8 @@
 //! A request of a fetch session is made whole first, and what is no news is taken out of its answer
 //! (`fetch_sessions.rs`).
 //!
-//! Left out: throttling, the early answer to a fetch that reads an older segment. A failed fetch does not reset what the leader knows of its follower, as it does up to 2.3;
-//! the high watermark is looked at only if the follower's position has moved, as from 2.4 on (KAFKA-8841).
+//! Left out: throttling, the early answer to a fetch that reads an older segment. The high watermark is looked at
+//! only if the follower's position has moved, as from 2.4 on (KAFKA-8841).
 
 use crate::broker::fetch_sessions::{Asked, FetchContext, FetchSession};
 use crate::broker::partition::Partition;
@@ -47,7 +47,7 @@ use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::earliest_epoch;
 use crate::rules::preferred_replica::Candidate;
 use crate::rules::unassigned_replica::Stranger;
-use crate::time::{Micros, Timestamp};
+use crate::time::Micros;
 use std::sync::Arc;
 
 /// A fetch, parked or not.
@@ -208,6 +208,10 @@ impl ReplicaManager {
             TakenIn::Nothing => false,
         };
         match answer {
+            Some(mut answer) if rose && self.era.rules.raising_fetch.tells_raised() => {
+                self.tell_raised(&mut answer, env);
+                self.respond(&fetch, answer, env);
+            }
             Some(answer) => self.respond(&fetch, answer, env),
             None if rose && self.may_be_answered(&fetch, fetch.asked.partitions[0].partition, env) => {
                 self.answer_fetch(&fetch, env)
@@ -331,10 +335,10 @@ impl ReplicaManager {
         }
         let log_end = partition.log.end_offset();
         let log_start = partition.log.start_offset();
-        if asked.fetch_offset < log_start {
+        let diverging = self.divergence(partition, asked)?;
+        if asked.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some()) {
             return Err(KafkaError::OffsetOutOfRange);
         }
-        let diverging = self.divergence(partition, asked)?;
         if diverging.is_none() && asked.fetch_offset > log_end {
             return Err(KafkaError::OffsetOutOfRange);
         }
@@ -586,7 +590,10 @@ impl ReplicaManager {
         for Found { place, look } in found {
             let asked = &fetch.asked.partitions[*place];
             let tp = asked.partition;
-            let Ok(look) = look else { continue };
+            let Ok(look) = look else {
+                self.on_refused(tp, follower, env);
+                continue;
+            };
             let heard_before = self.fetch_sessions.heard_before(fetch.context, *place);
             let deletes = self.deletes.is_watched(tp);
             let low_watermark = deletes.then(|| self.low_watermark(tp));
@@ -635,25 +642,6 @@ impl ReplicaManager {
         if self.config.rack_aware_reads {
             self.take_in_heard();
         }
-    }
-
-    /// Writes down which followers were there, before somebody wants to know, or their replicas get another role.
-    pub(in crate::broker) fn take_in_heard(&mut self) {
-        if !self.fetch_sessions.has_heard() {
-            return;
-        }
-        for (tp, follower, at) in self.fetch_sessions.take_heard() {
-            let leader = self.partition_mut(tp).and_then(Partition::leader_mut);
-            if let Some(remote) = leader.and_then(|leader| leader.follower_mut(follower)) {
-                remote.fetched_again(at);
-            }
-        }
-    }
-
-    /// When a follower last fetched from a partition that this broker leads.
-    pub(in crate::broker) fn last_fetch(&self, tp: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
-        let remote = self.partition(tp)?.leader()?.follower(follower)?;
-        self.fetch_sessions.last_heard(tp, follower).or(remote.last_fetch)
     }
 }
 

@@ -143,7 +143,18 @@ impl ReplicaManager {
             let rule = self.era.rules.isr_shrink;
             let Some(partition) = self.partition(tp) else { continue };
             let Some(leader) = partition.leader() else { continue };
-            let lagging = leader.lagging(rule, partition.log.end_offset(), env.wall, lag);
+            let end = partition.log.end_offset();
+            let mut lagging = leader.lagging(rule, end, env.wall, lag);
+            let is_checked = |member: BrokerId| leader.pending.is_none() && leader.isr.contains(&member);
+            for member in leader.unassigned.iter().filter(|member| is_checked(member.broker)) {
+                let lags = rule.lags(member.log_end, end, member.caught_up_lately(env.wall, lag));
+                let Some(leaves) = env.decide(self.era.rules.unassigned_member, |rule| rule.leaves(lags))
+                else {
+                    env.note(|| Note::Replica(tp, ReplicaNote::LagCheckFailed));
+                    return self.isr_writes.round.clear();
+                };
+                lagging.extend(leaves.then_some(member.broker));
+            }
             if lagging.is_empty() || self.era.rules.planted.keeps_laggards() {
                 continue;
             }

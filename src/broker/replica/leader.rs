@@ -30,6 +30,8 @@ pub struct LeaderState {
     pub pending: Option<IsrProposal>,
     /// The other assigned replicas, in the order of the assignment.
     pub followers: Vec<RemoteReplica>,
+    /// Those that were in the ISR and not assigned when the epoch began, as they were known last.
+    pub(super) unassigned: Vec<RemoteReplica>,
 }
 
 /// A proposed ISR.
@@ -119,6 +121,11 @@ impl RemoteReplica {
         self.fetched(self.log_end, self.log_start, self.leader_end_at_last_fetch, now);
     }
 
+    /// Where its log ends is unknown again. When it was last caught up stays known.
+    pub(super) fn forget_position(&mut self) {
+        *self = RemoteReplica { last_caught_up: self.last_caught_up, ..RemoteReplica::new(self.broker) };
+    }
+
     /// Whether it had everything at some time within `lag` before `now`.
     pub fn caught_up_lately(&self, now: Timestamp, lag: Micros) -> bool {
         self.last_caught_up.is_some_and(|at| now.0.saturating_sub(at.0) <= lag.millis() as i64)
@@ -155,7 +162,13 @@ impl LeaderState {
             }
             follower
         });
-        LeaderState { epoch_start, isr: isr.to_vec(), pending: None, followers: followers.collect() }
+        let unassigned =
+            isr.iter().filter(|member| **member != own && !replicas.contains(member)).map(|member| {
+                let known = before.and_then(|before| before.follower(*member));
+                known.copied().unwrap_or_else(|| RemoteReplica::new(*member))
+            });
+        let (followers, unassigned) = (followers.collect(), unassigned.collect());
+        LeaderState { epoch_start, isr: isr.to_vec(), pending: None, followers, unassigned }
     }
 
     /// A follower, if it is assigned.

@@ -9,6 +9,7 @@ pub mod isr_change;
 pub mod leader;
 pub mod list_offsets;
 pub mod partition;
+mod positions;
 pub mod produce;
 pub mod purgatory;
 pub mod replica_manager;

@@ -29,6 +29,8 @@ pub struct Partition {
     pub log: PartitionLog,
     /// Its high watermark: never above the log's end.
     pub high_watermark: Offset,
+    /// Whether Kafka's lies below the log, so that a leader cannot raise it (rule `emptied-log`).
+    pub(in crate::broker) lost_high_watermark: bool,
     /// The leader epoch it is in; [`LeaderEpoch::NONE`] until the controller has spoken.
     pub leader_epoch: LeaderEpoch,
     /// The epoch of the controller that decided so; an ISR change carries it on.
@@ -67,6 +69,7 @@ impl Partition {
             tp,
             log,
             high_watermark: Offset::ZERO,
+            lost_high_watermark: false,
             leader_epoch: LeaderEpoch::NONE,
             controller_epoch: ControllerEpoch(0),
             zk_version: ZkVersion(0),

@@ -343,6 +343,10 @@ impl ReplicaManager {
             let note = ReplicaNote::BecameLeader { epoch, isr, log_end_offset: epoch_start, high_watermark };
             Note::Replica(tp, note)
         });
+        if partition.lost_high_watermark {
+            env.note(|| Note::Ruled(Decided::by(self.era.rules.emptied_log)));
+            env.note(|| Note::Replica(tp, ReplicaNote::HighWatermarkLost));
+        }
         env.mark(tp);
         self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
         if entered.is_err() {
@@ -555,7 +559,7 @@ impl ReplicaManager {
         let to = leader.high_watermark(by, end, env.wall, lag, may_enter);
         let from = partition.high_watermark;
         assert!(to <= end, "{tp}: nothing is committed that the leader does not have");
-        if to <= from {
+        if to <= from || partition.lost_high_watermark {
             if to < from && rules.planted.lets_high_watermark_fall() {
                 let partition = Arc::make_mut(partition);
                 partition.high_watermark = partition.bounded(to);
@@ -661,7 +665,8 @@ impl ReplicaManager {
             LogError::Corrupt => KafkaError::CorruptMessage,
             LogError::TooLarge => KafkaError::MessageTooLarge,
             LogError::LargerThanSegment => KafkaError::RecordListTooLarge,
-            LogError::NotNext => KafkaError::UnknownServerError,
+            LogError::InvalidTimestamp => KafkaError::InvalidTimestamp,
+            LogError::NotNext | LogError::SegmentExists => KafkaError::UnknownServerError,
             LogError::Duplicate { .. } => KafkaError::DuplicateSequenceNumber,
             LogError::Sequence(error) => error,
             LogError::Disk(_) => {

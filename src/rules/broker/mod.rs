@@ -2,7 +2,9 @@
 
 pub mod broker_epoch;
 pub mod clean_marker;
+pub mod deleted_directory;
 pub mod directory_flush;
+pub mod empty_segment;
 pub mod failed_recovery;
 pub mod index_entry;
 pub mod leaderless_checkpoint;
@@ -17,7 +19,11 @@ pub mod producer_id_source;
 pub mod producer_snapshot;
 pub mod recovered_epochs;
 pub mod recovered_point;
+pub mod rolled_producers;
+pub mod short_snapshot;
 pub mod shutdown_controller;
 pub mod startup_order;
 pub mod stop_replica;
 pub mod stopped_replica;
+pub mod trimmed_epochs;
+pub mod unread_settings;

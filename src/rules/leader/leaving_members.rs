@@ -7,8 +7,7 @@
 //! of the same state, and lets such members leave the ISR; the high watermark no release with ZooKeeper mends. A KRaft
 //! controller changes both in one record.
 //!
-//! Left out: that the leader, looking for members that lag, itself takes them out of the ISR up to 2.3 and from 3.0 on; in
-//! between it stumbles over them, and looks at no other partition this time.
+//! Rule `unassigned-member` says whether the leader itself takes them out of the ISR.
 
 use crate::era::Release;
 use crate::ids::BrokerId;

@@ -2,6 +2,7 @@
 
 pub mod barred_follower;
 pub mod deletion_policy;
+pub mod divergence_below_start;
 pub mod empty_transaction;
 pub mod end_offset;
 pub mod expired_isr_write;
@@ -21,9 +22,12 @@ pub mod marker_memory;
 pub mod not_hosted;
 pub mod offset_by_time;
 pub mod preferred_replica;
+pub mod raising_fetch;
 pub mod reelected_leader;
+pub mod refused_follower;
 pub mod session_epochs;
 pub mod session_order;
 pub mod stale_high_watermark;
+pub mod unassigned_member;
 pub mod unassigned_replica;
 pub mod unheard_answer;

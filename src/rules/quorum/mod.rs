@@ -3,6 +3,7 @@
 pub mod begin_quorum_epoch;
 pub mod check_quorum;
 pub mod commit_news;
+pub mod deleted_name;
 pub mod deleted_settings;
 pub mod eligible_replicas;
 pub mod empty_follower;
@@ -12,9 +13,11 @@ pub mod heartbeat_retry;
 pub mod isr_from_log;
 pub mod isr_order;
 pub mod last_known_leader;
+pub mod late_registration;
 pub mod leaderless_voter;
 pub mod left_out;
 pub mod lost_election;
+pub mod lost_heartbeat;
 pub mod new_directory;
 pub mod oversized_change;
 pub mod periodic_elections;
@@ -22,9 +25,11 @@ pub mod planted;
 pub mod pre_vote;
 pub mod quorum_failure;
 pub mod reassignment_end;
+pub mod shutdown_offset;
 pub mod snapshot_flush;
 pub mod stale_brokers;
 pub mod starting_broker;
+pub mod stopping_leader;
 pub mod stray_replicas;
 pub mod topic_records;
 pub mod unclean_election;
@@ -61,6 +66,11 @@ pub fn names() -> Vec<&'static str> {
         oversized_change::OversizedChange::NAME,
         fixed_voters::FixedVoters::NAME,
         starting_broker::StartingBroker::NAME,
+        stopping_leader::StoppingLeader::NAME,
+        shutdown_offset::ShutdownOffset::NAME,
+        deleted_name::DeletedName::NAME,
+        lost_heartbeat::LostHeartbeat::NAME,
+        late_registration::LateRegistration::NAME,
         planted::PlantedInQuorum::NAME,
         eligible_replicas::EligibleReplicas::NAME,
     ]

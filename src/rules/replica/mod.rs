@@ -3,6 +3,7 @@
 pub mod batch_below_start;
 pub mod diverging_fetch;
 pub mod earliest_epoch;
+pub mod emptied_log;
 pub mod empty_epoch_cache;
 pub mod epoch_cache;
 pub mod epoch_entries;
@@ -11,6 +12,7 @@ pub mod failed_fetch;
 pub mod fenced_follower;
 pub mod follower_out_of_range;
 pub mod follower_sequences;
+pub mod halting_follower;
 pub mod high_watermark_before_cut;
 pub mod oversized_batch;
 pub mod overtaken_follower;

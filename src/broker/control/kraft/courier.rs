@@ -36,6 +36,8 @@ struct Errand<T> {
     what_for: T,
     /// Then it is given up.
     until: Time,
+    /// How long its answer is waited for once it is sent, if not as long as any other.
+    timeout: Option<Micros>,
 }
 
 /// Why there is no answer.
@@ -61,7 +63,12 @@ impl<T> Courier<T> {
 
     /// Asks, until an answer comes or this moment.
     pub fn ask(&mut self, request: Request, what_for: T, until: Time) {
-        self.queue.push_back(Errand { request, what_for, until });
+        self.queue.push_back(Errand { request, what_for, until, timeout: None });
+    }
+
+    /// The same, but a request that was sent is given up only with its connection, after `timeout`.
+    pub fn ask_within(&mut self, request: Request, what_for: T, until: Time, timeout: Micros) {
+        self.queue.push_back(Errand { request, what_for, until, timeout: Some(timeout) });
     }
 
     /// Sends what can be sent, to whoever is the active controller.
@@ -80,7 +87,11 @@ impl<T> Courier<T> {
         match readiness {
             Readiness::Ready => {
                 let version = network.version(route, next.request.api()).expect("a controller knows it");
-                self.in_flight = Some(network.send(route, version, next.request.clone(), true, env));
+                let request = next.request.clone();
+                self.in_flight = Some(match next.timeout {
+                    None => network.send(route, version, request, true, env),
+                    timeout => network.send_within(route, version, request, timeout, env),
+                });
             }
             Readiness::NotBefore(at) => self.not_before = at,
             Readiness::Waiting => {}
@@ -104,30 +115,27 @@ impl<T> Courier<T> {
         }
     }
 
+    fn gives_up_at(&self) -> Option<Time> {
+        let next = self.queue.front()?;
+        Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
+    }
+
     /// What has taken too long.
     pub fn give_up(&mut self, now: Time) -> Option<(T, GivenUp)> {
-        let errand = self.queue.pop_front_if_late(now)?;
+        if self.gives_up_at()? > now {
+            return None;
+        }
+        let errand = self.queue.pop_front()?;
         self.in_flight = None;
         Some((errand.what_for, GivenUp))
     }
 
     /// When it next has something to do without an event.
     pub fn deadline(&self) -> Option<Time> {
-        let next = self.queue.front()?;
+        let until = self.gives_up_at()?;
         let waits = self.in_flight.is_some() || self.is_connecting;
         let sends = if waits { Time::NEVER } else { self.not_before };
-        Some(sends.min(next.until)).filter(|at| *at != Time::NEVER)
-    }
-}
-
-/// Takes the first if its time is over.
-trait PopLate<T> {
-    fn pop_front_if_late(&mut self, now: Time) -> Option<Errand<T>>;
-}
-
-impl<T> PopLate<T> for VecDeque<Errand<T>> {
-    fn pop_front_if_late(&mut self, now: Time) -> Option<Errand<T>> {
-        if self.front()?.until <= now { self.pop_front() } else { None }
+        Some(sends.min(until)).filter(|at| *at != Time::NEVER)
     }
 }
 

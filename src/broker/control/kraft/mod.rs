@@ -483,7 +483,12 @@ impl KRaftControl {
             .rules
             .heartbeat_retry
             .patience(config.broker_heartbeat_interval, config.broker_session_timeout);
-        self.heartbeats.ask(request, (), env.now + patience);
+        let (tries, timeout) = self.era.rules.lost_heartbeat.limits(
+            patience,
+            config.broker_session_timeout,
+            config.request_timeout,
+        );
+        self.heartbeats.ask_within(request, (), env.now + tries, timeout);
     }
 
     fn create_internal_topic(&mut self, which: InternalTopic, data: &DataPlane, env: &mut Env<'_>) {

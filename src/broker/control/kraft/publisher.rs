@@ -178,7 +178,13 @@ impl KRaftControl {
         let is_own =
             |state: &LeaderAndIsrPartition| state.replicas.contains(&own) && !is_lost(state.partition);
         let own_states = states.into_iter().filter(is_own);
-        let (to_lead, to_follow): (Vec<_>, Vec<_>) = own_states.partition(|state| state.leader == own);
+        let (to_lead, mut to_follow): (Vec<_>, Vec<_>) = own_states.partition(|state| state.leader == own);
+        if data.is_shutting_down
+            && !to_follow.is_empty()
+            && env.decide(self.era.rules.stopping_leader, |rule| rule.leads_on())
+        {
+            to_follow.clear();
+        }
         let is_new = |state: &LeaderAndIsrPartition| data.replicas.partition(state.partition).is_none();
         let gains = starts || to_lead.iter().chain(&to_follow).any(is_new);
         if !to_lead.is_empty() || !to_follow.is_empty() {

@@ -144,6 +144,7 @@ impl ZooKeeperControl {
         if !self.lifecycle.is_running() {
             self.lifecycle.phase = Phase::Connecting;
         }
+        self.requests.on_session_expired(data.era.rules.unread_settings, env);
         self.carry_out_control(data, env);
         if self.lifecycle.controller_started {
             Arc::make_mut(&mut self.controller).on_session_expired(&mut self.session, env);

@@ -28,6 +28,7 @@ use crate::messages::update_metadata::{UpdateMetadataRequest, UpdateMetadataResp
 use crate::messages::{ApiKey, Request};
 use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note, ReplicaNote};
+use crate::rules::unread_settings::UnreadSettings;
 use crate::rules::{broker_epoch, stop_replica};
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -59,6 +60,8 @@ struct Waiting {
     request: Request,
     /// Settings that have to be read first; not known before its turn has come.
     missing: Option<BTreeSet<Topic>>,
+    /// Those that could not be read, because the session expired.
+    unread: BTreeSet<Topic>,
 }
 
 /// Who sent a control request, and for whom.
@@ -77,6 +80,16 @@ impl Control {
             controller_epoch: ControllerEpoch(0),
             last: CarriedOut::default(),
             waiting: VecDeque::new(),
+        }
+    }
+
+    /// The session has expired, perhaps while the first request waited for settings.
+    pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
+        if let Some(Waiting { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
+            && !missing.is_empty()
+            && !env.decide(rule, UnreadSettings::waits)
+        {
+            *unread = std::mem::take(missing);
         }
     }
 
@@ -105,7 +118,12 @@ impl ZooKeeperControl {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        self.requests.waiting.push_back(Waiting { reply_to, request, missing: None });
+        self.requests.waiting.push_back(Waiting {
+            reply_to,
+            request,
+            missing: None,
+            unread: BTreeSet::new(),
+        });
         self.carry_out_control(data, env);
     }
 
@@ -131,7 +149,9 @@ impl ZooKeeperControl {
             }
             let Some(ready) = self.requests.waiting.pop_front() else { return };
             let response = match ready.request {
-                Request::LeaderAndIsr(request) => self.on_leader_and_isr(request, data, env).into(),
+                Request::LeaderAndIsr(request) => {
+                    self.on_leader_and_isr(request, &ready.unread, data, env).into()
+                }
                 Request::StopReplica(request) => self.on_stop_replica(request, data, env).into(),
                 Request::UpdateMetadata(request) => self.on_update_metadata(request, data, env).into(),
                 other => unreachable!("{:?} is no control request", other.api()),
@@ -142,12 +162,14 @@ impl ZooKeeperControl {
 
     /// The topics whose settings have to be read before this request is carried out: those it makes a log of.
     fn unread_topics(&self, request: &LeaderAndIsrRequest, data: &DataPlane) -> BTreeSet<Topic> {
-        let creates = |state: &&LeaderAndIsrPartition| {
-            let own = state.replicas.contains(&data.config.id);
-            let hosted = data.replicas.partition(state.partition).is_some();
-            own && !(hosted && self.configs.get(state.partition.topic).is_some())
-        };
+        let creates = |state: &&LeaderAndIsrPartition| self.needs_settings(state, data);
         request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect()
+    }
+
+    fn needs_settings(&self, state: &LeaderAndIsrPartition, data: &DataPlane) -> bool {
+        let own = state.replicas.contains(&data.config.id);
+        let hosted = data.replicas.partition(state.partition).is_some();
+        own && !(hosted && self.configs.get(state.partition.topic).is_some())
     }
 
     /// Every reason to refuse a control request as a whole. One that is not refused has made its sender the controller.
@@ -182,6 +204,7 @@ impl ZooKeeperControl {
     fn on_leader_and_isr(
         &mut self,
         request: LeaderAndIsrRequest,
+        unread: &BTreeSet<Topic>,
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) -> LeaderAndIsrResponse {
@@ -208,6 +231,22 @@ impl ZooKeeperControl {
                 None if state.leader == data.config.id => to_lead.push(state),
                 None => to_follow.push(state),
             }
+        }
+        let fails = |state: &LeaderAndIsrPartition| {
+            unread.contains(&state.partition.topic) && self.needs_settings(state, data)
+        };
+        if let Some((done, state)) =
+            to_lead.iter().chain(&to_follow).enumerate().find(|(_, state)| fails(state))
+        {
+            env.note(|| Note::Replica(state.partition, ReplicaNote::SettingsUnread));
+            if data.era.rules.unread_settings.breaks_off() {
+                data.take_first_roles(done, &to_lead, &to_follow, &*self.configs, env);
+                let error = Some(KafkaError::UnknownServerError);
+                answers.iter_mut().for_each(|answer| answer.1 = error);
+                return LeaderAndIsrResponse { error, partitions: answers };
+            }
+            to_lead.retain(|state| !fails(state));
+            to_follow.retain(|state| !fails(state));
         }
         let failed = data.take_roles(&to_lead, &to_follow, &*self.configs, env);
         for (partition, error) in failed {
@@ -285,9 +324,11 @@ impl ZooKeeperControl {
     }
 }
 
-/// Whether a replica that the request changes is locked for an ISR change (up to 2.6, `leaderIsrUpdateLock`).
+/// Whether a replica that the request changes is locked for an ISR change (up to 2.6, `leaderIsrUpdateLock`), or a
+/// fetcher keeps its lock (rule `halting-follower`).
 fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
     match request {
+        Request::LeaderAndIsr(_) | Request::StopReplica(_) if data.fetchers.is_exiting() => true,
         Request::LeaderAndIsr(request) => {
             let accepted = |state: &&LeaderAndIsrPartition| validate_leader_and_isr(state, data).is_ok();
             let mut changed = request.partitions.iter().filter(accepted);

@@ -43,8 +43,14 @@ enum Step {
     FindingController(Ticket),
     FindingItsNode(Ticket),
     Asking,
-    BackingOff { until: Time },
-    ClosingSession { give_up: Time },
+    BackingOff {
+        until: Time,
+    },
+    ClosingSession {
+        give_up: Time,
+    },
+    /// It waits for a fetcher that waits for it (rule `halting-follower`).
+    Hanging,
 }
 
 impl Shutdown {
@@ -53,13 +59,13 @@ impl Shutdown {
         match self.step {
             Step::BackingOff { until } => Some(until),
             Step::ClosingSession { give_up } => Some(give_up),
-            Step::FindingController(_) | Step::FindingItsNode(_) | Step::Asking => None,
+            Step::FindingController(_) | Step::FindingItsNode(_) | Step::Asking | Step::Hanging => None,
         }
     }
 
     /// Whether requests are served no more.
     pub fn is_closing(&self) -> bool {
-        matches!(self.step, Step::ClosingSession { .. })
+        matches!(self.step, Step::ClosingSession { .. } | Step::Hanging)
     }
 }
 
@@ -182,6 +188,10 @@ impl ZooKeeperControl {
     }
 
     fn finish_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        if let Some(shutdown) = self.shutdown.as_mut().filter(|_| data.fetchers.is_exiting()) {
+            shutdown.step = Step::Hanging;
+            return env.note(|| Note::Broker(BrokerNote::ShutdownHangs));
+        }
         data.fetchers.shut_down(env);
         data.replicas.shut_down(env);
         self.session.close(env);
