@@ -46,6 +46,7 @@ use crate::rules::empty_transaction::EmptyTransaction;
 use crate::rules::epoch_entries::EpochEntries;
 use crate::rules::first_sequence::FirstSequence;
 use crate::rules::follower_sequences::FollowerSequences;
+use crate::rules::forgotten_batch::ForgottenBatch;
 use crate::rules::index_entry::IndexEntry;
 use crate::rules::lost_segments::LostSegments;
 use crate::rules::marker_memory::MarkerMemory;
@@ -175,6 +176,8 @@ pub struct LogRules {
     pub rolled_producers: RolledProducers,
     /// Rule `trimmed-epochs`.
     pub trimmed_epochs: TrimmedEpochs,
+    /// Rule `forgotten-batch`.
+    pub forgotten_batch: ForgottenBatch,
     /// Rule `producer-snapshot`.
     pub producer_snapshot: ProducerSnapshot,
     /// Rule `follower-sequences`.
@@ -204,6 +207,7 @@ impl LogRules {
             short_snapshot: era.rules.short_snapshot,
             rolled_producers: era.rules.rolled_producers,
             trimmed_epochs: era.rules.trimmed_epochs,
+            forgotten_batch: era.rules.forgotten_batch,
             producer_snapshot: era.rules.producer_snapshot,
             follower_sequences: era.rules.follower_sequences,
             planted: era.rules.planted,

@@ -197,6 +197,10 @@ impl ProducerStates {
         let last = known.batches.back().filter(|_| header.producer_epoch == known.epoch);
         let expected = last.map_or(0, |last| sequence_after(last.last_sequence, 1));
         if !of_coordinator && header.base_sequence != expected {
+            let oldest = last.and(known.batches.front()).map(|old| old.last_sequence - old.offset_delta);
+            if oldest.is_some_and(|oldest| rules.forgotten_batch.is_duplicate(batch.last_sequence, oldest)) {
+                return refuse(KafkaError::DuplicateSequenceNumber);
+            }
             let only_fenced = header.producer_epoch == known.epoch && last.is_none();
             return refuse(match only_fenced {
                 true => rules.first_sequence.after_a_marker(),

@@ -41,6 +41,7 @@ pub fn refused_before_append(error: KafkaError, acks: Acks) -> bool {
         | KafkaError::UnknownProducerId
         | KafkaError::InvalidProducerEpoch
         | KafkaError::InvalidRecord
+        | KafkaError::InvalidTimestamp
         | KafkaError::NotEnoughReplicas => true,
         KafkaError::NotLeaderOrFollower | KafkaError::UnknownTopicOrPartition => acks != Acks::All,
         _ => false,

@@ -180,6 +180,10 @@ impl Producer {
                         self.count_acked(&batch, offset);
                         self.deliver_acked(&batch, Some(offset), request.broker, env);
                     }
+                    Err(KafkaError::DuplicateSequenceNumber) => {
+                        self.count_acked(&batch, Offset::NONE);
+                        self.deliver_acked(&batch, None, request.broker, env);
+                    }
                     Err(error) => self.refused(batch, error, outcome.log_start_offset, request.broker, env),
                 }
             }

@@ -153,7 +153,7 @@ impl Sequences {
         let count = batch.records.count() as i64;
         let (tracked, after) = (self.tracks(batch), batch.sequence_after());
         let numbers = self.numbers(batch.partition);
-        numbers.last_offset = numbers.last_offset.max(Some(offset + (count - 1)));
+        numbers.last_offset = numbers.last_offset.max((offset != Offset::NONE).then(|| offset + (count - 1)));
         if tracked {
             numbers.acked = numbers.acked.max(after);
         }

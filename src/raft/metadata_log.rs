@@ -67,6 +67,7 @@ impl MetadataLog {
             max_message_bytes: u64::from(MAX_BATCH_SIZE),
             flush_messages: u64::MAX,
             flush_ms: None,
+            timestamp_after_max: None,
             ..defaults.clone()
         };
         let partition = MetadataLog::partition();

@@ -274,7 +274,8 @@ impl Ledger {
                         return Some(batch);
                     }
                     // An answer may be late: whoever gave it has cut the record by now, and follows another leader's.
-                    let own = there.filter(|batch| ghost.has_led(seen.node, batch.epoch));
+                    // Or it takes a record that it has cut for a duplicate, and another send stands there now.
+                    let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
                     let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch))
                 });
@@ -318,6 +319,10 @@ impl Ledger {
 
     /// A producer tells its application that a send is done which nobody answers.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
+        // A duplicate may be answered without an offset (rule `forgotten-batch`).
+        if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
+            return;
+        }
         let records = self.get(send).map_or(1, |entry| entry.count);
         self.unanswered.is_done(send, partition, records);
     }
@@ -502,7 +507,7 @@ impl Ledger {
         self.sends.iter()
     }
 
-    fn numbers(&self, producer: NodeId) -> bool {
+    pub(super) fn numbers(&self, producer: NodeId) -> bool {
         self.producers.get(&producer).is_some_and(|terms| terms.numbers)
     }
 

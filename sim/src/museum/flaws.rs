@@ -72,6 +72,11 @@ pub const FLAWS: &[Flaw] = &[
         Rule("preferred-replica", "in-sync-at-once"),
         "No consumer of a plan stands in a rack."
     ),
+    flaw!(
+        "fixes/snapshot-ahead-of-its-log",
+        Rule("rolled-producers", "as-the-log"),
+        "A leader must lose the first batch of a segment, and lead again before its producer has retried."
+    ),
     flaw!("truncation/epoch-that-is-gone", Never("position-validation")),
     flaw!(
         "rules/stale-epoch-answer",

@@ -6,6 +6,7 @@ use super::{Zoom, group_lines, quorum_lines, transaction_lines};
 use crate::world::nodes::Process;
 use kafka::command::Delivery;
 use kafka::ids::Offset;
+use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
 
 /// What a client notes, in words; none if nobody will look so closely.
@@ -148,7 +149,8 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match delivery {
         Delivery::Acked { send, base_offset, .. } => {
             // With `acks=0` nobody answers: the producer only knows that it is sent.
-            let done = if base_offset.is_some() { " acked" } else { " sent, acks=0" };
+            let waits = || scene.ledger.get(*send).is_some_and(|send| send.acks != Acks::None);
+            let done = if base_offset.is_some() || waits() { " acked" } else { " sent, acks=0" };
             match scene.name_of(*send) {
                 Some(name) => listed(Zoom::Story, "", name.to_string(), done),
                 None => {

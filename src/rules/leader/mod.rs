@@ -8,6 +8,7 @@ pub mod end_offset;
 pub mod expired_isr_write;
 pub mod fencing;
 pub mod follower_reads;
+pub mod forgotten_batch;
 pub mod high_watermark;
 pub mod high_watermark_after_shrink;
 pub mod isr_admission;

@@ -11,7 +11,7 @@ use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::{Delivery, SendId};
 use kafka::era::Release;
-use kafka::ids::{Offset, TopicPartition};
+use kafka::ids::{BrokerId, Offset, TopicPartition};
 use kafka::messages::produce::Acks;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -28,7 +28,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, broker } = delivery else { return };
-    let Some(offset) = base_offset else { return nowhere(*send, *partition, history, context) };
+    let Some(offset) = base_offset else { return nowhere(*send, *partition, *broker, history, context) };
     let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
     if entry.acks != Acks::All
         || ghost.committed_at(*offset).is_some()
@@ -50,10 +50,19 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     });
 }
 
-/// Only `acks=0` is told nothing of the place.
-fn nowhere(send: SendId, partition: TopicPartition, history: &History, context: &mut Context<'_>) {
+/// Only `acks=0` is told nothing of the place, and in two releases a duplicate (rule `forgotten-batch`).
+fn nowhere(
+    send: SendId,
+    partition: TopicPartition,
+    broker: BrokerId,
+    history: &History,
+    context: &mut Context<'_>,
+) {
     let (Some(ghost), Some(entry)) = (history.get(partition), context.ledger.get(send)) else { return };
-    if entry.acks == Acks::All {
+    let omits = |node| context.nodes.slot(node).era.rules.forgotten_batch.omits_offsets();
+    let may_be_duplicate =
+        || context.ledger.numbers(entry.producer) && context.nodes.broker_node(broker).is_some_and(omits);
+    if entry.acks == Acks::All && !may_be_duplicate() {
         let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
         context.find(&INFO, ghost, Offset::NONE, || {
             vec![format!(
