@@ -133,6 +133,7 @@ impl Rig {
         let result = act(&mut self.controller, &mut self.zk, &mut lent.env());
         for effect in lent.effects {
             match effect {
+                Effect::Note(note) if matches!(*note, Note::Ruled(_)) => {}
                 Effect::Note(note) => self.notes.push(shown(&note)),
                 Effect::Reply { response, .. } => self.replies.push(response),
                 other => self.to_do.push_back(other),

@@ -58,7 +58,7 @@ mod tests {
             let all = KafkaError::ALL.iter().filter(|error| refused_before_append(**error, acks));
             all.map(|error| error.code()).collect()
         };
-        assert_eq!(definite(Acks::All), [2, 10, 17, 18, 19, 21, 35, 42, 45, 47, 59, 76, 87]);
-        assert_eq!(definite(Acks::Leader), [2, 3, 6, 10, 17, 18, 19, 21, 35, 42, 45, 47, 59, 76, 87]);
+        assert_eq!(definite(Acks::All), [2, 10, 17, 18, 19, 21, 32, 35, 42, 45, 47, 59, 76, 87]);
+        assert_eq!(definite(Acks::Leader), [2, 3, 6, 10, 17, 18, 19, 21, 32, 35, 42, 45, 47, 59, 76, 87]);
     }
 }

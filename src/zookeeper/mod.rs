@@ -143,6 +143,11 @@ impl ZooKeeper {
         else {
             return Vec::new();
         };
+        // A move that the controller has written down ends even if an operator has asked for another that it has not read.
+        let is_ready = |broker| held.removing.contains(broker) || state.isr.contains(broker);
+        if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
+            return held.removing.clone();
+        }
         let moving = match self.get(znode::REASSIGN_PARTITIONS) {
             Some((ZnodeData::ReassignPartitions(moving), _)) => moving.get(&partition),
             _ => None,

@@ -184,6 +184,7 @@ fn every_field_is_made_by_its_default() {
             "min.insync.replicas" => broker.topic_defaults.min_insync_replicas.written(),
             "unclean.leader.election.enable" => broker.topic_defaults.unclean_leader_election.written(),
             "log.message.timestamp.type" => timestamp_type(broker.topic_defaults.log_append_time),
+            "log.message.timestamp.after.max.ms" => never(broker.topic_defaults.timestamp_after_max),
         };
         // The first four say nothing by default but through another setting, or are the broker's own.
         let others = ["broker.id", "log.roll.ms", "log.flush.interval.ms"];
@@ -202,6 +203,7 @@ fn every_field_is_made_by_its_default() {
             "min.insync.replicas" => topic.min_insync_replicas.written(),
             "unclean.leader.election.enable" => topic.unclean_leader_election.written(),
             "message.timestamp.type" => timestamp_type(topic.log_append_time),
+            "message.timestamp.after.max.ms" => never(topic.timestamp_after_max),
             "cleanup.policy" => policy(topic.cleanup),
         };
         complete(ConfigKind::Topic, &checked, &[]);

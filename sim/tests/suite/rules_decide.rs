@@ -233,8 +233,8 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("refused-join", &["after-back-off", "at-once"], NO_MEMBER),
     (
         "producer-snapshot",
-        &["written", "flushed"],
-        "a torn snapshot is passed over, and the log is read instead: nobody sees the difference but the disk",
+        &["flushed"],
+        "in those releases a torn snapshot is passed over, and the log is read instead: nobody sees the difference but the disk",
     ),
     (
         "failed-recovery",

@@ -343,7 +343,7 @@ const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "regressions",
         about: "what random runs have shown, and what once looked like a flaw of Kafka",
-        order: &["deleted-and-back", "last-words", "moved-away-and-back"],
+        order: &["deleted-and-back", "last-words", "moved-away-and-back", "move-that-nobody-reads"],
     },
 ];
 
