@@ -138,6 +138,11 @@ impl Broker {
         !self.control.is_running() && !self.control.is_closing() && self.control.refuses_while_starting()
     }
 
+    /// Whether it has closed its ports for good, and its process does not end (rule `halting-follower`).
+    pub fn hangs(&self) -> bool {
+        self.with_zookeeper().is_some_and(ZooKeeperControl::hangs)
+    }
+
     /// The epoch of the newest controller that it has listened to, in this life.
     pub fn obeyed_controller(&self) -> ControllerEpoch {
         self.control.obeyed_controller()

@@ -258,7 +258,6 @@ rules! {
     batch_below_start: batch_below_start::BatchBelowStart,
     failed_append: failed_append::FailedAppend,
     failed_fetch: failed_fetch::FailedFetch,
-    closing_fetcher: closing_fetcher::ClosingFetcher,
     oversized_batch: oversized_batch::OversizedBatch,
     follower_sequences: follower_sequences::FollowerSequences,
     deletion_policy: deletion_policy::DeletionPolicy,

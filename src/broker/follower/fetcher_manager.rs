@@ -117,19 +117,12 @@ impl FetcherManager {
     /// Ends the fetchers that have nothing to fetch.
     pub fn shut_down_idle(&mut self, env: &mut Env<'_>) {
         self.fetchers.retain_mut(|fetcher| {
-            let is_awaited = self.calls.era.rules.closing_fetcher.is_awaited() && fetcher.is_lingering();
-            let goes = fetcher.is_idle() && !is_awaited;
+            let goes = fetcher.is_idle();
             if goes {
                 fetcher.shut_down(env);
             }
             !goes
         });
-    }
-
-    /// Whether a fetcher that is to end still waits for its leader (rule `closing-fetcher`).
-    pub(in crate::broker) fn is_closing(&self) -> bool {
-        self.calls.era.rules.closing_fetcher.is_awaited()
-            && self.fetchers.iter().any(ReplicaFetcher::is_lingering)
     }
 
     /// Whether a fetcher waits for the end of the process (rule `halting-follower`).

@@ -173,12 +173,6 @@ impl ReplicaFetcher {
         self.partitions.is_empty() && !matches!(self.connection, Connection::Lost)
     }
 
-    /// Whether it has nothing to fetch any more, but still waits for its leader.
-    pub(super) fn is_lingering(&self) -> bool {
-        self.partitions.is_empty()
-            && (self.errand.is_some() || matches!(self.connection, Connection::Connecting { .. }))
-    }
-
     /// Takes a partition in, from the replica's state as it now is. Ends a sleep, once all that come together are in.
     pub fn add(
         &mut self,

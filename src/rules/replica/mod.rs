@@ -1,7 +1,6 @@
 //! What a replica decides that follows: where it cuts its log, and what it makes of its leader's answers.
 
 pub mod batch_below_start;
-pub mod closing_fetcher;
 pub mod diverging_fetch;
 pub mod earliest_epoch;
 pub mod emptied_log;

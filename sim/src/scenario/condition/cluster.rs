@@ -235,12 +235,13 @@ impl Claim<Role> for claim::Alive {
     }
 
     fn holds(whom: &Role, watch: &Watch<'_>) -> bool {
-        watch.look().find(whom).is_ok_and(|node| watch.look().runs(node))
+        watch.look().find(whom).is_ok_and(|node| watch.look().runs(node) && !watch.look().hangs(node))
     }
 
     fn what_is(whom: &Role, watch: &Watch<'_>) -> Vec<String> {
         let look = watch.look();
         vec![match look.find(whom) {
+            Ok(node) if look.hangs(node) => format!("{} hangs in its shutdown", watch.world.nodes.name(node)),
             Ok(node) => {
                 format!("{} is {}", watch.world.nodes.name(node), if look.runs(node) { "up" } else { "down" })
             }

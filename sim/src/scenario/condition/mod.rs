@@ -133,7 +133,7 @@ conditions! {
     State(StateIs) = "state";
     /// Whether a node has a session with ZooKeeper; without it, whether the broker is unfenced.
     SessionOf(SessionIs) = "session_of";
-    /// A node's process runs.
+    /// A node's process runs, and does not hang in its shutdown.
     Alive(Role) = "alive";
     /// The longest that anybody has waited for an acknowledgement from a partition.
     Waited(WaitIs) = "waited";
@@ -168,7 +168,6 @@ impl Condition {
         let is_counted = |role: &Role| *role != Role::Controller;
         match self {
             Condition::Acked(_) | Condition::Failed(_) => true,
-            Condition::Alive(role) => is_counted(role),
             Condition::Leader(leader) => leader.is.iter().all(is_counted),
             Condition::Isr(isr) => isr.is.0.iter().all(is_counted),
             Condition::Replica(is) => {

@@ -24,6 +24,11 @@ impl<'a> Look<'a> {
         self.0.nodes.slot(node).status != Status::Down
     }
 
+    /// Whether it is a broker that hangs in its shutdown.
+    pub fn hangs(self, node: NodeId) -> bool {
+        self.0.nodes.broker(node).is_some_and(|broker| broker.hangs())
+    }
+
     /// A partition's state, as the cluster has agreed on it.
     pub fn state(self, partition: TopicPartition) -> Option<(&'a PartitionState, ZkVersion)> {
         self.0.nodes.control_plane().partition_state(partition)

@@ -336,7 +336,6 @@ const CHAPTERS: &[Chapter] = &[
             "name-that-stays-taken",
             "one-lost-heartbeat",
             "controller-that-never-registers",
-            "waiting-for-a-frozen-leader",
             "older-than-remembered",
         ],
     },

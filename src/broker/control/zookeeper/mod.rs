@@ -244,11 +244,13 @@ impl ZooKeeperControl {
         (earliest != Time::NEVER).then_some(earliest)
     }
 
+    /// Whether its shutdown will never end.
+    pub(in crate::broker) fn hangs(&self) -> bool {
+        self.shutdown.as_ref().is_some_and(Shutdown::hangs)
+    }
+
     /// Takes up what the data plane wants: asked after every step.
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        if self.requests.withheld.is_some() && !self.is_closing() {
-            self.carry_out_control(data, env);
-        }
         while let Some(wish) = data.next_wish() {
             match wish {
                 Wish::WriteIsr(write) => self.isr_writer.write(write, &mut self.session, env),

@@ -3,8 +3,7 @@
 //!
 //! 1. Requests are carried out one at a time, in the order of arrival, as under Kafka's `replicaStateChangeLock`. One that
 //!    makes a new log waits until the settings of its topic have been read from ZooKeeper; one that changes a replica whose ISR
-//!    is being written waits for that; and all that follow wait with it. See also the rules `unread-settings` and
-//!    `closing-fetcher`.
+//!    is being written waits for that; and all that follow wait with it. See also rule `unread-settings`.
 //! 2. A request for an earlier life of the broker (rule `broker-epoch`) or of a deposed controller is refused as a whole.
 //! 3. LeaderAndIsr, partition by partition: refused if the leader epoch is not newer than the replica's, or if the broker is
 //!    not among the replicas. Those it is to lead are taken from their fetchers and made leaders. Those it is to follow are
@@ -26,9 +25,9 @@ use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, Top
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::update_metadata::{UpdateMetadataRequest, UpdateMetadataResponse};
-use crate::messages::{ApiKey, Request, Response};
+use crate::messages::{ApiKey, Request};
 use crate::node::{Env, ReplyTo};
-use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
+use crate::note::{BrokerNote, Note, ReplicaNote};
 use crate::rules::unread_settings::UnreadSettings;
 use crate::rules::{broker_epoch, stop_replica};
 use std::collections::{BTreeSet, VecDeque};
@@ -42,8 +41,6 @@ pub struct Control {
     /// The last request that was carried out.
     pub last: CarriedOut,
     waiting: VecDeque<Waiting>,
-    /// The answer to the last request, while that waits for the end of a fetcher (rule `closing-fetcher`).
-    pub(super) withheld: Option<Box<(ReplyTo, Response)>>,
 }
 
 /// The last control request that a broker has carried out.
@@ -83,7 +80,6 @@ impl Control {
             controller_epoch: ControllerEpoch(0),
             last: CarriedOut::default(),
             waiting: VecDeque::new(),
-            withheld: None,
         }
     }
 
@@ -133,11 +129,7 @@ impl ZooKeeperControl {
 
     /// Carries out what waits, up to the first that has to wait on.
     pub(super) fn carry_out_control(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        if let Some(answer) = self.requests.withheld.take_if(|_| !data.fetchers.is_closing()) {
-            data.fetchers.shut_down_idle(env);
-            env.reply(answer.0, answer.1);
-        }
-        while let Some(first) = self.requests.waiting.front().filter(|_| self.requests.withheld.is_none()) {
+        while let Some(first) = self.requests.waiting.front() {
             if first.missing.is_none() {
                 let topics = match &first.request {
                     Request::LeaderAndIsr(request) => self.unread_topics(request, data),
@@ -164,12 +156,7 @@ impl ZooKeeperControl {
                 Request::UpdateMetadata(request) => self.on_update_metadata(request, data, env).into(),
                 other => unreachable!("{:?} is no control request", other.api()),
             };
-            if data.fetchers.is_closing() {
-                env.note(|| Note::Ruled(Decided::by(data.era.rules.closing_fetcher)));
-                self.requests.withheld = Some(Box::new((ready.reply_to, response)));
-            } else {
-                env.reply(ready.reply_to, response);
-            }
+            env.reply(ready.reply_to, response);
         }
     }
 

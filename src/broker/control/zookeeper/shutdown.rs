@@ -63,6 +63,11 @@ impl Shutdown {
         }
     }
 
+    /// Whether it will never end.
+    pub fn hangs(&self) -> bool {
+        matches!(self.step, Step::Hanging)
+    }
+
     /// Whether requests are served no more.
     pub fn is_closing(&self) -> bool {
         matches!(self.step, Step::ClosingSession { .. } | Step::Hanging)
