@@ -212,7 +212,8 @@ impl Transactions {
             }
             TransactionCommand::SendOffsets(group, offsets) => {
                 let current = application.current.map(|current| real(all, current));
-                if let Some(transaction) = current.map(|current| &mut all[current]) {
+                let transaction = current.map(|current| &mut all[current]);
+                if let Some(transaction) = transaction.filter(|transaction| transaction.end == End::Open) {
                     let sent = offsets.iter().map(|one| ((group.group.clone(), one.partition), one.offset));
                     transaction.offsets.extend(sent);
                 }
