@@ -73,8 +73,13 @@ fn changed(file: &Path) -> Result<(), Failed> {
     let steps = whole["steps"].as_array().expect("it has steps");
     let first = steps.iter().position(looked).expect("somebody looked");
     let of_quorum = whole.get("controllers").is_some();
-    let changes =
-        if of_quorum { of_quorum_changes(&whole, first)? } else { zookeeper_changes(&whole, first)? };
+    let changes = if whole.pointer("/start/transactionCoordinator").is_some() {
+        transaction_changes(&whole, first)?
+    } else if of_quorum {
+        of_quorum_changes(&whole, first)?
+    } else {
+        zookeeper_changes(&whole, first)?
+    };
     for (what, step, path, value) in changes {
         let mut other = whole.clone();
         let place = format!("/steps/{step}{path}");
@@ -92,6 +97,15 @@ fn changed(file: &Path) -> Result<(), Failed> {
 
 /// What is changed, in which step, where in it, and into what.
 type Change = (&'static str, usize, String, Value);
+
+fn transaction_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
+    let partitions = whole["steps"][first]["then"]["partitions"].as_object();
+    let of = partitions.and_then(|all| all.keys().next()).ok_or("it has a partition")?;
+    Ok(vec![
+        ("an epoch of a producer", first, "/then/transactionState/0/epoch".to_owned(), json!(7)),
+        ("a last stable offset", first, format!("/then/readers/read_committed/{of}/endOffset"), json!(77)),
+    ])
+}
 
 fn zookeeper_changes(whole: &Value, first: usize) -> Result<Vec<Change>, Failed> {
     let steps = whole["steps"].as_array().expect("it has steps");

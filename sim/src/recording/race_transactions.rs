@@ -19,5 +19,12 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let slow = recording.brokers.iter().map(|broker| Slow::Peers(*broker));
     all.extend(slow.map(|slow| Race { slow: Some(slow), ..plain.clone() }));
     all.extend((1..PHASES).map(|phase| Race { phase: Micros(phase * PHASE.0), ..plain.clone() }));
+    // Who is the next controller, and who hears of an election late.
+    let mut ways: Vec<fn(i32) -> Slow> = vec![Slow::Cpu];
+    if recording.controllers.is_empty() {
+        ways.push(Slow::ZooKeeperBut);
+    }
+    let slow = ways.iter().flat_map(|way| recording.brokers.iter().copied().map(way));
+    all.extend(slow.map(|slow| Race { slow: Some(slow), ..plain.clone() }));
     all
 }

@@ -12,6 +12,7 @@ use kafka::log::recovery::Known;
 use kafka::log::{producer_state, transaction_index};
 use kafka::messages::fetch::AbortedTransaction;
 use kafka::time::{Time, Timestamp};
+use kafka::transaction::records::{TransactionLogValue, read_key, write_key};
 use trial::disk::SimDisk;
 
 const CLEAN: Known = Known { clean: true, recovery_point: Offset::ZERO, start_offset: Offset::ZERO };
@@ -142,6 +143,27 @@ fn the_same_appends_give_kafkas_files() {
         }
         let ours = disk.paths().into_iter().filter(|path| path.contains(&format!("/{partition}/")));
         assert_eq!(ours.count(), files.len() + 1, "{release} {case}: its epochs are left out");
+    }
+}
+
+#[test]
+fn records_of_coordinators_have_kafkas_bytes() {
+    for (release, version) in [("0.11.0.3", 0), ("4.4.0", 1)] {
+        let batches = sent(release, "__transaction_state");
+        assert!(batches.len() > 50);
+        for record in batches.iter().flat_map(|(_, batch)| batch.records()) {
+            let record = record.expect("Kafka wrote it");
+            let (key, value) = (record.key.expect("a key"), record.value.expect("a value"));
+            assert_eq!(write_key(&read_key(&key).expect("a key").expect("of an id")), key);
+            let read = TransactionLogValue::read(&value).expect("a value");
+            let (mut ours, mut theirs) = (read.write(version).to_vec(), value.to_vec());
+            // The order of several partitions is that of a hash set.
+            if read.partitions.is_some_and(|all| all.len() > 1) {
+                ours.sort_unstable();
+                theirs.sort_unstable();
+            }
+            assert_eq!(ours, theirs, "{release}");
+        }
     }
 }
 
