@@ -53,6 +53,8 @@ pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile,
 pub(super) enum Controllers {
     /// They are touched like any other node, and so is the metadata log.
     Befallen,
+    /// The same, from when only one profile had transactions: plans of then are still drawn.
+    BeforeTransactions,
     /// The log was left alone before: plans of then are still drawn.
     AllButTheLog,
     /// They were left alone, too.
@@ -68,11 +70,15 @@ pub(super) fn draw_as(
     seed: u64,
 ) -> Drawn {
     let draws = Draws::new(seed);
-    let (mut cluster, shape) = ground.lay(&draws, era, profile);
+    let (mut cluster, mut shape) = ground.lay(&draws, era, profile);
+    // A caller's own cluster and settings are about his own producers.
+    let is_mixed = of_quorum == Controllers::Befallen
+        && ground.is_drawn()
+        && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
     let are_befallen = has_quorum && of_quorum != Controllers::Spared;
     // A caller's own cluster has his topics and settings.
-    let is_log_touched = has_quorum && of_quorum == Controllers::Befallen && ground.cluster.is_none();
+    let is_log_touched = are_befallen && of_quorum != Controllers::AllButTheLog && ground.cluster.is_none();
     let window = Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000);
     let moments = faults::moments(&draws, window);
     let kinds = faults::kinds(&draws, profile);
@@ -80,10 +86,10 @@ pub(super) fn draw_as(
     let beyond = profile.beyond_the_contract().is_some_and(|of| amount.one_in(1, of));
     let mut budget = Budget::new(&shape, beyond);
     let mut had = BTreeSet::new();
-    let mut planned = match shape.transactional.is_empty() {
-        true => workload(&draws, &shape, window, &moments),
-        false => transactions::workload(&draws, &shape, window),
-    };
+    let mut planned = transactions::workload(&draws, &shape, window);
+    if is_mixed || shape.transactional.is_empty() {
+        planned.extend(workload(&draws, &shape, window, &moments));
+    }
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
     let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);

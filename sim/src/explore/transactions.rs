@@ -7,11 +7,13 @@
 //! Coordinators go and move, decisions and records are late or lost, producers die. In the end nobody has a transaction open, and none
 //! may hold readers back ([`LIVENESS`]).
 //!
+//! One plan in eight of the profiles `clients` and `everything` has one such application beside its other producers.
+//!
 //! Left out: groups whose members commit with transactions; changes of `transaction.version`.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;
-use super::profile::{FaultKind, has_transactions};
+use super::profile::{FaultKind, Profile, has_transactions};
 use super::settings::{Shape, millis, set};
 use super::workload::Planned;
 use crate::scenario::cluster::{ClientSpec, Cluster, TopicSpec};
@@ -49,10 +51,42 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     if !has_transactions(era) {
         return;
     }
+    cluster.clients.0.retain(|(name, _)| !name.starts_with("producer-"));
+    shape.producers.clear();
+    let draw = draws.about(Purpose::Transactions, 0);
+    let second = if draw.one_in(9, 2) { "a" } else { "b" };
+    // The last one has none, and writes at any time.
+    let ids =
+        [Some("a"), Some(second)].into_iter().chain(draw.one_in(10, 3).then_some(Some("c"))).chain([None]);
+    add_coordinators(draws, 1, cluster, shape);
+    add_clients(draws, era, ids, cluster, shape);
+}
+
+/// Gives some plans of other profiles one more producer, with transactions. Says whether this is one of them.
+pub(super) fn mix_in(
+    draws: &Draws,
+    era: &Era,
+    profile: Profile,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+) -> bool {
+    let is_one = matches!(profile, Profile::Clients | Profile::Everything)
+        && has_transactions(era)
+        && draws.about(Purpose::Transactions, 0).one_in(11, 8);
+    if is_one {
+        // Machines may lose their disks there.
+        add_coordinators(draws, 3, cluster, shape);
+        add_clients(draws, era, [Some("a")].into_iter(), cluster, shape);
+    }
+    is_one
+}
+
+/// The topics of coordinators, with so many replicas at least.
+fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &Shape) {
     let draw = draws.about(Purpose::Transactions, 0);
     let brokers: Vec<i32> = (0..shape.brokers as i32).collect();
     for (index, topic) in [TRANSACTION_STATE_TOPIC, OFFSETS_TOPIC].into_iter().enumerate() {
-        let factor = draw.weighed(4 * index, &[(1usize, 1), (2, 3), (3, 5)]).min(brokers.len());
+        let factor = draw.weighed(4 * index, &[(1usize, 1), (2, 3), (3, 5)]).max(least).min(brokers.len());
         let replicas = draw.shuffled(4 * index + 1, &brokers)[..factor].to_vec();
         let mut settings = Table::default();
         set(&mut settings, "cleanup.policy", "compact");
@@ -65,13 +99,16 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     }
     let interval = "transaction.abort.timed.out.transaction.cleanup.interval.ms";
     set(&mut cluster.settings, interval, draw.of(8, &[1_000, 3_000]));
+}
 
-    cluster.clients.0.retain(|(name, _)| !name.starts_with("producer-"));
-    shape.producers.clear();
-    let second = if draw.one_in(9, 2) { "a" } else { "b" };
-    // The last one has none, and writes at any time.
-    let ids =
-        [Some("a"), Some(second)].into_iter().chain(draw.one_in(10, 3).then_some(Some("c"))).chain([None]);
+/// Producers with these ids, and a reader for each isolation level.
+fn add_clients(
+    draws: &Draws,
+    era: &Era,
+    ids: impl Iterator<Item = Option<&'static str>>,
+    cluster: &mut Cluster,
+    shape: &mut Shape,
+) {
     for (index, id) in ids.enumerate() {
         let draw = draws.about(Purpose::Transactions, 1 + index as u32);
         let mut settings = Table::default();
@@ -89,7 +126,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         if let Some(retries) = draw.weighed(3, &[(None, 2), (Some(1), 2), (Some(5), 1)]) {
             set(&mut settings, "retries", retries);
         }
-        let name = format!("producer-{}", index + 1);
+        let name = format!("producer-{}", shape.producers.len() + 1);
         shape.producers.push((name.clone(), true));
         shape.transactional.extend(id.map(|_| name.clone()));
         let spec = ClientSpec { settings, ..ClientSpec::default() };
@@ -228,4 +265,25 @@ pub fn settle(shape: &Shape) -> Vec<Step> {
     let all = || shape.transactional.iter();
     let resume = all().map(|name| Step::Resume(Role::Node(name.clone())));
     resume.chain(all().map(|name| Step::Abort(Many(vec![name.clone()])))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::plan;
+
+    #[test]
+    fn some_plans_of_clients_and_of_everything_have_transactions() {
+        for (release, profile, expected) in [
+            ("3.9", Profile::Clients, 3),
+            ("3.9", Profile::Everything, 3),
+            ("3.9", Profile::Elections, 0),
+            ("0.10.2", Profile::Clients, 0),
+        ] {
+            let era = Era::parse(release).expect("a release");
+            let plans = (1..20).map(|seed| plan::draw(&era, &[], profile, seed).scenario);
+            let with = plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Begin(_))));
+            assert_eq!(with.count(), expected, "{release} {profile}");
+        }
+    }
 }

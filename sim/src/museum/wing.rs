@@ -61,13 +61,13 @@ impl Wing {
         }
     }
 
-    /// Whether a rule is ever asked in a plan: none of their topics is compacted, two wings always have ZooKeeper, and one alone has
+    /// Whether a rule is ever asked in a plan: none of their topics is compacted, two wings always have ZooKeeper, and one has no
     /// transactions.
     pub(super) fn can_ask(self, rule: &RuleInfo) -> bool {
         let is_of_quorum = quorum::names().contains(&rule.name);
         let is_possible = match rule.subject {
             Subject::Compacting => false,
-            Subject::Transactions => self == Wing::Transactions,
+            Subject::Transactions => self != Wing::Quorum,
             _ => true,
         };
         is_possible && (!is_of_quorum || matches!(self, Wing::Quorum | Wing::Transactions))

@@ -172,13 +172,14 @@ fn plans_are_drawn_alike_everywhere() {
     assert_eq!(hashes.map(|hash| format!("{hash:016x}")).collect::<Vec<_>>(), KNOWN);
 }
 
-const KNOWN: [&str; 6] = [
+const KNOWN: [&str; 7] = [
     "707654d273cf7954",
     "ba61ba9094e89f67",
     "08c7f4faabbb1e84",
-    "a1d94eb0d918fac1",
+    "05221110fc5fae82",
     "7cfeb22628464925",
-    "f9daa6230ed08d44",
+    "8a03eafcaa592aa3",
+    "35134d4b9de34dff",
 ];
 
 #[test]
