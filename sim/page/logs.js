@@ -61,7 +61,7 @@ export function cells(replica, event, since) {
 }
 
 /**
- * A log as cells, with the high watermark between them.
+ * A log as cells, with the last stable offset and the high watermark between them, and its open transactions behind them.
  * @param {Run} run
  * @param {Replica} replica
  * @param {number} event
@@ -77,9 +77,14 @@ function log(run, replica, event, since, meant) {
   const line = h("td", { class: "log" });
   if (start > 0) line.append(h("span", { class: "from" }, `from ${start}`));
   if (more) line.append(h("span", { class: "from", title: "what came before" }, "…"));
+  let stable = part === "down" ? null : (after(replica.last_stable_offset ?? [], event) ?? null);
   let isDrawn = mark === undefined;
   const bar = () => h("span", { class: "mark", title: `high watermark ${mark}: what is left of it is committed` });
   for (const [from, , base, last, epoch, name] of there) {
+    if (stable !== null && stable <= last) {
+      line.append(h("span", { class: "stable", title: `last stable offset ${stable}: read_committed reads what is left of it` }));
+      stable = null;
+    }
     if (!isDrawn && mark !== undefined && mark <= base) {
       line.append(bar());
       isDrawn = true;
@@ -96,6 +101,10 @@ function log(run, replica, event, since, meant) {
     const cell = h("span", { class: "cell gone", title: `${name} at offset ${base} was dropped just now` }, name);
     if (epoch >= 0) cell.append(h("sub", {}, epoch));
     line.append(cell);
+  }
+  const transactions = part === "down" ? [] : (after(replica.open_transactions ?? [], event) ?? []);
+  for (const [id, epoch, first] of transactions) {
+    line.append(h("span", { class: "from transaction", title: `producer id ${id}, epoch ${epoch}` }, `transaction open from ${first}`));
   }
   return line;
 }

@@ -258,7 +258,7 @@ function activeController(run, event) {
 
 function legend() {
   const shapes = `${SHAPES.leader} leads  ${SHAPES.follower} follows  ${SHAPES.paused} paused  ${SHAPES.down} down`;
-  return h("footer", {}, `${shapes} · a cell is a batch, with its leader epoch; the bar is the high watermark: what is left of it is committed · keys: ← → Home End, f fault, m messages`);
+  return h("footer", {}, `${shapes} · a cell is a batch, with its leader epoch; the bar is the high watermark: what is left of it is committed; a dotted bar is the last stable offset · keys: ← → Home End, f fault, m messages`);
 }
 
 /**

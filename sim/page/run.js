@@ -8,7 +8,7 @@
 /** @typedef {{ leader: number | null, epoch: number, isr: number[], assigned: number[] }} Agreed */
 /** @typedef {[from: number, until: number | null, base: number, last: number, epoch: number, name: string]} Cell */
 /** @typedef {"leader" | "follower" | "neither" | "down" | "unknown"} Part */
-/** @typedef {{ node: number, part: Changes<[Part, number]>, high_watermark: Changes<number>, start: Changes<number>, log: Cell[] }} Replica */
+/** @typedef {{ node: number, part: Changes<[Part, number]>, high_watermark: Changes<number>, last_stable_offset?: Changes<number | null>, open_transactions?: Changes<[id: number, epoch: number, first: number][]>, start: Changes<number>, log: Cell[] }} Replica */
 /** @typedef {{ name: string, agreed: Changes<Agreed | null>, replicas: Replica[] }} Partition */
 /** @typedef {{ name: string, kind: string, id: number | null, release: string, life: Changes<"up" | "down" | "paused"> }} Process */
 /** @typedef {{ event: number, time: number, kind: string, text: string, node?: number, who?: string, rule?: { name: string, value: string }, fact?: object }} Told */

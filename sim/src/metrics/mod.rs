@@ -68,6 +68,8 @@ pub const OF_CONSUMERS: &[&str] = &[
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
+    // Kafka has it for each partition: this is the largest among those that the broker leads.
+    "LastStableOffsetLag",
     "IsrShrinksPerSec.Count",
     "IsrShrinksPerSec.MeanRate",
     "IsrExpandsPerSec.Count",
@@ -371,7 +373,9 @@ impl Metrics {
                 story.failed += records;
             }
             Delivery::Polled { from, position, batches, high_watermark, .. } => {
-                let records = u64::try_from(*position - *from).unwrap_or(0);
+                // The position also moves over markers and aborted records behind the last batch.
+                let end = batches.last().map_or(*from, |last| last.header.next_offset().min(*position));
+                let records = u64::try_from(end - *from).unwrap_or(0);
                 sensors.records.record(records, at);
                 sensors.bytes.record(batches.iter().map(RecordBatch::size).sum(), at);
                 sensors.lag.record(u64::try_from(*high_watermark - *position).unwrap_or(0), at);
@@ -471,6 +475,13 @@ fn of_broker(broker: &Broker, sensors: &Sensors, now: Time, name: &str) -> u64 {
     let counted = match what {
         "ActiveControllerCount" => u64::from(broker.controller_epoch().is_some()),
         "UnderReplicatedPartitions" => under_replicated(),
+        "LastStableOffsetLag" => {
+            let all = broker.partitions().into_iter().filter_map(|partition| broker.replica(partition));
+            let led = all.filter(|view| view.role == Role::Leader);
+            led.map(|view| view.high_watermark - view.log.last_stable_offset(view.high_watermark))
+                .max()
+                .unwrap_or(0) as u64
+        }
         "IsrShrinksPerSec" => sensors.shrinks,
         "IsrExpandsPerSec" => sensors.expansions,
         "MessagesInPerSec" => sensors.records.total,

@@ -18,7 +18,7 @@ use crate::trace::names::Names;
 use crate::world::facts::{EventId, Fact, LifeEvent};
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::broker::view::Role;
-use kafka::group::OFFSETS_TOPIC;
+use kafka::coordinator::is_internal;
 use kafka::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -77,6 +77,10 @@ pub struct Replica {
     pub part: Series<(Part, LeaderEpoch)>,
     /// Its high watermark.
     pub high_watermark: Series<Offset>,
+    /// Its last stable offset while that is below the high watermark.
+    pub last_stable_offset: Series<Option<Offset>>,
+    /// Its open transactions: producer id, epoch, first offset.
+    pub open_transactions: Series<Vec<(i64, i16, Offset)>>,
     /// Where its log starts.
     pub start: Series<Offset>,
     /// Its log.
@@ -266,6 +270,9 @@ impl Moments {
             Role::Idle => Part::Neither,
         };
         known.high_watermark.set(event, view.high_watermark);
+        let stable = view.log.last_stable_offset(view.high_watermark);
+        known.last_stable_offset.set(event, (stable < view.high_watermark).then_some(stable));
+        known.open_transactions.set(event, view.log.open_transactions().collect());
         known.start.set(event, view.log.start_offset());
         known.log.look(event, of, view.log.batches(), scene.names);
         known.part.set(event, (part, view.leader_epoch))
@@ -325,7 +332,7 @@ impl Moments {
     }
 }
 
-/// Whether a partition is one of the scenario's, not of Kafka's own topic.
+/// Whether a partition is one of the scenario's, not of Kafka's own topics.
 pub fn is_own(partition: TopicPartition) -> bool {
-    partition.topic.name() != OFFSETS_TOPIC
+    !is_internal(partition.topic.name())
 }

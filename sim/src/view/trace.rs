@@ -203,6 +203,10 @@ fn replica(node: NodeId, replica: &Replica, event: impl Fn(EventId) -> u64 + Cop
         "node": node.0,
         "part": changes(&replica.part, event, |(is, epoch)| json!([part(*is), epoch.0])),
         "high_watermark": changes(&replica.high_watermark, event, |offset| offset.0.into()),
+        "last_stable_offset": changes(&replica.last_stable_offset, event, |offset| json!(offset.map(|at| at.0))),
+        "open_transactions": changes(&replica.open_transactions, event, |open| {
+            open.iter().map(|(id, epoch, first)| json!([id, epoch, first.0])).collect()
+        }),
         "start": changes(&replica.start, event, |offset| offset.0.into()),
         "log": replica.log.cells.iter().map(cell).collect::<Vec<_>>(),
     })
