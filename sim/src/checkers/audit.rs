@@ -20,7 +20,7 @@
 use super::history::{Deletion, Ghost, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
 use super::shared_list::SharedList;
-use super::transactions::{Decided, End, decided};
+use super::transactions::{Decided, End, Written, decided, written};
 use crate::record_name::RecordName;
 use crate::world::nodes::Nodes;
 use kafka::command::ClientError;
@@ -43,6 +43,8 @@ pub struct Audit {
     lost: Vec<Audited>,
     /// What was to be sent and never was: its producer was down, or the run was over.
     pub never_sent: Vec<NeverSent>,
+    /// What transactions have left in the logs.
+    pub(super) written: Written,
 }
 
 /// A list of [`Audited`] that is written out once somebody wants it as such. Whoever needs one after the other takes
@@ -295,7 +297,17 @@ impl Audit {
         let accounts = accounts.collect();
         let records = Records { sends: ledger.all_sends(), accounts, written_out: OnceLock::new() };
         let lost = records.each().filter(|record| matches!(record.fate, Fate::Lost { .. })).collect();
-        Audit { records, lost, never_sent: Vec::new() }
+        let written =
+            if ledger.transactions.are_possible() { written(history, on_disk) } else { Written::new() };
+        Audit { records, lost, never_sent: Vec::new(), written }
+    }
+
+    /// What the batch at this offset is called, if it belongs to a transaction.
+    pub(crate) fn in_transaction_at(&self, partition: TopicPartition, offset: Offset) -> Option<String> {
+        let covers =
+            |batch: &RecordBatch| (batch.header.base_offset..batch.header.next_offset()).contains(&offset);
+        let (batch, _) = self.written.get(&partition)?.iter().find(|(batch, _)| covers(batch))?;
+        names_in(batch).first().map(RecordName::to_string)
     }
 
     /// Names of the records that are lost, with the declaration that allowed it.

@@ -59,7 +59,13 @@ impl Kind {
     fn inside(self) -> (&'static [&'static str], &'static str) {
         match self {
             Kind::LostWrite => (
-                &["acked-durable", "leader-completeness", "consistent-read", "no-silent-gap"],
+                &[
+                    "acked-durable",
+                    "leader-completeness",
+                    "consistent-read",
+                    "no-silent-gap",
+                    "whole-transaction",
+                ],
                 "a declared loss, or who reads there began behind it",
             ),
             Kind::Duplicate => (

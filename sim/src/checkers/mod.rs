@@ -153,6 +153,7 @@ properties! {
     fenced_producer,
     stable_offset_monotone,
     stable_offset_arrives,
+    exactly_one_result,
 }
 
 /// What a checker found: the same finding again says nothing new.
@@ -562,6 +563,8 @@ impl Checks {
         metadata_arrives::finish(&mut context);
         whole_transaction::finish(audit, consumed, history, &mut context);
         stable_offset_arrives::finish(history, &mut context);
+        committed_read::finish(&audit.written, &mut context);
+        exactly_one_result::finish(&audit.written, history, &mut context);
         self.keep(findings, at, event);
         if let Some(full) = &self.full {
             full.finish(self);

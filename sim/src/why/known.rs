@@ -209,7 +209,7 @@ pub const KNOWN: &[Known] = &[
         about: "A producer that has no answer asks once more. If the first copy of a record or of an EndTxn arrives in its next \
                 transaction, it counts for that one. With transaction.version 2 each transaction has an epoch of its own.",
         end: End::In(Release::new(4, 0, 0)),
-        without: with_patient_producers,
+        without: |case| if has_own_epochs(case) { None } else { with_patient_producers(case) },
     },
     Known {
         name: "late-marker",
@@ -217,7 +217,10 @@ pub const KNOWN: &[Known] = &[
         about: "A coordinator that has no answer sends a marker once more. If the first copy arrives in the producer's next \
                 transaction, it ends that one. With transaction.version 2 it is refused from 4.2 on.",
         end: End::In(Release::new(4, 2, 0)),
-        without: with_patient_coordinators,
+        without: |case| {
+            let is_refused = rules_of(case).values().contains(&("late-marker", "refused"));
+            if is_refused && has_own_epochs(case) { None } else { with_patient_coordinators(case) }
+        },
     },
 ];
 
@@ -314,6 +317,14 @@ fn with_old_disks(case: &Case) -> Option<Case> {
 fn with_transactions(case: &Case) -> Option<&Case> {
     let mut clients = case.plan.cluster.clients.0.iter();
     clients.any(|(_, client)| client.settings.get("transactional.id").is_some()).then_some(case)
+}
+
+/// Whether every transaction is sure to have an epoch of its own: all nodes are from 4.0 on, and nobody has chosen features.
+fn has_own_epochs(case: &Case) -> bool {
+    let cluster = &case.plan.cluster;
+    case.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
+        && cluster.features.get("transaction.version").is_none()
+        && cluster.eras.is_empty()
 }
 
 /// So long nobody gives up: a request, and a batch, which must last longer.

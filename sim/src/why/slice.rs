@@ -8,7 +8,8 @@
 //! 3. from each of these the chain of causes: every event knows the one that caused it, a message, a command or an alarm;
 //!    of the chain what the story would tell;
 //! 4. the steps of the plan without which it does not fail ([`super::otherwise`]): faults among them;
-//! 5. of a failure to come to rest where its partition stood last, and what was sent.
+//! 5. of a failure to come to rest where its partition stood last, and what was sent;
+//! 6. of a record in a transaction: its append, and the markers before and behind it.
 //!
 //! Everything else is left out, and if that is still too much, what is least telling.
 
@@ -263,6 +264,9 @@ fn events(
             }
         }
     }
+    for index in violation.map(|violation| between_markers(result, violation)).unwrap_or_default() {
+        give(index, Part::Promise);
+    }
     let chain = chain(&roots, causes);
     for (index, entry) in entries.iter().enumerate() {
         if let Entry::Line(line) = entry
@@ -276,6 +280,24 @@ fn events(
     }
     let told = parts.iter().map(|(index, part)| (*index, of_entry(*index, &entries[*index], *part)));
     (told.collect(), seen_at)
+}
+
+/// If a violation is about a record of a transaction: where the story tells its append, and the markers on both sides of it.
+fn between_markers(result: &RunResult, violation: &Violation) -> Vec<usize> {
+    let Some(name) = result.audit.in_transaction_at(violation.partition, violation.offset) else {
+        return Vec::new();
+    };
+    let appends = result.world.recorder.entries().iter().enumerate().filter_map(|(index, entry)| {
+        let Entry::Line(line) = entry else { return None };
+        let is_here = line.facts.iter().any(|fact| fact.partition == Some(violation.partition));
+        (is_here && line.at <= violation.at && line.is_of(&["AppendedAsLeader"])).then_some((index, line))
+    });
+    let appends: Vec<_> = appends.collect();
+    let Some(own) = appends.iter().rposition(|(_, line)| line.is_about(&name)) else { return Vec::new() };
+    let is_marker =
+        |place: &usize| ["COMMIT", "ABORT"].iter().any(|marker| appends[*place].1.is_about(marker));
+    let places = [(0..own).rfind(is_marker), Some(own), (own..appends.len()).find(is_marker)];
+    places.into_iter().flatten().map(|place| appends[place].0).collect()
 }
 
 /// Whether a line is told of every such chain: also that a partition or a replica is online, as it is after every election.

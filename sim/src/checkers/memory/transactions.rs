@@ -7,13 +7,15 @@
 //! What a log says of a transaction is another matter ([`decided`]): the two are compared by `whole-transaction`.
 
 use super::Handed;
+use super::history::History;
 use crate::record_name::RecordName;
 use crate::world::spec::{NodeKind, WorldSpec};
 use kafka::command::{ClientError, SendId, TransactionCall, TransactionCommand};
+use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, Offset, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::AddAssign;
 use std::sync::Arc;
 
@@ -100,6 +102,20 @@ struct Application {
     successor: Option<NodeId>,
 }
 
+/// A record that an application was given to transform.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Input {
+    /// The group of the application.
+    pub group: Arc<str>,
+    /// Where it was read.
+    pub partition: TopicPartition,
+    /// Its offset.
+    pub offset: Offset,
+}
+
+/// Inputs, by the topic and the value of their result.
+pub(in crate::checkers) type Inputs = BTreeMap<(Topic, String), BTreeSet<Input>>;
+
 /// All transactions of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Transactions {
@@ -110,6 +126,7 @@ pub struct Transactions {
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
     /// What an application sent when another one had its id, and who.
     too_late: Arc<BTreeMap<SendId, NodeId>>,
+    pub(in crate::checkers) inputs: Arc<Inputs>,
     now: Moment,
 }
 
@@ -300,6 +317,11 @@ impl Transactions {
         }
     }
 
+    /// An application was given a record, and owes this result.
+    pub(crate) fn on_input(&mut self, input: Input, to: Topic, result: &str) {
+        Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default().insert(input);
+    }
+
     /// Something fails.
     pub(crate) fn on_fault(&mut self) {
         let open: Vec<usize> = self.open().collect();
@@ -400,4 +422,26 @@ pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
         all.extend(open.remove(&producer).unwrap_or_default().into_iter().map(|of| (of, decided)));
     }
     all
+}
+
+/// The transactional batches that leaders have, and what their logs say of them.
+pub(in crate::checkers) type Written = BTreeMap<TopicPartition, Vec<(RecordBatch, Decided)>>;
+
+/// Reads them, but for Kafka's own topics. A marker counts once it is below the high watermark.
+pub(in crate::checkers) fn written(
+    history: &History,
+    on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
+) -> Written {
+    let own = history.ghosts().filter(|ghost| !is_internal(ghost.partition.topic.name()));
+    own.filter_map(|ghost| {
+        let leader = &ghost.replicas[ghost.current_leader()?];
+        let mut log = on_disk(leader.node, ghost.partition);
+        log.retain(|batch| {
+            batch.header.attributes & CONTROL == 0 || batch.header.base_offset < leader.high_watermark
+        });
+        let decided = decided(&log);
+        let with_end = |batch: RecordBatch| decided.get(&batch.header.base_offset).map(|end| (batch, *end));
+        Some((ghost.partition, log.into_iter().filter_map(with_end).collect()))
+    })
+    .collect()
 }

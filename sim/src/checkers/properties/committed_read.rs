@@ -4,10 +4,13 @@
 //! committed with the next one (KAFKA-14562), and a decision that came late may be taken for that of the next (KAFKA-17754). While
 //! `commitTransaction()` has not returned, or after it threw, both is right.
 //!
+//! At the end of the run the logs are judged, too: what they have committed, the next reader would be given.
+//!
 //! A record is known by the batch that its producer was told of, or by its first value, if no other record has that.
 
 use super::history::History;
 use super::ledger::{Ledger, Send};
+use super::transactions::{Decided, Written};
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::record_name::RecordName;
 use crate::world::nodes::{Nodes, Process};
@@ -22,7 +25,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     name: "committed-read",
     claim: "a consumer with isolation.level=read_committed gets no record of a transaction that was aborted or is still open",
     broken: "a record that was never committed is read as a committed one",
-    also_called: "Jepsen's G1a (aborted read)",
+    also_called: "Jepsen's G1a (aborted read) and G1b (intermediate read)",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
@@ -55,6 +58,22 @@ pub(in crate::checkers) fn on_delivery(
             send.name()
         );
         context.find(&INFO, ghost, offset, || vec![line]);
+    }
+}
+
+pub(in crate::checkers) fn finish(written: &Written, context: &mut Context<'_>) {
+    let ledger = context.ledger;
+    for (partition, batches) in written {
+        for (batch, decided) in batches {
+            let Decided::Committed(marker) = decided else { continue };
+            let Some(send) = unwanted(*partition, batch, ledger) else { continue };
+            let told = ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
+            let (name, offset) = (send.name(), batch.header.base_offset);
+            let line = format!(
+                "the marker at offset {marker} has committed {name} (offset {offset} of {partition}), but {told}."
+            );
+            context.find_in(&INFO, *partition, offset, || vec![line]);
+        }
     }
 }
 

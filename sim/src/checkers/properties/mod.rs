@@ -18,6 +18,7 @@ pub(in crate::checkers) mod eligible_isr;
 pub(in crate::checkers) mod end_offset_monotone;
 pub(in crate::checkers) mod epoch_monotone;
 pub(in crate::checkers) mod exactly_once_append;
+pub(in crate::checkers) mod exactly_one_result;
 pub(in crate::checkers) mod fenced_producer;
 pub(in crate::checkers) mod fetch_progress;
 pub(in crate::checkers) mod group_converges;

@@ -36,9 +36,20 @@ impl StableOffsetMonotone {
         ghost: &Ghost,
         context: &mut Context<'_>,
     ) {
-        let key = (ghost.partition, change.node);
-        let now = view.log.last_stable_offset(view.high_watermark);
-        let is_held_back = view.role == Role::Leader && now < view.high_watermark;
+        self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
+    }
+
+    /// The replica that has changed has this last stable offset `now`.
+    #[inline]
+    pub(in crate::checkers) fn on_offset(
+        &mut self,
+        change: &Change,
+        now: Offset,
+        ghost: &Ghost,
+        context: &mut Context<'_>,
+    ) {
+        let (key, seen) = ((ghost.partition, change.node), &ghost.replicas[change.index]);
+        let is_held_back = seen.role == Role::Leader && now < seen.high_watermark;
         let before = match self.held_back.contains_key(&key) || is_held_back {
             false => None,
             true => {
@@ -47,11 +58,11 @@ impl StableOffsetMonotone {
             }
         };
         let Some(before) = before.or(change.high_watermark_before) else { return };
-        if view.role == Role::Leader && !change.role_changed && now < before {
+        if seen.role == Role::Leader && !change.role_changed && now < before {
             let name = context.nodes.name(change.node);
             let line = format!(
                 "{}: {name} leads in epoch {}; its last stable offset went from {before} to {now}.",
-                ghost.partition, view.leader_epoch
+                ghost.partition, seen.leader_epoch
             );
             context.find(&INFO, ghost, now, || vec![line]);
         }

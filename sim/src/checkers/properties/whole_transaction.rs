@@ -23,7 +23,7 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::whole_transaction as usize,
     name: "whole-transaction",
-    claim: "if an application is told that its transaction is committed, every record and every offset of it is",
+    claim: "if an application is told that its transaction is committed, every record and every offset of it is; no offset of an aborted one is",
     broken: "a part of a committed transaction is lost",
     also_called: "Atomicity, Jepsen's lost-write and torn transaction",
     kind: PropertyKind::Promise,
@@ -57,7 +57,7 @@ pub(in crate::checkers) fn finish(
 }
 
 /// Whether anything is gone that coordinators had written.
-fn has_lost_anything(history: &History) -> bool {
+pub(super) fn has_lost_anything(history: &History) -> bool {
     let mut own = history.ghosts().filter(|ghost| {
         [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
     });
@@ -87,6 +87,11 @@ fn offsets(history: &History, context: &mut Context<'_>) {
         let stands = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
         if let Some(wanted) = missing(&own, stands) {
             report(key, wanted, stands, home, context);
+        } else if let Some(stands) = stands.filter(|stands| is_unwanted(&own, *stands)) {
+            let line = format!(
+                "group {name}: offset {stands} of {partition} is in force, and nobody has committed its transaction."
+            );
+            context.find(&INFO, home, stands, || vec![line]);
         }
     }
 }
@@ -105,6 +110,12 @@ pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stands: Optio
     let (_, last) = committed().find(|one| !is_over(one))?;
     let mut may_stand = all.iter().filter(|one| one.0.may_count() && !is_over(one));
     (!may_stand.any(|(_, offset)| Some(*offset) == stands)).then_some(*last)
+}
+
+/// Whether an offset was sent only with transactions that nobody wanted to commit.
+pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stands: Offset) -> bool {
+    let mut own = all.iter().filter(|(_, offset)| *offset == stands).peekable();
+    own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())
 }
 
 fn report(

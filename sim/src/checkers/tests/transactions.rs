@@ -142,6 +142,8 @@ fn offsets_of_the_last_committed_transaction_are_in_force() {
         let missing = whole_transaction::missing(&all, stands.map(Offset));
         assert_eq!(missing, is_missing.then_some(Offset(20)), "{stands:?}");
     }
+    let unwanted = [20, 30, 40, 77].map(|stands| whole_transaction::is_unwanted(&all, Offset(stands)));
+    assert_eq!(unwanted, [false, true, false, false]);
 }
 
 #[test]
@@ -165,4 +167,48 @@ fn a_marker_decides_all_that_its_producer_has_open() {
         (Offset(3), Decided::Open),
     ];
     assert_eq!(decided(&log), expected.into_iter().collect());
+}
+
+#[test]
+fn the_last_stable_offset_of_a_leader_does_not_go_back() {
+    for (broker, role_changed, next, is_broken) in [
+        (1, false, 0, true),
+        (1, false, 1, false),
+        (1, false, 2, false),
+        (1, true, 0, false),
+        (2, false, 0, false),
+    ] {
+        let mut small = Small::new(["a0 b0"; 3], 0, 2);
+        let mut change = None;
+        small.change(broker, |seen| change = Some(Change { role_changed, ..seen.clone() }));
+        let change = change.expect("it was shown");
+        let Small { nodes, history, ledger, force, findings, .. } = &mut small;
+        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        let mut checker = stable_offset_monotone::StableOffsetMonotone::default();
+        for stable in [1, next] {
+            checker.on_offset(&change, Offset(stable), history.ghost_mut(partition()), &mut context);
+        }
+        assert_eq!(
+            small.found().contains(&"stable-offset-monotone"),
+            is_broken,
+            "{broker} {role_changed} {next}"
+        );
+    }
+}
+
+#[test]
+fn a_log_must_not_commit_what_was_aborted_although_nobody_reads_it() {
+    for (decided, is_broken) in
+        [(Decided::Committed(Offset(1)), true), (Decided::Aborted(Offset(1)), false), (Decided::Open, false)]
+    {
+        let mut small = small();
+        small.calls(PRODUCER, TransactionCommand::Begin, true);
+        small.send(1, "m");
+        small.calls(PRODUCER, TransactionCommand::Abort, true);
+        let batch = transactional(&records::build(&[(Timestamp(7), record("m"))]), (7, 0));
+        let Small { nodes, ledger, force, findings, .. } = &mut small;
+        let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
+        committed_read::finish(&[(partition(), vec![(batch, decided)])].into(), &mut context);
+        assert_eq!(small.found() == ["committed-read"], is_broken, "{decided:?}");
+    }
 }

@@ -1,0 +1,95 @@
+//! `exactly-one-result`: an application that consumes, transforms and produces leaves one committed result for each of its inputs.
+//!
+//! It is judged when the run ends, by the logs of the leaders. No input may have two results. An input must have one once its group has
+//! committed an offset behind it; the marker of that result may still be on its way. Inputs that have the same result are counted together.
+
+use super::groups_seen::coordinated_home;
+use super::history::{Ghost, History};
+use super::transactions::{Decided, Input, Written};
+use super::whole_transaction::has_lost_anything;
+use super::{Context, PropertyInfo, PropertyKind};
+use crate::world::nodes::Nodes;
+use bytes::Bytes;
+use kafka::era::Release;
+use kafka::ids::{Offset, Topic, TopicPartition};
+use std::collections::BTreeMap;
+
+pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
+    number: super::Place::exactly_one_result as usize,
+    name: "exactly-one-result",
+    claim: "a `transform` commits no second result for an input, and commits the offset of no input without its result",
+    broken: "an input has two committed results, or none",
+    also_called: "Exactly-once semantics, Jepsen's duplicate and lost-write",
+    kind: PropertyKind::Promise,
+    since: Release::FIRST,
+    source: "KIP-98",
+    excused: "losses in the logs of coordinators; results that were lost or deleted, or whose partition has no leader",
+};
+
+/// The results that have one value.
+#[derive(Default)]
+struct Results {
+    /// Where the committed ones stand.
+    committed: Vec<(TopicPartition, Offset)>,
+    /// How many wait for their marker.
+    open: usize,
+}
+
+pub(in crate::checkers) fn finish(written: &Written, history: &History, context: &mut Context<'_>) {
+    let (all, nodes) = (&context.ledger.transactions.inputs, context.nodes);
+    if all.is_empty() || has_lost_anything(history) {
+        return;
+    }
+    let mut results = results(written);
+    for ((topic, value), inputs) in all.iter() {
+        let Results { committed, open } =
+            results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
+        let is_done = |input: &&Input| committed_offset(input, history, nodes) > Some(input.offset);
+        if let (Some((of, again)), Some(Input { partition, offset, .. })) =
+            (committed.get(inputs.len()), inputs.last())
+        {
+            let line = format!(
+                "{value}, the result of offset {offset} of {partition}, is committed once more at offset {again} of {of}."
+            );
+            context.find_in(&INFO, *of, *again, || vec![line]);
+        } else if let Some(Input { group, partition, offset }) =
+            inputs.iter().filter(is_done).nth(committed.len() + open)
+            && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(is_whole)
+        {
+            let line = format!(
+                "group {group} is done with offset {offset} of {partition}, and its result {value} is not committed."
+            );
+            context.find_in(&INFO, *partition, *offset, || vec![line]);
+        }
+    }
+}
+
+fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
+    let mut all: BTreeMap<_, Results> = BTreeMap::new();
+    for (partition, batches) in written {
+        for (batch, decided) in batches {
+            for record in batch.records().map_while(Result::ok) {
+                let results = all.entry((partition.topic, record.value.unwrap_or_default())).or_default();
+                match decided {
+                    Decided::Committed(_) => results.committed.push((*partition, record.offset)),
+                    Decided::Open => results.open += 1,
+                    Decided::Aborted(_) => {}
+                }
+            }
+        }
+    }
+    all
+}
+
+/// Whether a leader has all that was ever committed in a partition.
+fn is_whole(ghost: &Ghost) -> bool {
+    let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
+    has_start && ghost.lost.is_empty() && ghost.declared().is_none()
+}
+
+/// Up to where the group of an input has committed its partition.
+fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
+    let home = coordinated_home(history, nodes, &input.group)?;
+    let coordinator = nodes.broker(home.replicas[home.current_leader()?].node)?.groups();
+    Some(coordinator.group(&input.group)?.offsets.get(&input.partition)?.committed.offset)
+}
