@@ -8,7 +8,10 @@ use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
+use crate::messages::describe_producers::ProducerState;
+use crate::messages::describe_transactions::TransactionDescription;
 use crate::messages::list_partition_reassignments::OngoingReassignment;
+use crate::messages::list_transactions::TransactionListing;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::ConsumerGroupMetadata;
 use crate::messages::update_features::UpgradeType;
@@ -184,6 +187,12 @@ pub enum Command {
     },
     /// Operator's tool: end the oldest transaction that is open in a partition, whatever its coordinator says (KIP-664).
     AbortTransaction(TopicPartition),
+    /// Operator's tool: list the transactional ids of all coordinators (KIP-664).
+    ListTransactions,
+    /// Operator's tool: describe a transactional id (KIP-664).
+    DescribeTransaction(String),
+    /// Operator's tool: describe the producers that the leader of a partition knows (KIP-664).
+    DescribeProducers(TopicPartition),
     /// Operator's tool: elect the preferred leader of these partitions; of all if empty.
     ElectPreferredLeaders(Vec<TopicPartition>),
     /// Operator's tool: have anybody alive lead what nobody leads, whatever may be lost (KIP-460).
@@ -399,6 +408,12 @@ pub enum Delivery {
     },
     /// Operator's tool: the partitions that move.
     Moving(Vec<OngoingReassignment>),
+    /// Operator's tool: all transactional ids, by name.
+    TransactionsListed(Vec<TransactionListing>),
+    /// Operator's tool: one of them.
+    TransactionDescribed(Box<TransactionDescription>),
+    /// Operator's tool: the producers of a partition.
+    ProducersDescribed(TopicPartition, Vec<ProducerState>),
     /// Operator's tool: the last command is done, or why it was refused.
     Done(Result<(), OperatorError>),
 }
@@ -419,6 +434,9 @@ impl Delivery {
             Delivery::OffsetOutOfRange { .. } => "OffsetOutOfRange",
             Delivery::EndOffset { .. } => "EndOffset",
             Delivery::Moving(_) => "Moving",
+            Delivery::TransactionsListed(_) => "TransactionsListed",
+            Delivery::TransactionDescribed(_) => "TransactionDescribed",
+            Delivery::ProducersDescribed(..) => "ProducersDescribed",
             Delivery::Done(_) => "Done",
         }
     }

@@ -3,6 +3,7 @@
 //! | tool                                             | since           | asks                                                         |
 //! |--------------------------------------------------|-----------------|--------------------------------------------------------------|
 //! | deleting records (`kafka-delete-records.sh`)     | 0.11 (KIP-107)  | to delete what is below an offset                            |
+//! | `kafka-transactions.sh describe-producers`       | 3.0 (KIP-664)   | who writes there, and whose transactions are open            |
 //! | ending a transaction that hangs                  | 3.0 (KIP-664)   | whose transactions are open; then to write a marker for the  |
 //! | (`kafka-transactions.sh abort`)                  |                 | oldest, as its coordinator would                             |
 //!
@@ -13,7 +14,7 @@
 //! Left out: several partitions at once.
 
 use crate::client::{NetworkClient, Readiness};
-use crate::command::{OperatorError, refuse};
+use crate::command::{Delivery, OperatorError, refuse};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId, Offset, TopicPartition};
@@ -43,6 +44,8 @@ pub(super) fn timeouts(era: &Era) -> (Micros, Micros) {
 enum Work {
     /// Its records below an offset are to go.
     DeleteRecords(Offset),
+    /// Who writes there.
+    Describe,
     /// Whose transactions are open.
     FindOpen,
     /// The oldest of them is to end.
@@ -57,6 +60,8 @@ pub(super) struct AtLeader {
     /// When the tool gives up; known once it has begun.
     gives_up_at: Option<Time>,
     stage: Stage,
+    /// What it prints in the end.
+    pub printed: Option<Delivery>,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -81,7 +86,9 @@ impl Work {
             Work::DeleteRecords(before) => {
                 DeleteRecordsRequest { timeout, partitions: vec![(partition, *before)] }.into()
             }
-            Work::FindOpen => DescribeProducersRequest { partitions: vec![partition] }.into(),
+            Work::Describe | Work::FindOpen => {
+                DescribeProducersRequest { partitions: vec![partition] }.into()
+            }
             Work::Abort(marker) => WriteTxnMarkersRequest { markers: vec![marker.clone()] }.into(),
         }
     }
@@ -92,7 +99,7 @@ impl Work {
             Work::DeleteRecords(_) => {
                 (Release::new_0(11, 0, 0), "kafka-delete-records.sh comes with 0.11 (KIP-107)")
             }
-            Work::FindOpen | Work::Abort(_) => {
+            Work::Describe | Work::FindOpen | Work::Abort(_) => {
                 (Release::new(3, 0, 0), "kafka-transactions.sh comes with 3.0 (KIP-664)")
             }
         }
@@ -105,13 +112,18 @@ impl AtLeader {
         AtLeader::new(partition, Work::DeleteRecords(before))
     }
 
+    /// Prints the producers that the leader knows.
+    pub fn describe_producers(partition: TopicPartition) -> AtLeader {
+        AtLeader::new(partition, Work::Describe)
+    }
+
     /// Ends the oldest transaction that is open.
     pub fn abort_transaction(partition: TopicPartition) -> AtLeader {
         AtLeader::new(partition, Work::FindOpen)
     }
 
     fn new(partition: TopicPartition, work: Work) -> AtLeader {
-        AtLeader { partition, work, gives_up_at: None, stage: Stage::FindBroker }
+        AtLeader { partition, work, gives_up_at: None, stage: Stage::FindBroker, printed: None }
     }
 
     /// Does what can be done now.
@@ -205,6 +217,10 @@ impl AtLeader {
             Response::DescribeProducers(answer) => {
                 let told = answer.partitions.into_iter().find(|(told, _)| *told == partition);
                 let producers = told.map_or(Err(KafkaError::UnknownServerError), |(_, told)| told)?;
+                if matches!(self.work, Work::Describe) {
+                    self.printed = Some(Delivery::ProducersDescribed(partition, producers));
+                    return Ok(true);
+                }
                 let open = producers.into_iter().filter(|producer| producer.transaction.is_some());
                 let oldest = open.min_by_key(|producer| producer.transaction);
                 let ProducerState { producer, coordinator_epoch, .. } =

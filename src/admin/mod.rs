@@ -12,6 +12,7 @@
 //! to it is what these do themselves.
 
 mod add_partitions;
+mod at_coordinators;
 mod at_leader;
 mod controller_request;
 pub(crate) mod create_topic;
@@ -36,6 +37,7 @@ use crate::phases::Phase;
 use crate::time::{Micros, Time};
 use crate::zookeeper::session::{Outcome, Session, SessionEvent, SessionUser, Ticket};
 use add_partitions::AddPartitions;
+use at_coordinators::AtCoordinators;
 use at_leader::{AtLeader, Progress};
 use controller_request::{ControllerRequest, is_for_brokers};
 use create_topic::CreateTopic;
@@ -83,6 +85,7 @@ enum Running {
 #[derive(Clone, Debug)]
 enum BrokerTool {
     AtLeader(AtLeader),
+    AtCoordinators(AtCoordinators),
     OfController(Box<ControllerRequest>),
 }
 
@@ -96,6 +99,7 @@ impl BrokerTool {
     ) -> Progress {
         match self {
             BrokerTool::AtLeader(tool) => tool.proceed(client, brokers, era, env),
+            BrokerTool::AtCoordinators(tool) => tool.proceed(client, brokers, era, env),
             BrokerTool::OfController(tool) => tool.proceed(client, brokers, era, env),
         }
     }
@@ -103,6 +107,7 @@ impl BrokerTool {
     fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         match self {
             BrokerTool::AtLeader(tool) => tool.on_response(call, response),
+            BrokerTool::AtCoordinators(tool) => tool.on_response(call, response),
             BrokerTool::OfController(tool) => tool.on_response(call, response),
         }
     }
@@ -110,6 +115,7 @@ impl BrokerTool {
     fn on_lost(&mut self, call: CallId) {
         match self {
             BrokerTool::AtLeader(tool) => tool.on_lost(call),
+            BrokerTool::AtCoordinators(tool) => tool.on_lost(call),
             BrokerTool::OfController(tool) => tool.on_lost(call),
         }
     }
@@ -117,7 +123,8 @@ impl BrokerTool {
     /// What it prints before it ends.
     fn printed(&mut self) -> Option<Delivery> {
         match self {
-            BrokerTool::AtLeader(_) => None,
+            BrokerTool::AtLeader(tool) => tool.printed.take(),
+            BrokerTool::AtCoordinators(tool) => tool.printed.take(),
             BrokerTool::OfController(tool) => tool.moving.take().map(Delivery::Moving),
         }
     }
@@ -252,9 +259,16 @@ impl Operator {
             match self.waiting.pop_front() {
                 None => return,
                 Some(Command::AbortTransaction(partition)) => {
-                    let tool = AtLeader::abort_transaction(partition);
-                    self.running = Running::OfBrokers(BrokerTool::AtLeader(tool));
-                    self.go_on_with_brokers(env);
+                    self.begin(BrokerTool::AtLeader(AtLeader::abort_transaction(partition)), env);
+                }
+                Some(Command::DescribeProducers(partition)) => {
+                    self.begin(BrokerTool::AtLeader(AtLeader::describe_producers(partition)), env);
+                }
+                Some(Command::ListTransactions) => {
+                    self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(None)), env);
+                }
+                Some(Command::DescribeTransaction(id)) => {
+                    self.begin(BrokerTool::AtCoordinators(AtCoordinators::new(Some(id.into()))), env);
                 }
                 Some(Command::DeleteRecords { partition, before }) => {
                     let tool = AtLeader::delete_records(partition, before);
@@ -273,6 +287,11 @@ impl Operator {
                 Some(command) => self.run(Tool::new(command), Vec::new(), env),
             }
         }
+    }
+
+    fn begin(&mut self, tool: BrokerTool, env: &mut Env<'_>) {
+        self.running = Running::OfBrokers(tool);
+        self.go_on_with_brokers(env);
     }
 
     /// What came of a connection to a broker, or time, may let a tool go on.

@@ -153,6 +153,8 @@ impl DataPlane {
             Request::InitProducerId(_)
             | Request::AddPartitionsToTxn(_)
             | Request::AddOffsetsToTxn(_)
+            | Request::ListTransactions(_)
+            | Request::DescribeTransactions(_)
             | Request::EndTxn(_) => self.on_transaction_request(reply_to, version, request, env),
             Request::TxnOffsetCommit(request) => {
                 self.on_txn_offset_commit(Asker { to: reply_to, version }, request, env);

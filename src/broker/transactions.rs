@@ -24,12 +24,14 @@ use crate::log::batch::{MessageFormat, RecordSet};
 use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
 };
+use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, ReplyTo};
 use crate::time::{Micros, Time};
 use crate::transaction::coordinator::TransactionCoordinator;
 use crate::transaction::markers::{Leads, Told};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Its calls among those of the broker.
@@ -37,6 +39,10 @@ pub(super) const TRANSACTIONS: u8 = 7;
 
 /// How long a broker waits before it connects to a peer again.
 const RECONNECT: Micros = Micros::from_millis(50);
+
+/// Kafka sends a refused marker again at once, thousands of times a second for as long as an ISR is too small. Here only the first tries
+/// follow each other so closely: then the pause doubles, from the first of these to the second.
+const MARKER_PAUSE: (Micros, Micros) = (Micros(250), Micros::from_millis(100));
 
 /// Markers on their way to a broker.
 #[derive(Clone, Debug)]
@@ -55,6 +61,8 @@ pub(super) struct Transactions {
     sent: Vec<Sent>,
     /// When a broker can be connected to again that markers wait for.
     retry_at: Time,
+    /// Brokers that have refused markers lately: when they are asked again, and the pause after that.
+    refusing: BTreeMap<NodeId, (Time, Micros)>,
     /// Markers that this broker writes.
     pub writing: Writing,
     /// Records whose transaction is being asked about.
@@ -78,6 +86,7 @@ impl Transactions {
             network: NetworkClient::new((**era).clone(), settings, Vec::new()).of_part(TRANSACTIONS),
             sent: Vec::new(),
             retry_at: Time::NEVER,
+            refusing: BTreeMap::new(),
             writing: Writing::default(),
             verifications: Verifications::default(),
         }
@@ -105,7 +114,7 @@ impl DataPlane {
         self.transactions.as_ref().map(|transactions| &transactions.coordinator)
     }
 
-    /// A producer or a leader asks the coordinator. Replies, now or later.
+    /// A producer, a leader or an operator asks the coordinator. Replies, now or later.
     pub(super) fn on_transaction_request(
         &mut self,
         reply_to: ReplyTo,
@@ -136,6 +145,10 @@ impl DataPlane {
                 coordinator.on_add_offsets(asker, id, producer, partition, env);
             }
             Request::EndTxn(request) => coordinator.on_end(asker, &request, ids, env),
+            Request::ListTransactions(_) => env.reply(reply_to, coordinator.list().into()),
+            Request::DescribeTransactions(request) => {
+                env.reply(reply_to, coordinator.describe(&request.transactional_id).into());
+            }
             other => unreachable!("{:?} is not about a transaction", other.api()),
         }
     }
@@ -153,10 +166,21 @@ impl DataPlane {
                 self.with_transactions().coordinator.on_election(partition.partition, epoch, now);
             }
             None => {
-                if let Some(transactions) = &mut self.transactions {
-                    transactions.coordinator.on_resignation(partition.partition, env);
+                let Some(transactions) = &mut self.transactions else { return };
+                match self.replicas.partition(partition) {
+                    Some(_) => transactions.coordinator.on_resignation(partition.partition, env),
+                    None => transactions.coordinator.on_removal(partition.partition, env),
                 }
             }
+        }
+    }
+
+    /// The metadata log has changed partitions that this broker is to lead.
+    pub(super) fn reload_transactions(&mut self, led: &[LeaderAndIsrPartition], env: &mut Env<'_>) {
+        let Some(transactions) = &mut self.transactions else { return };
+        let topic = transactions.coordinator.topic();
+        for state in led.iter().filter(|state| state.partition.topic == topic) {
+            transactions.coordinator.on_change(state.partition.partition, state.leader_epoch, env);
         }
     }
 
@@ -221,7 +245,13 @@ impl DataPlane {
     fn on_markers_sent(&mut self, call: CallId, answer: Option<&WriteTxnMarkersResponse>, env: &mut Env<'_>) {
         let Some(transactions) = &mut self.transactions else { return };
         let Some(place) = transactions.sent.iter().position(|sent| sent.call == call) else { return };
-        let Sent { request, told, .. } = transactions.sent.remove(place);
+        let Sent { to, request, told, .. } = transactions.sent.remove(place);
+        let pause = transactions.refusing.remove(&to).map_or(Micros::ZERO, |(_, pause)| pause);
+        let mut results = answer.iter().flat_map(|answer| &answer.markers).flat_map(|(_, results)| results);
+        if results.any(|(_, error)| error.is_some()) {
+            let next = (pause + pause).clamp(MARKER_PAUSE.0, MARKER_PAUSE.1);
+            transactions.refusing.insert(to, (env.now + pause, next));
+        }
         let coordinator = &mut transactions.coordinator;
         let rule = self.era.rules.marker_answer;
         for (id, epoch) in coordinator.markers.on_answer(&request, &told, answer, rule) {
@@ -270,13 +300,17 @@ impl DataPlane {
             None => Leads::Nobody,
         };
         let Some(transactions) = &mut self.transactions else { return };
-        let Transactions { coordinator, network, sent, retry_at, .. } = &mut **transactions;
+        let Transactions { coordinator, network, sent, retry_at, refusing, .. } = &mut **transactions;
         if !coordinator.markers.is_waiting() {
             return;
         }
         let (nodes, complete) = coordinator.markers.look(leads);
         for node in nodes {
             if sent.iter().any(|sent| sent.to == node) {
+                continue;
+            }
+            if let Some((at, _)) = refusing.get(&node).filter(|(at, _)| *at > env.now) {
+                *retry_at = (*retry_at).min(*at);
                 continue;
             }
             let route = Route { node, channel: Channel::TxnMarkers };
@@ -289,6 +323,8 @@ impl DataPlane {
                 }
             }
             let Some(version) = network.version(route, ApiKey::WriteTxnMarkers) else { continue };
+            let needed = self.era.rules.late_marker.needs_version();
+            let version = with_rule(version, ApiKey::WriteTxnMarkers, needed, &self.era);
             let (request, told) = coordinator.markers.take_for(node, leads);
             let call = network.send(route, version, request.clone().into(), true, env);
             sent.push(Sent { call, to: node, request, told });
@@ -313,6 +349,12 @@ impl DataPlane {
         let append = ForCoordinator { owner, ticket, records, acks, timeout, own: self.node };
         self.replicas.append_for_coordinator(partition, append, env);
     }
+}
+
+/// The version of a request that a rule `needs`. Whoever gives an older release the rule, to see what it would have prevented, gives it
+/// that version too.
+pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 {
+    if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }
 
 /// A partition that does not exist: none of the others is added, either.

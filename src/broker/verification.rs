@@ -9,9 +9,12 @@
 //! | another epoch                          | INVALID_PRODUCER_EPOCH                                                   |
 //! | it is busy, loads, or is another one   | NOT_ENOUGH_REPLICAS: it sends the records again                          |
 //!
-//! A marker that comes meanwhile ends the transaction: then the answer is out of date, and the records are refused.
+//! A marker that comes meanwhile ends the transaction: then the answer is out of date, and the records are refused (rule
+//! `ended-meanwhile`). A batch must not overtake one that could not be verified (rule `verified-sequence`). If the coordinator cannot be
+//! asked: rules `lost-verification` and `older-coordinator`.
 
 use crate::broker::data_plane::DataPlane;
+use crate::broker::transactions::with_rule;
 use crate::client::Readiness;
 use crate::client::connections::Route;
 use crate::coordinator::Asker;
@@ -20,11 +23,14 @@ use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::TRANSACTIONAL;
 use crate::messages::ApiKey;
-use crate::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use crate::messages::add_partitions_to_txn::{
+    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
+};
 use crate::messages::produce::{ADDS_PARTITIONS, ProduceRequest};
 use crate::messages::txn_offset_commit::{ADDS_PARTITION, TxnOffsetCommitRequest};
 use crate::node::{Channel, Env, ReplyTo};
 use crate::time::{Micros, Time};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// How long a leader waits before it asks a busy coordinator again (`add.partitions.to.txn.retry.backoff.ms`).
@@ -44,6 +50,15 @@ pub(super) enum Held {
     Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest },
     /// Offsets of a group.
     Offsets { asker: Asker, request: TxnOffsetCommitRequest },
+}
+
+impl Held {
+    /// The first sequence number of its records for a partition. Offsets have none.
+    fn sequence_in(&self, partition: TopicPartition) -> Option<i32> {
+        let Held::Produce { request, .. } = self else { return None };
+        let (_, records) = request.partitions.iter().find(|(of, _)| *of == partition)?;
+        Some(records.entries().first()?.header.base_sequence)
+    }
 }
 
 /// A question to a coordinator.
@@ -67,16 +82,28 @@ struct Verifying {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
     asked: Vec<Verifying>,
+    /// Of producers that a partition does not know yet: their epoch, and the lowest sequence number that they have tried in it.
+    lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
 }
 
 impl Verifications {
     /// The transaction of a producer has ended in a partition.
     pub fn on_marker(&mut self, partition: TopicPartition, producer_id: i64) {
+        self.lowest.remove(&(partition, producer_id));
         for asked in self.asked.iter_mut().filter(|asked| asked.producer.0 == producer_id) {
             if asked.partitions.contains(&partition) {
                 asked.ended.push(partition);
             }
         }
+    }
+
+    /// An unknown producer tries to begin with this sequence number. Returns the lowest that it has tried in its epoch.
+    fn tries(&mut self, partition: TopicPartition, (id, epoch): ProducerIdAndEpoch, sequence: i32) -> i32 {
+        let lowest = self.lowest.entry((partition, id)).or_insert((epoch, sequence));
+        if epoch > lowest.0 || epoch == lowest.0 && sequence < lowest.1 {
+            *lowest = (epoch, sequence);
+        }
+        lowest.1
     }
 
     /// When the next question can be asked again.
@@ -99,7 +126,7 @@ impl DataPlane {
         let Some(id) = request.transactional_id.clone() else {
             return self.replicas.on_produce(reply_to, from, version, request, env);
         };
-        let adds = version >= ADDS_PARTITIONS && self.transaction_version >= 2;
+        let adds = version >= ADDS_PARTITIONS;
         let asks = self.era.rules.transaction_verification.asks(false);
         let mut producer = None;
         let mut partitions = Vec::new();
@@ -131,8 +158,9 @@ impl DataPlane {
         request: TxnOffsetCommitRequest,
         env: &mut Env<'_>,
     ) {
-        let adds = asker.version >= ADDS_PARTITION && self.transaction_version >= 2;
+        let adds = asker.version >= ADDS_PARTITION;
         let asks = self.era.rules.transaction_verification.asks(true);
+        self.count_offsets_partitions();
         let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group.group));
         let partition = TopicPartition { topic, partition };
         let is_first = self.is_first_of(partition, request.producer);
@@ -178,9 +206,11 @@ impl DataPlane {
             if asked.call.is_some() || asked.not_before > env.now {
                 continue;
             }
+            // From now on it waits for a connection, and not for a time.
+            asked.not_before = Time::ZERO;
             let partition = coordinator.partition_of(&asked.id);
             let Some((_, node)) = self.replicas.metadata.live_leader(partition) else {
-                lost.push(place);
+                lost.push((place, Some(KafkaError::CoordinatorNotAvailable)));
                 continue;
             };
             let route = Route { node, channel: Channel::AddPartitionsToTxn };
@@ -188,14 +218,18 @@ impl DataPlane {
                 Readiness::Ready => {}
                 Readiness::Waiting => continue,
                 Readiness::NotBefore(_) => {
-                    lost.push(place);
+                    lost.push((place, Some(KafkaError::NetworkException)));
                     continue;
                 }
             }
-            let Some(version) = network.version(route, ApiKey::AddPartitionsToTxn) else {
-                lost.push(place);
+            let api = ApiKey::AddPartitionsToTxn;
+            let version =
+                with_rule(network.version(route, api).unwrap_or(0), api, LAST_OF_PRODUCERS + 1, &self.era);
+            if version <= LAST_OF_PRODUCERS {
+                let skips = env.decide(self.era.rules.older_coordinator, |rule| rule.skips());
+                lost.push((place, (!skips).then_some(KafkaError::NetworkException)));
                 continue;
-            };
+            }
             let request = AddPartitionsToTxnRequest {
                 transactional_id: asked.id.clone(),
                 producer: asked.producer,
@@ -204,11 +238,10 @@ impl DataPlane {
             };
             asked.call = Some(network.send(route, version, request.into(), true, env));
         }
-        for place in lost.into_iter().rev() {
+        for (place, error) in lost.into_iter().rev() {
             let asked = self.with_transactions().verifications.asked.remove(place);
             let partitions = asked.partitions.iter();
-            let errors =
-                partitions.map(|partition| (*partition, KafkaError::CoordinatorNotAvailable)).collect();
+            let errors = partitions.filter_map(|partition| Some((*partition, error?))).collect();
             self.go_on(asked, errors, env);
         }
     }
@@ -230,7 +263,7 @@ impl DataPlane {
             }
             None => {
                 let partitions = all[place].partitions.iter();
-                partitions.map(|partition| (*partition, KafkaError::CoordinatorNotAvailable)).collect()
+                partitions.map(|partition| (*partition, KafkaError::NetworkException)).collect()
             }
         };
         let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
@@ -246,17 +279,45 @@ impl DataPlane {
 
     /// What was held is carried out, but for what was refused.
     fn go_on(&mut self, asked: Verifying, errors: Vec<(TopicPartition, KafkaError)>, env: &mut Env<'_>) {
-        let Verifying { held, ended, adds, .. } = asked;
-        let ended = ended.into_iter().map(|partition| (partition, KafkaError::InvalidTxnState));
-        let errors = errors.into_iter().chain(ended);
+        let Verifying { held, ended, adds, producer, partitions, .. } = asked;
+        let mut refused = Vec::new();
+        for partition in partitions {
+            let log = self.replicas.partition(partition).map(|replica| &replica.log);
+            let known = log.and_then(|log| Some(log.producers().known().get(&producer.0)?.epoch));
+            let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
+            let verifications = &mut self.with_transactions().verifications;
+            let tried = sequence.map(|own| (own, verifications.tries(partition, producer, own)));
+            let rules = &self.era.rules;
+            let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
+            let error = match (error, &held) {
+                (Some(KafkaError::NetworkException), _) => {
+                    let of_offsets = matches!(held, Held::Offsets { .. });
+                    env.decide(rules.lost_verification, |rule| rule.error(of_offsets))
+                }
+                (Some(error), Held::Produce { version, .. }) => of_produce(error, *version, adds),
+                (Some(error), Held::Offsets { .. }) => of_offsets(error),
+                (None, _) if ended.contains(&partition) => {
+                    env.decide(rules.ended_meanwhile, |rule| rule.error(known > Some(producer.1)))
+                }
+                (None, _) => {
+                    let is_first = |(own, lowest)| {
+                        env.decide(rules.verified_sequence, |rule| rule.accepts(own, lowest, adds))
+                    };
+                    if tried.is_none_or(is_first) {
+                        self.with_transactions().verifications.lowest.remove(&(partition, producer.0));
+                        continue;
+                    }
+                    KafkaError::OutOfOrderSequenceNumber
+                }
+            };
+            refused.push((partition, error));
+        }
         match held {
             Held::Produce { reply_to, from, version, request } => {
-                let refused = errors.map(|(partition, error)| (partition, of_produce(error, version, adds)));
-                self.replicas.on_produce_verified(reply_to, from, version, request, refused.collect(), env);
+                self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
             }
             Held::Offsets { asker, request } => {
-                let error = errors.map(|(_, error)| of_offsets(error)).next();
-                self.commit_txn_offsets(asker, request, error, env);
+                self.commit_txn_offsets(asker, request, refused.first().map(|(_, error)| *error), env);
             }
         }
     }

@@ -23,7 +23,7 @@ pub struct TransactionConfig {
     pub log_min_isr: u32,
     /// `transaction.state.log.segment.bytes`.
     pub log_segment_bytes: u32,
-    /// `transaction.partition.verification.enable` (KIP-890, from 3.6 on).
+    /// `transaction.partition.verification.enable` (KIP-890, from 3.6 on). Before that the rule `transaction-verification` decides alone.
     pub verifies: bool,
     /// `producer.id.expiration.ms`: a partition forgets a producer that has been silent for so long. Up to 3.3 the time of
     /// `transactional.id.expiration.ms`.
@@ -40,7 +40,7 @@ settings! {
         log_replication_factor: number("transaction.state.log.replication.factor") else 1,
         log_min_isr: number("transaction.state.log.min.isr") else 1,
         log_segment_bytes: number("transaction.state.log.segment.bytes") else 0,
-        verifies: boolean("transaction.partition.verification.enable") else false,
+        verifies: boolean("transaction.partition.verification.enable") else true,
         producer_expiration: span("producer.id.expiration.ms", "transactional.id.expiration.ms") else Micros::ZERO,
         ..
     }

@@ -43,6 +43,8 @@ impl GroupCoordinator {
             request.partitions.iter().map(|committed| committed.partition).collect();
         let accepted = refused.map_or(Ok(()), Err).and_then(|()| self.accept_txn_commit(&request.group, env));
         if let Err(error) = accepted {
+            let error =
+                env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, asker.version));
             return answer(asker, &partitions, Some(error), env);
         }
         let (group, producer) = (request.group.group.clone(), request.producer);

@@ -48,6 +48,7 @@ use crate::rules::follower_sequences::FollowerSequences;
 use crate::rules::index_entry::IndexEntry;
 use crate::rules::lost_segments::LostSegments;
 use crate::rules::marker_memory::MarkerMemory;
+use crate::rules::marker_only::MarkerOnly;
 use crate::rules::planted::Planted;
 use crate::rules::producer_memory::ProducerMemory;
 use crate::rules::producer_snapshot::ProducerSnapshot;
@@ -153,6 +154,8 @@ pub struct LogRules {
     pub producer_memory: ProducerMemory,
     /// Rule `first-sequence`.
     pub first_sequence: FirstSequence,
+    /// What a producer is told of which only a marker is known.
+    pub marker_only: MarkerOnly,
     /// Rule `marker-memory`.
     pub marker_memory: MarkerMemory,
     /// Rule `empty-transaction`.
@@ -181,6 +184,7 @@ impl LogRules {
             remembered_batches: era.rules.remembered_batches,
             producer_memory: era.rules.producer_memory,
             first_sequence: era.rules.first_sequence,
+            marker_only: era.rules.marker_only,
             marker_memory: era.rules.marker_memory,
             empty_transaction: era.rules.empty_transaction,
             lost_segments: era.rules.lost_segments,

@@ -199,7 +199,7 @@ impl ProducerStates {
         if !of_coordinator && header.base_sequence != expected {
             let only_fenced = header.producer_epoch == known.epoch && last.is_none();
             return refuse(match only_fenced {
-                true => rules.first_sequence.after_a_marker(),
+                true => rules.marker_only.error(),
                 false => KafkaError::OutOfOrderSequenceNumber,
             });
         }

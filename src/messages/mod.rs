@@ -21,6 +21,7 @@ pub mod create_topics;
 pub mod delete_records;
 pub mod delete_topics;
 pub mod describe_producers;
+pub mod describe_transactions;
 pub mod elect_leaders;
 pub mod end_quorum_epoch;
 pub mod end_txn;
@@ -36,6 +37,7 @@ pub mod leader_and_isr;
 pub mod leave_group;
 pub mod list_offsets;
 pub mod list_partition_reassignments;
+pub mod list_transactions;
 pub mod metadata;
 pub mod offset_commit;
 pub mod offset_fetch;
@@ -236,6 +238,10 @@ apis! {
     broker_registration: BrokerRegistration(BrokerRegistrationRequest, BrokerRegistrationResponse) = 62;
     /// A broker is alive, and says how far it has read the metadata log.
     broker_heartbeat: BrokerHeartbeat(BrokerHeartbeatRequest, BrokerHeartbeatResponse) = 63;
+    /// How far is the transaction of an id?
+    describe_transactions: DescribeTransactions(DescribeTransactionsRequest, DescribeTransactionsResponse) = 65;
+    /// Which transactional ids does a broker coordinate?
+    list_transactions: ListTransactions(ListTransactionsRequest, ListTransactionsResponse) = 66;
     /// A broker asks for producer ids.
     allocate_producer_ids: AllocateProducerIds(AllocateProducerIdsRequest, AllocateProducerIdsResponse) = 67;
     /// A controller tells the active one that it is there.
@@ -316,6 +322,7 @@ impl ApiKey {
             ApiKey::Produce => &[(V4, 3)],
             ApiKey::Fetch => &[(V4, 4)],
             ApiKey::ListOffsets | ApiKey::OffsetFetch | ApiKey::DeleteTopics => &[(V4, 1)],
+            ApiKey::WriteTxnMarkers => &[(V4, 1)],
             ApiKey::OffsetCommit | ApiKey::CreateTopics => &[(V4, 2)],
             ApiKey::OffsetsForLeaderEpoch | ApiKey::AlterPartition => &[(V4, 2)],
             ApiKey::JoinGroup => &[(V4, 2), (Release::new(4, 0, 1), 0)],

@@ -20,6 +20,8 @@ notes! {
         TakenOver,
         /// Its transaction has lasted too long.
         TimedOut,
+        /// A change stays pending for ever: nobody can use the id until its coordinator moves.
+        Blocked,
         /// Nobody has used it for a long time: it is forgotten.
         Expired,
         /// A new coordinator has read it.

@@ -34,8 +34,20 @@ pub(super) type Name = Arc<str>;
 pub(super) struct Owned {
     /// The leader epoch in which it took it over: its own epoch as a coordinator.
     pub epoch: LeaderEpoch,
-    /// Whether it has yet to read it.
-    pub is_loading: bool,
+    pub stage: Stage,
+}
+
+/// How far a coordinator is with a partition.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Stage {
+    /// It has yet to read it.
+    Loading,
+    /// It answers for its ids.
+    Serving,
+    /// It still does, although its replica is deleted (rule `removed-coordinator`).
+    Removed,
+    /// It was elected again after that, and the loading never ends.
+    Stuck,
 }
 
 /// Who is told what became of a change.
@@ -138,7 +150,7 @@ impl TransactionCoordinator {
 
     /// Whether it has read this partition and answers for its ids.
     pub fn coordinates(&self, partition: i32) -> bool {
-        self.owned.get(&partition).is_some_and(|owned| !owned.is_loading)
+        self.owned.get(&partition).is_some_and(|owned| owned.stage == Stage::Serving)
     }
 
     /// What is to be written since this was asked last.
@@ -164,7 +176,9 @@ impl TransactionCoordinator {
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
         match self.owned.get(&partition_for(id, self.partitions)) {
             None => Err(KafkaError::NotCoordinator),
-            Some(owned) if owned.is_loading => Err(KafkaError::CoordinatorLoadInProgress),
+            Some(Owned { stage: Stage::Loading | Stage::Stuck, .. }) => {
+                Err(KafkaError::CoordinatorLoadInProgress)
+            }
             Some(owned) => Ok(owned.epoch),
         }
     }
@@ -219,6 +233,11 @@ impl TransactionCoordinator {
                 env.note(|| Note::Transaction(id, TransactionNote::Expired));
             }
             (Ok(_), Some(next)) => {
+                let (last, begins) = (known.now.start, next.state == TransactionState::Ongoing);
+                if begins && env.decide(self.era.rules.earlier_start, |rule| rule.blocks(last, next.start)) {
+                    known.pending = Some(next.state);
+                    return env.note(|| Note::Transaction(id, TransactionNote::Blocked));
+                }
                 known.now = next;
                 self.on_changed(&id, epoch, tells, env);
             }
@@ -239,7 +258,24 @@ impl TransactionCoordinator {
                 }
                 self.answer(tells, Err(error), env);
             }
-            (Err(_), None) => {}
+            (Err(_), None) => {
+                if env.decide(self.era.rules.failed_expiry, |rule| rule.blocks()) {
+                    known.pending = Some(TransactionState::Dead);
+                    env.note(|| Note::Transaction(id, TransactionNote::Blocked));
+                }
+            }
+        }
+    }
+
+    /// A partition is read again: the log will tell what became of the changes that are on their way. Who waits has to ask again.
+    pub(super) fn give_up_changes(&mut self, partition: i32, env: &mut Env<'_>) {
+        let partitions = self.partitions;
+        self.refused.retain(|(id, ..)| partition_for(id, partitions) != partition);
+        for (ticket, pending) in std::mem::take(&mut self.pending) {
+            match partition_for(&pending.id, partitions) == partition {
+                true => self.answer(pending.tells, Err(KafkaError::CoordinatorLoadInProgress), env),
+                false => _ = self.pending.insert(ticket, pending),
+            }
         }
     }
 
@@ -340,6 +376,29 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
+    fn what_a_removed_coordinator_has_kept_stops_its_next_loading() {
+        for (release, follows, loads) in
+            [("2.4.0", false, false), ("2.4.0", true, true), ("2.4.1", false, true)]
+        {
+            let era = Era::parse(release).expect("a release");
+            let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
+            let mut coordinator = TransactionCoordinator::new(&Arc::new(config), &Arc::new(era));
+            let mut env = TestEnv::new();
+            coordinator.owned.insert(0, Owned { epoch: LeaderEpoch(0), stage: Stage::Serving });
+            coordinator.on_removal(0, &mut env.env());
+            if follows {
+                coordinator.on_resignation(0, &mut env.env());
+            }
+            coordinator.on_election(0, LeaderEpoch(2), env.now);
+            assert_eq!(
+                coordinator.to_load(env.now + Micros::from_millis(1000)).is_some(),
+                loads,
+                "{release}"
+            );
+        }
+    }
+
+    #[test]
     fn that_a_transaction_is_complete_is_written_until_the_log_takes_it() {
         let era = Era::parse("2.8").expect("a release");
         let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
@@ -347,7 +406,7 @@ mod tests {
         let mut env = TestEnv::new();
         let (id, epoch): (Name, _) = ("a".into(), LeaderEpoch(3));
         let partition = coordinator.partition_of(&id).partition;
-        coordinator.owned.insert(partition, Owned { epoch, is_loading: false });
+        coordinator.owned.insert(partition, Owned { epoch, stage: Stage::Serving });
         let now = TransitMetadata {
             producer: (7, 0),
             last_epoch: -1,

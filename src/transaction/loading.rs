@@ -6,11 +6,12 @@
 //! 3. What is prepared goes on: markers go to all partitions of the transaction, also to those that had theirs.
 //! 4. This broker leads no more: its ids are forgotten, and markers that were not sent yet.
 //!
-//! The coordinator's epoch is the leader epoch in which it took the partition over. It may lead on in newer ones.
+//! The coordinator's epoch is the leader epoch in which it took the partition over. With ZooKeeper it may lead on in newer
+//! ones; without, it takes the partition over again (rule `coordinator-reload`).
 //!
 //! A record that makes no sense ends the loading, as in Kafka: what stands behind it is not known.
 
-use super::coordinator::{Name, Owned, TransactionCoordinator};
+use super::coordinator::{Name, Owned, Stage, TransactionCoordinator};
 use super::metadata::TransactionMetadata;
 use super::records::{TransactionLogValue, TransactionState, read_key};
 use super::timers::Task;
@@ -30,24 +31,47 @@ const LOADING: Micros = Micros::from_millis(5);
 impl TransactionCoordinator {
     /// This broker leads a partition from now on, or leads on in a newer epoch.
     pub fn on_election(&mut self, partition: i32, epoch: LeaderEpoch, now: Time) {
-        if let std::collections::btree_map::Entry::Vacant(vacant) = self.owned.entry(partition) {
-            vacant.insert(Owned { epoch, is_loading: true });
-            self.timers.set(Task::Load, now + LOADING);
-            self.begin_to_look(now);
+        match self.owned.get_mut(&partition) {
+            Some(owned) if owned.stage == Stage::Removed => owned.stage = Stage::Stuck,
+            Some(_) => {}
+            None => {
+                self.owned.insert(partition, Owned { epoch, stage: Stage::Loading });
+                self.timers.set(Task::Load, now + LOADING);
+                self.begin_to_look(now);
+            }
+        }
+    }
+
+    /// The metadata log has changed a partition that this broker leads.
+    pub(crate) fn on_change(&mut self, partition: i32, epoch: LeaderEpoch, env: &mut Env<'_>) {
+        let Some(is_new) = self.owned.get(&partition).map(|owned| owned.epoch != epoch) else { return };
+        if env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new)) {
+            self.give_up_changes(partition, env);
+            self.forget(partition);
+            self.on_election(partition, epoch, env.now);
+        }
+    }
+
+    /// This broker's replica of a partition is deleted.
+    pub(crate) fn on_removal(&mut self, partition: i32, env: &mut Env<'_>) {
+        let rule = self.era.rules.removed_coordinator;
+        match self.owned.get_mut(&partition).filter(|owned| owned.stage != Stage::Loading) {
+            Some(owned) if !env.decide(rule, |rule| rule.resigns()) => owned.stage = Stage::Removed,
+            _ => self.on_resignation(partition, env),
         }
     }
 
     /// The partition to be read next.
     pub fn to_load(&self, now: Time) -> Option<TopicPartition> {
         self.timers.get(Task::Load).filter(|at| *at <= now)?;
-        let loading = self.owned.iter().find(|(_, owned)| owned.is_loading)?;
+        let loading = self.owned.iter().find(|(_, owned)| owned.stage == Stage::Loading)?;
         Some(TopicPartition { topic: self.topic(), partition: *loading.0 })
     }
 
     /// A partition was read.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
         let Some(owned) = self.owned.get_mut(&partition) else { return };
-        owned.is_loading = false;
+        owned.stage = Stage::Serving;
         let epoch = owned.epoch;
         let mut loaded = BTreeMap::new();
         let _ = reading.buffers.iter().flatten().try_for_each(|batch| take(&mut loaded, batch));
@@ -66,20 +90,25 @@ impl TransactionCoordinator {
 
     /// This broker does not lead a partition any more.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
-        if self.owned.remove(&partition).is_none() {
-            return;
-        }
-        let partitions = self.partitions;
-        let gone: Vec<Name> =
-            self.ids.keys().filter(|id| partition_for(id, partitions) == partition).cloned().collect();
-        for id in gone {
-            self.markers.remove(&id);
-            self.ids.remove(&id);
+        for id in self.forget(partition) {
             env.note(|| Note::Transaction(id, TransactionNote::Unloaded));
         }
         if self.owned.is_empty() {
             self.timers = Default::default();
         }
+    }
+
+    /// Forgets a partition with its ids and their markers. Returns the ids.
+    fn forget(&mut self, partition: i32) -> Vec<Name> {
+        self.owned.remove(&partition);
+        let partitions = self.partitions;
+        let gone: Vec<Name> =
+            self.ids.keys().filter(|id| partition_for(id, partitions) == partition).cloned().collect();
+        for id in &gone {
+            self.markers.remove(id);
+            self.ids.remove(id);
+        }
+        gone
     }
 }
 

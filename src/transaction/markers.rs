@@ -138,7 +138,7 @@ impl Markers {
             let Some(telling) = self.telling.get_mut(id) else { continue };
             if telling.end.coordinator_epoch != *epoch {
                 // The partition of this id was lost, and is back.
-                if answer.is_some() && rule.forgets(telling.end.coordinator_epoch, *epoch) {
+                if rule.forgets(telling.end.coordinator_epoch, *epoch) {
                     self.telling.remove(id);
                 }
                 continue;

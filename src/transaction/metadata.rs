@@ -274,8 +274,10 @@ impl TransactionMetadata {
     ) -> Result<Ended, KafkaError> {
         let Ending { producer: (id, epoch), committed, by_producer, bumps } = ending;
         let (own_id, own_epoch) = self.now.producer;
-        if self.pending.is_some() {
-            return Err(KafkaError::ConcurrentTransactions);
+        let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
+        if bumps {
+            // The pending change may bring the epoch that it names.
+            busy?;
         }
         // Each transaction has its own epoch: whoever names the one before repeats himself.
         let has_own_epochs = bumps && by_producer;
@@ -295,6 +297,7 @@ impl TransactionMetadata {
         if !is_its_epoch {
             return Err(KafkaError::ProducerFenced);
         }
+        busy?;
         let is_such = matches!((self.now.state, committed), (CompleteCommit, true) | (CompleteAbort, false));
         match (self.now.state, committed) {
             (Ongoing, _) => {}
@@ -310,7 +313,7 @@ impl TransactionMetadata {
         let start = if self.now.state == Ongoing { self.now.start } else { now };
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
-            false if by_producer => next,
+            false if by_producer => TransitMetadata { client_version: 0, ..next },
             // Nobody was given that epoch.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             true => {
@@ -455,6 +458,18 @@ mod tests {
             };
             assert_eq!((end(true), end(false)), (commit, abort), "{state:?}");
         }
+    }
+
+    #[test]
+    fn an_older_producer_is_fenced_before_it_waits_and_ends_in_its_own_version() {
+        let ending =
+            |epoch| Ending { producer: (7, epoch), committed: true, by_producer: true, bumps: false };
+        let mut open = known(Ongoing, 2);
+        let Ok(Ended::Prepare(prepared)) = open.end(ending(3), NOW, none) else { panic!("it can end") };
+        assert_eq!((prepared.producer, prepared.client_version), ((7, 3), 0));
+        open.pending = Some(Ongoing);
+        assert_eq!(open.end(ending(2), NOW, none), Err(KafkaError::ProducerFenced));
+        assert_eq!(open.end(ending(3), NOW, none), Err(KafkaError::ConcurrentTransactions));
     }
 
     #[test]

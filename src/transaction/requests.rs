@@ -1,4 +1,4 @@
-//! What producers, and leaders of partitions, ask of the coordinator.
+//! What producers, leaders of partitions and operators ask of the coordinator.
 //!
 //! | asks                                | versions before | since | what is called otherwise                                   |
 //! |-------------------------------------|-----------------|-------|------------------------------------------------------------|
@@ -19,8 +19,10 @@ use crate::messages::add_offsets_to_txn::AddOffsetsToTxnResponse;
 use crate::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
 };
+use crate::messages::describe_transactions::{DescribeTransactionsResponse, TransactionDescription};
 use crate::messages::end_txn::{BUMPS_EPOCH, EndTxnRequest, EndTxnResponse};
 use crate::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use crate::messages::list_transactions::{ListTransactionsResponse, TransactionListing};
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::Micros;
@@ -142,8 +144,8 @@ impl TransactionCoordinator {
             let answer = self.verify(asker, request);
             return env.reply(asker.to, answer.into());
         }
-        // Who adds them for a producer has its newest version.
-        let client_version = if asker.version > LAST_OF_PRODUCERS { self.transaction_version } else { 0 };
+        // Leaders add them only for producers of `transaction.version` 2.
+        let client_version = if asker.version > LAST_OF_PRODUCERS { 2 } else { 0 };
         let adds = Adds::Partitions(request.partitions.clone());
         self.add(asker, id, request.producer, &request.partitions, client_version, adds, env);
     }
@@ -199,6 +201,34 @@ impl TransactionCoordinator {
         AddPartitionsToTxnResponse { partitions: request.partitions.iter().map(one).collect() }
     }
 
+    /// All its ids, for an operator.
+    pub(crate) fn list(&self) -> ListTransactionsResponse {
+        let listed = self.ids.iter().map(|(id, known)| TransactionListing {
+            transactional_id: id.clone(),
+            producer_id: known.now.producer.0,
+            state: known.now.state,
+        });
+        let transactions = match self.owned.keys().all(|partition| self.coordinates(*partition)) {
+            true => Ok(listed.collect()),
+            false => Err(KafkaError::CoordinatorLoadInProgress),
+        };
+        ListTransactionsResponse { transactions }
+    }
+
+    /// One of them.
+    pub(crate) fn describe(&self, id: &str) -> DescribeTransactionsResponse {
+        let transaction = self.epoch_for(id).and_then(|_| {
+            let now = &self.ids.get(id).ok_or(KafkaError::TransactionalIdNotFound)?.now;
+            let partitions = match now.state {
+                TransactionState::Ongoing => now.partitions.iter().copied().collect(),
+                _ => self.markers.left_of(id).collect(),
+            };
+            let (producer, state, timeout, start) = (now.producer, now.state, now.timeout, now.start);
+            Ok(Box::new(TransactionDescription { producer, state, timeout, start, partitions }))
+        });
+        DescribeTransactionsResponse { transaction }
+    }
+
     /// A producer ends its transaction.
     pub(crate) fn on_end(
         &mut self,
@@ -208,7 +238,7 @@ impl TransactionCoordinator {
         env: &mut Env<'_>,
     ) {
         let EndTxnRequest { transactional_id: id, producer, committed } = request;
-        let bumps = asker.version >= BUMPS_EPOCH && self.transaction_version >= 2;
+        let bumps = asker.version >= BUMPS_EPOCH;
         let ending = Ending { producer: *producer, committed: *committed, by_producer: true, bumps };
         let ended = self.epoch_for(id).and_then(|epoch| {
             let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;

@@ -201,6 +201,8 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::WriteTxnMarkers(request) => transactions::markers(hash, request),
         Request::TxnOffsetCommit(request) => transactions::commit_offsets(hash, request),
         Request::DescribeProducers(request) => transactions::describe(hash, request),
+        Request::ListTransactions(_) => of_api(hash, ApiKey::ListTransactions, 0, 0),
+        Request::DescribeTransactions(request) => transactions::describe_id(hash, &request.transactional_id),
         Request::OffsetsForLeaderEpoch(asked) => {
             of_api(hash, ApiKey::OffsetsForLeaderEpoch, 0, asked.partitions.len());
             hash.put(asked.replica.0 as u64);
@@ -379,6 +381,8 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
             transactions::errors(hash, ApiKey::TxnOffsetCommit, &answer.partitions);
         }
         Response::DescribeProducers(answer) => transactions::described(hash, answer),
+        Response::ListTransactions(answer) => transactions::listed(hash, answer),
+        Response::DescribeTransactions(answer) => transactions::described_id(hash, answer),
         Response::OffsetsForLeaderEpoch(answer) => {
             of_api(hash, ApiKey::OffsetsForLeaderEpoch, 0, answer.partitions.len());
             for (partition, end) in &answer.partitions {

@@ -33,7 +33,7 @@ pub struct Flaw {
 pub enum Mender {
     /// A rule, with this value.
     Rule(&'static str, &'static str),
-    /// No release of its wing: it is a known flaw.
+    /// No rule of its wing: it is a known flaw.
     Never(&'static str),
 }
 
@@ -163,8 +163,21 @@ pub const FLAWS: &[Flaw] = &[
     flaw!("quorum/same-epoch-fewer-records", Rule("former-life", "is-removed-first")),
     flaw!("quorum/answer-from-another-age", Rule("stale-fetch-answer", "dropped")),
     flaw!("quorum/forgotten-proposal", Never("isr-from-log")),
+    flaw!("transactions/clock-decides", Rule("timed-out-transaction", "next-epoch")),
+    flaw!(
+        "transactions/two-results",
+        Rule("offsets-of-members", "members"),
+        "No plan has members of a group that commit their offsets in transactions."
+    ),
     flaw!("transactions/another-place", Rule("transaction-verification", "records")),
+    flaw!("transactions/yesterdays-decision", Never("late-end")),
     flaw!("transactions/second-marker", Rule("late-marker", "refused")),
+    flaw!("transactions/lost-in-the-restart", Rule("unhosted-marker", "refused")),
+    flaw!(
+        "transactions/fence-that-fades",
+        Rule("marker-memory", "time"),
+        "A record has to be ten minutes late, and no plan holds a message for so long."
+    ),
 ];
 
 impl Flaw {
@@ -215,6 +228,7 @@ impl Flaw {
     pub fn wing(&self) -> Wing {
         match self.mended_by {
             _ if self.scenario.starts_with("quorum/") => Wing::Quorum,
+            _ if self.scenario.starts_with("transactions/") => Wing::Transactions,
             Rule(rule, _) => Wing::of(rule),
             Never(_) if self.scenario.starts_with("groups/") => Wing::Clients,
             _ => Wing::Replication,
@@ -247,7 +261,10 @@ impl Flaw {
     fn mended(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
-            return vec![(can_run[can_run.len() - 1], None)];
+            // What a feature mends has no rule, and may end within its wing all the same.
+            let ends = |pair: &&[Release]| self.end() == End::In(pair[1]);
+            let last = can_run.windows(2).find(ends).map(|pair| (pair[0], Some(pair[1])));
+            return vec![last.unwrap_or((can_run[can_run.len() - 1], None))];
         };
         let has = |release: &Release| release.is_in(value_of(rule, value).ranges);
         let pairs = can_run.windows(2).rev().filter(|pair| !has(&pair[0]) && has(&pair[1]));

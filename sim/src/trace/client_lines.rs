@@ -233,6 +233,9 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 scene.broker(*broker)
             ),
         ),
+        Delivery::TransactionsListed(all) => plain(Zoom::Story, transaction_lines::listed(all)),
+        Delivery::TransactionDescribed(told) => plain(Zoom::Story, transaction_lines::description(told)),
+        Delivery::ProducersDescribed(of, all) => plain(Zoom::Story, transaction_lines::producers(*of, all)),
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {

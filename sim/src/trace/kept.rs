@@ -224,6 +224,20 @@ fn told(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
             let fields = vec![("offset", offset.value(naming)), ("broker", broker.value(naming))];
             kept(Some(*partition), Vec::new(), fields)
         }
+        Delivery::TransactionsListed(all) => {
+            let (ids, states): (Vec<_>, Vec<_>) =
+                all.iter().map(|one| (one.transactional_id.clone(), one.state)).unzip();
+            kept(None, Vec::new(), vec![("ids", ids.value(naming)), ("states", states.value(naming))])
+        }
+        Delivery::TransactionDescribed(told) => {
+            let fields =
+                vec![("state", told.state.value(naming)), ("partitions", told.partitions.value(naming))];
+            kept(None, Vec::new(), fields)
+        }
+        Delivery::ProducersDescribed(of, all) => {
+            let open: Vec<_> = all.iter().filter_map(|one| one.transaction).collect();
+            kept(Some(*of), Vec::new(), vec![("open", open.value(naming))])
+        }
         Delivery::Moving(moving) => {
             let partitions: Vec<TopicPartition> = moving.iter().map(|one| one.partition).collect();
             kept(None, Vec::new(), vec![("partitions", partitions.value(naming))])

@@ -117,6 +117,8 @@ pub fn request(request: &Request, era: &Era) -> String {
                 epoch(question.current_leader_epoch)
             )
         })),
+        Request::ListTransactions(_) => "all".to_owned(),
+        Request::DescribeTransactions(request) => request.transactional_id.to_string(),
         Request::DescribeProducers(request) => joined(request.partitions.iter().map(ToString::to_string)),
         Request::DeleteRecords(delete) => {
             joined(delete.partitions.iter().map(|(partition, before)| match before.0 {
@@ -265,6 +267,14 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                 Err(error) => format!("{partition} {}", error.name(era)),
             }))
         }
+        Response::ListTransactions(answer) => match &answer.transactions {
+            Ok(all) => transaction_lines::listed(all),
+            Err(error) => error.name(era).to_owned(),
+        },
+        Response::DescribeTransactions(answer) => match &answer.transaction {
+            Ok(told) => transaction_lines::description(told),
+            Err(error) => error.name(era).to_owned(),
+        },
         Response::DescribeProducers(answer) => transaction_lines::described(answer, era),
         Response::DeleteRecords(answer) => {
             joined(answer.partitions.iter().map(|(partition, result)| match result {

@@ -8,9 +8,11 @@ use kafka::era::Era;
 use kafka::error::KafkaError;
 use kafka::ids::{ProducerIdAndEpoch, TopicPartition};
 use kafka::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
-use kafka::messages::describe_producers::DescribeProducersResponse;
+use kafka::messages::describe_producers::{DescribeProducersResponse, ProducerState};
+use kafka::messages::describe_transactions::TransactionDescription;
 use kafka::messages::end_txn::EndTxnResponse;
 use kafka::messages::init_producer_id::InitProducerIdRequest;
+use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::TxnOffsetCommitRequest;
 use kafka::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use kafka::note::TransactionNote;
@@ -77,6 +79,38 @@ pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String
     }))
 }
 
+/// What `kafka-transactions.sh list` prints.
+pub(super) fn listed(all: &[TransactionListing]) -> String {
+    let one = |one: &TransactionListing| {
+        format!("{} is {} (producer id {})", one.transactional_id, one.state.name(), one.producer_id)
+    };
+    if all.is_empty() {
+        "no transactional id".to_owned()
+    } else {
+        all.iter().map(one).collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// What `describe` prints.
+pub(super) fn description(told: &TransactionDescription) -> String {
+    let partitions: Vec<String> = told.partitions.iter().map(ToString::to_string).collect();
+    let partitions = if partitions.is_empty() { "no partition".to_owned() } else { partitions.join(", ") };
+    let (state, timeout) = (told.state.name(), told.timeout.millis());
+    format!("{state} with {partitions}; {}; time-out {timeout} ms", producer(told.producer))
+}
+
+/// What `describe-producers` prints.
+pub(super) fn producers(of: TopicPartition, all: &[ProducerState]) -> String {
+    let one = |one: &ProducerState| match one.transaction {
+        Some(first) => format!("{} has an OPEN transaction from offset {first}", producer(one.producer)),
+        None => format!("{} has no open transaction", producer(one.producer)),
+    };
+    match all {
+        [] => format!("{of}: no producer is known"),
+        _ => format!("{of}: {}", all.iter().map(one).collect::<Vec<_>>().join("; ")),
+    }
+}
+
 pub(super) fn or_ok(error: Option<KafkaError>, era: &Era) -> String {
     error.map_or("ok", |error| error.name(era)).to_owned()
 }
@@ -118,6 +152,7 @@ pub(super) fn note(id: &str, note: &TransactionNote) -> Wording {
         },
         TransactionNote::TakenOver => "another producer comes, and its transaction is open".to_owned(),
         TransactionNote::TimedOut => "its transaction takes TOO LONG".to_owned(),
+        TransactionNote::Blocked => "BLOCKED by a change that never ends".to_owned(),
         TransactionNote::Expired => "forgotten, nobody uses it".to_owned(),
         TransactionNote::Loaded { state, .. } => format!("read from the log: {}", state.name()),
         TransactionNote::Unloaded => "not coordinated here any more".to_owned(),

@@ -31,16 +31,6 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         "requests of those releases do not say which member commits, so another value finds nothing to check",
     ),
     (
-        "transaction-verification",
-        &["nothing"],
-        "coordinators of those releases cannot be asked, so another value asks nobody",
-    ),
-    (
-        "late-marker",
-        &["ends-the-next"],
-        "up to 4.1 a marker does not tell the transaction.version of its transaction, so another value finds no late one",
-    ),
-    (
         "fencing",
         &["none"],
         "requests of those releases name no epoch, so another value finds nothing to compare",

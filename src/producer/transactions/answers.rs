@@ -131,7 +131,13 @@ impl Producer {
     }
 
     fn refuse(&mut self, job: Job, error: KafkaError, env: &mut Env<'_>) {
-        let is_final = matches!(job.ask, Ask::Init { .. }) && self.refuses_id_for_good(error);
+        let is_final = match job.ask {
+            Ask::Init { .. } => self.refuses_id_for_good(error),
+            Ask::CommitOffsets(..) => {
+                env.decide(self.transactions_mut().rules.refused_offsets, |rule| rule.ends(error))
+            }
+            _ => false,
+        };
         let transactions = self.transactions_mut();
         let raises = transactions.raises;
         let rule = transactions.rules.transactional_errors;

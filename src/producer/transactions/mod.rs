@@ -15,7 +15,7 @@
 //! 3. The end is asked for when every batch is acked or has failed, and not at all if nothing was sent.
 //! 4. Whatever fails costs the transaction, or ends the producer: rule `transactional-errors` ([`errors`]).
 //! 5. With `transaction.version` 2 (KIP-890) leaders tell the coordinator of their partitions themselves, and every end brings a new
-//!    epoch. The level may change between two transactions.
+//!    epoch. The level may rise between two transactions; only new producers notice that it was lowered.
 //!
 //! Left out: closing, which aborts from 2.3 on; two-phase commits (KIP-939). Kafka's producer speaks with a coordinator on the
 //! connection that it also sends batches on; here on one of its own.
@@ -99,7 +99,7 @@ struct Partitions {
 struct Level {
     /// The one that the present transaction has.
     now: i16,
-    /// What the last broker has said that was connected to.
+    /// The highest that a broker has told it.
     told: i16,
 }
 
@@ -132,7 +132,8 @@ impl Transactions {
 
     /// A broker was connected to.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
-        self.level.told = transaction_version;
+        // A broker that has just started may not know the level yet. Kafka tells that by the epoch of the features.
+        self.level.told = self.level.told.max(transaction_version);
     }
 
     /// Whether this call asks a coordinator, or for one.

@@ -242,7 +242,10 @@ impl Producer {
             if transactions.requests.rests_until > env.now {
                 return Err(transactions.requests.rests_until);
             }
-            self.accumulator.is_flushing = is_completing;
+            let rule = transactions.rules.transaction_flush;
+            let has_batches = is_completing && self.has_batches();
+            self.accumulator.is_flushing =
+                rule.flushes(self.accumulator.is_flushing, is_completing, has_batches);
             let Some(job) = self.next_job(env) else {
                 let ends = self.transactions_mut().state == State::FatalError;
                 return if ends { Err(Time::NEVER) } else { Ok(()) };

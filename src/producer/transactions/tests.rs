@@ -304,7 +304,7 @@ fn offsets_alone_make_a_transaction() {
         let sent = bench.take(ApiKey::AddOffsetsToTxn);
         bench.answer(&sent, AddOffsetsToTxnResponse { error: None });
         find(&mut bench, 1);
-        assert!(commit_offsets(&mut bench, Some(KafkaError::CoordinatorLoadInProgress)) < 5, "{release}");
+        assert!(commit_offsets(&mut bench, Some(KafkaError::UnknownTopicOrPartition)) < 5, "{release}");
         bench.advance(100);
         commit_offsets(&mut bench, None);
         call(&mut bench, TransactionCommand::Commit);

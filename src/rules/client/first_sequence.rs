@@ -29,7 +29,8 @@ impl FirstSequence {
         }
     }
 
-    /// What the leader answers who does not begin with 0 after a marker, of whose epoch it knows nothing else.
+    /// What the leader answers who does not begin with 0 after a marker, of whose epoch it knows nothing else. Logs ask the
+    /// rule `marker-only`, which also tells 2.0.0 from 2.0.1.
     pub fn after_a_marker(self) -> KafkaError {
         match self {
             FirstSequence::ZeroOrUnknown => KafkaError::UnknownProducerId,

@@ -5,7 +5,7 @@ use crate::era::Release;
 
 rule! {
     /// What a partition remembers of a transaction's marker, besides its epochs.
-    MarkerMemory("marker-memory", Producing) {
+    MarkerMemory("marker-memory", Transactions) {
         /// Offset and time, as though it were the producer's last batch.
         LikeABatch("like-a-batch", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
         /// Nothing. If it has no other batch of the producer, it forgets within ten minutes whom the marker has fenced.

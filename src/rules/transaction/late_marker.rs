@@ -16,6 +16,11 @@ rule! {
 }
 
 impl LateMarker {
+    /// The version of WriteTxnMarkers that tells a leader all it needs for this.
+    pub fn needs_version(self) -> i16 {
+        if self == LateMarker::Refused { 2 } else { 0 }
+    }
+
     /// Whether a marker of `epoch` is refused, where the producer has a transaction `open` in that epoch. `version`: the
     /// `transaction.version` of the marker's transaction.
     pub fn refuses(self, version: i16, epoch: i16, open: Option<i16>) -> bool {

@@ -1,11 +1,23 @@
 //! What the coordinator of transactions decides, and who asks it.
 
+pub mod coordinator_reload;
 pub mod coordinators_abort;
+pub mod earlier_start;
+pub mod ended_meanwhile;
+pub mod failed_expiry;
 pub mod failed_fence;
 pub mod late_marker;
+pub mod lost_verification;
 pub mod marker_answer;
+pub mod marker_only;
 pub mod offsets_of_members;
+pub mod offsets_while_loading;
+pub mod older_coordinator;
+pub mod refused_offsets;
+pub mod removed_coordinator;
 pub mod timed_out_transaction;
+pub mod transaction_flush;
 pub mod unhosted_marker;
 pub mod unknown_partition;
 pub mod verification;
+pub mod verified_sequence;

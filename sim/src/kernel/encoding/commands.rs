@@ -64,6 +64,12 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
             }
         }
         Command::AbortTransaction(partition) => of_partitions(hash, 26, &[*partition]),
+        Command::DescribeProducers(partition) => of_partitions(hash, 61, &[*partition]),
+        Command::DescribeTransaction(id) => {
+            head(hash, 65, 0, 0);
+            hash.put_bytes(id.as_bytes());
+        }
+        Command::ListTransactions => head(hash, 66, 0, 0),
         Command::ElectUncleanLeaders(partitions) => of_partitions(hash, 21, partitions),
         Command::CancelReassignments(partitions) => of_partitions(hash, 22, partitions),
         Command::ListReassignments => head(hash, 23, 0, 0),

@@ -9,8 +9,10 @@ use kafka::messages::ApiKey;
 use kafka::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use kafka::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use kafka::messages::describe_producers::{DescribeProducersRequest, DescribeProducersResponse};
+use kafka::messages::describe_transactions::DescribeTransactionsResponse;
 use kafka::messages::end_txn::{EndTxnRequest, EndTxnResponse};
 use kafka::messages::init_producer_id::InitProducerIdRequest;
+use kafka::messages::list_transactions::ListTransactionsResponse;
 use kafka::messages::offset_commit::OffsetCommitPartition;
 use kafka::messages::txn_offset_commit::{ConsumerGroupMetadata, TxnOffsetCommitRequest};
 use kafka::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
@@ -138,4 +140,28 @@ pub(super) fn described(hash: &mut RunningHash, answer: &DescribeProducersRespon
             }
         });
     }
+}
+
+pub(super) fn listed(hash: &mut RunningHash, answer: &ListTransactionsResponse) {
+    of_api(hash, ApiKey::ListTransactions, 0, answer.transactions.as_ref().map_or(0, Vec::len));
+    result(hash, &answer.transactions, |hash, all| {
+        for one in all {
+            hash.put_named(one.transactional_id.as_bytes(), one.state as i32);
+            hash.put(one.producer_id as u64);
+        }
+    });
+}
+
+pub(super) fn describe_id(hash: &mut RunningHash, id: &str) {
+    of_api(hash, ApiKey::DescribeTransactions, 0, 0);
+    hash.put_bytes(id.as_bytes());
+}
+
+pub(super) fn described_id(hash: &mut RunningHash, answer: &DescribeTransactionsResponse) {
+    of_api(hash, ApiKey::DescribeTransactions, 0, 0);
+    result(hash, &answer.transaction, |hash, told| {
+        producer(hash, told.producer);
+        hash.put_all([told.state as u64, told.timeout.0, told.start.0 as u64, told.partitions.len() as u64]);
+        told.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
+    });
 }

@@ -115,6 +115,8 @@ conditions! {
     Transaction(TransactionIs) = "transaction";
     /// The last stable offset of a partition, as its leader has it: up to there committed readers are served.
     LastStableOffset(LastStableOffsetIs) = "last_stable_offset";
+    /// The leader of a partition has so many open transactions.
+    OpenTransactions(OpenTransactionsAre) = "open_transactions";
     /// A replica is in this state.
     Replica(ReplicaIs) = "replica";
     /// A partition has this leader: the cluster has agreed on it and the broker knows it.

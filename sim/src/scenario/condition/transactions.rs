@@ -88,7 +88,17 @@ pub struct LastStableOffsetIs {
     pub is: i64,
 }
 
-objects!(ToldIs, TransactionIs, LastStableOffsetIs);
+/// How many transactions have records in a partition, and no marker yet.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+pub struct OpenTransactionsAre {
+    /// Of which partition.
+    pub of: Partition,
+    /// So many.
+    pub count: u32,
+}
+
+objects!(ToldIs, TransactionIs, LastStableOffsetIs, OpenTransactionsAre);
 words!(CallWord, TransactionStateWord);
 
 impl CallWord {
@@ -155,7 +165,7 @@ impl Claim<ToldIs> for claim::Told {
 }
 
 impl TransactionStateWord {
-    fn value(self) -> TransactionState {
+    pub(in crate::scenario) fn value(self) -> TransactionState {
         match self {
             TransactionStateWord::Empty => TransactionState::Empty,
             TransactionStateWord::Ongoing => TransactionState::Ongoing,
@@ -184,15 +194,20 @@ fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
     Some(TransactionLogValue::read(&last.value?).ok()?.state)
 }
 
+/// Whether a producer has this `transactional.id`.
+pub(in crate::scenario) fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
+    let ids = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
+    let ids: Vec<&str> = ids.map(|Setting(id)| id.as_str()).collect();
+    if ids.contains(&id) {
+        return Ok(());
+    }
+    let problem = Problem::new(format!("no producer has the `transactional.id` `{id}`"));
+    Err((path.clone(), problem.near_or_list(id, ids)))
+}
+
 impl Claim<TransactionIs> for claim::Transaction {
     fn check(is: &TransactionIs, names: &Names, path: &Path) -> Result<(), Found> {
-        let ids = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
-        let ids: Vec<&str> = ids.map(|Setting(id)| id.as_str()).collect();
-        if ids.contains(&is.id.as_str()) {
-            return Ok(());
-        }
-        let problem = Problem::new(format!("no producer has the `transactional.id` `{}`", is.id));
-        Err((path.key("id"), problem.near_or_list(&is.id, ids)))
+        transactional_id(names, &is.id, &path.key("id"))
     }
 
     fn holds(is: &TransactionIs, watch: &Watch<'_>) -> bool {
@@ -220,6 +235,9 @@ fn last_stable_offset(watch: &Watch<'_>, of: TopicPartition) -> Option<Offset> {
 
 impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
     fn check(is: &LastStableOffsetIs, names: &Names, path: &Path) -> Result<(), Found> {
+        if is.is < 0 {
+            return Err((path.key("is"), Problem::new("an offset is 0 or more")));
+        }
         partition_at(names, is.of.0, &path.key("of"))
     }
 
@@ -236,5 +254,36 @@ impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
 
     fn say(is: &LastStableOffsetIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the last stable offset of {} is {}", is.of, is.is)
+    }
+}
+
+/// How many transactions are open in a partition, if anybody leads it.
+fn open_transactions(watch: &Watch<'_>, of: TopicPartition) -> Option<usize> {
+    let node = watch.world.nodes.broker_node(watch.look().leader(of)?)?;
+    Some(watch.look().replica(node, of)?.log.open_transactions().count())
+}
+
+fn open_in_words(of: TopicPartition, count: usize) -> String {
+    format!("{of} has {count} open transaction{}", if count == 1 { "" } else { "s" })
+}
+
+impl Claim<OpenTransactionsAre> for claim::OpenTransactions {
+    fn check(are: &OpenTransactionsAre, names: &Names, path: &Path) -> Result<(), Found> {
+        partition_at(names, are.of.0, &path.key("of"))
+    }
+
+    fn holds(are: &OpenTransactionsAre, watch: &Watch<'_>) -> bool {
+        open_transactions(watch, are.of.0) == Some(are.count as usize)
+    }
+
+    fn what_is(are: &OpenTransactionsAre, watch: &Watch<'_>) -> Vec<String> {
+        vec![match open_transactions(watch, are.of.0) {
+            Some(count) => open_in_words(are.of.0, count),
+            None => watch.look().state_in_words(are.of.0),
+        }]
+    }
+
+    fn say(are: &OpenTransactionsAre, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&open_in_words(are.of.0, are.count as usize))
     }
 }

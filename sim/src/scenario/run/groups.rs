@@ -19,6 +19,7 @@ use kafka::consumer::application::Processing;
 use kafka::era::Era;
 use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
+use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,6 +37,10 @@ pub struct Applications {
     pub paused: BTreeSet<(NodeId, TopicPartition)>,
     /// Those that read one topic and write another.
     pub transforms: Vec<Transform>,
+    /// As which member each has joined last: `groupMetadata()` says so also after the group has put it out.
+    pub joined: BTreeMap<NodeId, ConsumerGroupMetadata>,
+    /// The transactional ids that a tool has listed last.
+    pub listed: Vec<TransactionListing>,
 }
 
 impl Applications {
@@ -104,6 +109,7 @@ impl Runner<'_> {
 
     /// A process has started anew: its application does what it did.
     pub(in crate::scenario) fn subscribe_again(&mut self, node: NodeId) {
+        self.applications.joined.remove(&node);
         self.applications.away.remove(&node);
         self.applications.paused.retain(|(paused, _)| *paused != node);
         if let Some(processing) = self.applications.processing.get(&node) {
@@ -129,6 +135,7 @@ impl Runner<'_> {
             member: id.clone(),
             instance: member.membership.instance().cloned(),
         };
+        let group = self.applications.joined.get(&node).filter(|_| generation < 0).cloned().unwrap_or(group);
         let assigned = self.applications.assigned.get(&node).into_iter().flatten().map(|(of, _)| of);
         let up_to = |of: &TopicPartition| {
             let (position, undone) = (consumer.position(*of)?, member.application.commits_up_to(*of));

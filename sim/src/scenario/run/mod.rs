@@ -472,6 +472,14 @@ impl<'a> Runner<'a> {
             for transform in &mut self.applications.transforms {
                 transform.on_delivery(*node, delivery);
             }
+            if let Delivery::Rebalanced(_) = delivery
+                && let Some((member, _)) = self.to_commit(*node)
+            {
+                self.applications.joined.insert(*node, member);
+            }
+            if let Delivery::TransactionsListed(all) = delivery {
+                self.applications.listed.clone_from(all);
+            }
             if let Delivery::Moving(moving) = delivery {
                 self.listed.clone_from(moving);
             }

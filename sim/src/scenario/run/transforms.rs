@@ -3,20 +3,26 @@
 //! An instance is a consumer and the producer beside it. It does what Kafka's own example does:
 //!
 //! 1. `initTransactions`; then it subscribes, and polls.
-//! 2. `poll` returns records: `beginTransaction`, a result for each, `sendOffsetsToTransaction` with the consumer's own group
-//!    metadata, `commitTransaction`, and the next `poll`.
-//! 3. If a call fails it aborts, goes back to where `poll` had begun, and tries again. If it cannot abort it ends.
+//! 2. `poll` returns records: `beginTransaction`, a result for each, `sendOffsetsToTransaction` with the positions and the group
+//!    metadata of that `poll`, `commitTransaction`, and the next `poll`.
+//! 3. It repeats an init, commit or abort that has timed out. If a call fails otherwise it aborts, goes back to where `poll` had begun,
+//!    and tries again. If it cannot abort it leaves its group, and ends.
+//! 4. If one of its two clients is restarted, it begins anew with both: a new producer, and the offsets that the group has committed.
 //!
-//! The result of `m1` is `m1'`.
+//! The result of `m1` is `m1'`. That of a record without a name is called by partition and offset: `0#17'`.
 
 use super::Runner;
-use super::sends::{Payload, keys_and_values};
+use super::sends::Payload;
+use crate::checkers::transactions::Input;
+use crate::record_name;
 use crate::scenario::verbs::groups::to_topics;
 use crate::scenario::verbs::transactions::next_to_read;
 use crate::scenario::words::Many;
+use crate::world::nodes::Status;
 use kafka::command::{ClientError, Command, Delivery, MemberCommand, StartAt, TransactionCommand};
 use kafka::ids::{NodeId, Offset, TopicPartition};
-use std::collections::BTreeMap;
+use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
+use std::collections::{BTreeMap, VecDeque};
 
 /// What stands behind the name of a record in that of its result.
 pub(in crate::scenario) const RESULT: char = '\'';
@@ -35,12 +41,28 @@ pub struct Transform {
     stage: Stage,
     /// What the call that it waits for came to.
     told: Option<Result<(), ClientError>>,
-    /// What `poll` has returned and is not committed: keys and values.
-    records: Vec<(Option<String>, String)>,
-    /// Where that begins.
+    /// What `poll` has returned in this event.
+    returned: Poll,
+    /// What it has returned before and is not committed, and as which member. Each is one transaction.
+    polls: VecDeque<(ConsumerGroupMetadata, Poll)>,
+}
+
+/// What one call of `poll` has returned.
+#[derive(Clone, Default, Debug)]
+struct Poll {
+    results: Vec<ToSend>,
+    /// The positions before it, of partitions that the consumer has had ever since.
     began: BTreeMap<TopicPartition, Offset>,
-    /// How many of them are in the transaction, and what it commits.
-    sent: (usize, Vec<(TopicPartition, Offset)>),
+    /// The positions after it.
+    ended: BTreeMap<TopicPartition, Offset>,
+}
+
+/// The result of a record.
+#[derive(Clone, Debug)]
+struct ToSend {
+    of: (TopicPartition, Offset),
+    key: Option<String>,
+    value: String,
 }
 
 /// What an instance waits for.
@@ -65,20 +87,33 @@ impl Transform {
             to,
             stage: Stage::Ended,
             told: None,
-            records: Vec::new(),
-            began: BTreeMap::new(),
-            sent: (0, Vec::new()),
+            returned: Poll::default(),
+            polls: VecDeque::new(),
         }
     }
 
     /// Takes what one of its clients says.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
+        let reads = node == self.consumer && !matches!(self.stage, Stage::Inits | Stage::Ended);
         match delivery {
-            Delivery::Polled { partition, from, position, batches, .. } if node == self.consumer => {
-                let records = batches.iter().flat_map(keys_and_values);
-                let given = records.filter(|(offset, ..)| offset >= from && offset < position);
-                self.records.extend(given.map(|(_, key, value)| (key, value)));
-                self.began.entry(*partition).or_insert(*from);
+            Delivery::Polled { partition, from, position, batches, .. } if reads => {
+                let records = batches.iter().flat_map(|batch| batch.records().map_while(Result::ok));
+                for record in records.filter(|record| (*from..*position).contains(&record.offset)) {
+                    let value = match record.value.as_deref().and_then(record_name::own) {
+                        Some(name) => format!("{name}{RESULT}"),
+                        None => format!("{}#{}{RESULT}", partition.partition, record.offset),
+                    };
+                    let key = record.key.map(|key| String::from_utf8_lossy(&key).into_owned());
+                    self.returned.results.push(ToSend { of: (*partition, record.offset), key, value });
+                }
+                self.returned.began.entry(*partition).or_insert(*from);
+                self.returned.ended.insert(*partition, *position);
+            }
+            // Where it goes on in these, its group says.
+            Delivery::Rebalanced(event) if reads => {
+                for (_, poll) in &mut self.polls {
+                    poll.began.retain(|of, _| !event.partitions().contains(of));
+                }
             }
             Delivery::Transaction { result, .. } if node == self.producer => self.told = Some(*result),
             _ => {}
@@ -87,15 +122,37 @@ impl Transform {
 }
 
 impl Runner<'_> {
-    /// Instances that one of these clients belongs to begin, or begin anew.
+    /// Instances that this client belongs to begin, or begin anew.
     pub(in crate::scenario) fn begin_transforms(&mut self, of: NodeId) {
         for index in 0..self.applications.transforms.len() {
-            let own = &self.applications.transforms[index];
-            if [own.consumer, own.producer].contains(&of) {
-                let own = &mut self.applications.transforms[index];
-                (own.told, own.records, own.began) = (None, Vec::new(), BTreeMap::new());
-                self.call(index, Stage::Inits, TransactionCommand::Init);
+            let Transform { consumer, producer, .. } = self.applications.transforms[index];
+            if ![consumer, producer].contains(&of) {
+                continue;
             }
+            self.end_transform(index);
+            if self.is_down(consumer) || self.is_down(producer) {
+                continue;
+            }
+            // A producer takes its id once in its life.
+            if of != producer && self.sends.calls.last(producer, None).is_some() {
+                self.world.kill(producer);
+                self.world.restart(producer);
+            }
+            self.call(index, Stage::Inits, TransactionCommand::Init);
+        }
+    }
+
+    fn is_down(&self, node: NodeId) -> bool {
+        self.world.nodes.slot(node).status == Status::Down
+    }
+
+    /// An instance forgets what it was working on, and gives its partitions up.
+    fn end_transform(&mut self, index: usize) {
+        let own = &mut self.applications.transforms[index];
+        (own.stage, own.told, own.polls) = (Stage::Ended, None, VecDeque::new());
+        let consumer = own.consumer;
+        if self.applications.subscribed.remove(&consumer).is_some() && !self.is_down(consumer) {
+            self.tell(consumer, MemberCommand::Unsubscribe);
         }
     }
 
@@ -110,66 +167,88 @@ impl Runner<'_> {
     /// After an event: every instance goes on that has been told something.
     pub(super) fn go_on_with_transforms(&mut self) {
         for index in 0..self.applications.transforms.len() {
+            self.take_poll(index);
+            let Transform { consumer, producer, stage, .. } = self.applications.transforms[index];
+            if stage != Stage::Ended && (self.is_down(consumer) || self.is_down(producer)) {
+                self.end_transform(index);
+            }
             let own = &mut self.applications.transforms[index];
             match (own.stage, own.told.take()) {
-                (Stage::Polls, _) if !own.records.is_empty() => {
-                    let consumer = own.consumer;
-                    self.tell(consumer, MemberCommand::Poll(false));
-                    self.call(index, Stage::Begins, TransactionCommand::Begin);
-                }
                 (Stage::Polls | Stage::Ended, _) | (_, None) => {}
                 (Stage::Inits, Some(Ok(()))) => {
                     own.stage = Stage::Polls;
-                    let (consumer, topics) = (own.consumer, Many(vec![own.from.clone()]));
+                    let topics = Many(vec![own.from.clone()]);
                     self.subscribe(consumer, to_topics(&topics));
                 }
                 (Stage::Begins, Some(Ok(()))) => self.send_results(index),
-                (Stage::SendsOffsets, Some(Ok(()))) => {
+                (Stage::SendsOffsets, Some(Ok(()))) | (Stage::Commits, Some(Err(ClientError::TimedOut))) => {
                     self.call(index, Stage::Commits, TransactionCommand::Commit);
                 }
                 (Stage::Commits, Some(Ok(()))) => {
-                    let (count, offsets) = std::mem::take(&mut own.sent);
-                    own.records.drain(..count);
-                    own.began = offsets.into_iter().filter(|_| !own.records.is_empty()).collect();
+                    own.polls.pop_front();
                     self.poll_on(index);
                 }
                 (Stage::Aborts, Some(Ok(()))) => {
-                    own.records.clear();
-                    let (consumer, began) = (own.consumer, std::mem::take(&mut own.began));
+                    // The oldest position of each partition counts.
+                    let began: BTreeMap<_, _> =
+                        own.polls.drain(..).rev().flat_map(|(_, poll)| poll.began).collect();
                     for (partition, offset) in began {
                         self.world.command(consumer, Command::Seek(partition, StartAt::Offset(offset)));
                     }
                     self.poll_on(index);
                 }
-                (Stage::Inits | Stage::Aborts, Some(Err(_))) => own.stage = Stage::Ended,
+                (Stage::Inits, Some(Err(ClientError::TimedOut))) => {
+                    self.call(index, Stage::Inits, TransactionCommand::Init);
+                }
+                (Stage::Inits | Stage::Aborts, Some(Err(error))) if error != ClientError::TimedOut => {
+                    self.end_transform(index);
+                }
                 (_, Some(Err(_))) => self.call(index, Stage::Aborts, TransactionCommand::Abort),
             }
         }
     }
 
+    /// If `poll` has returned records, the application stops polling and works on them.
+    fn take_poll(&mut self, index: usize) {
+        let own = &mut self.applications.transforms[index];
+        let (consumer, to, stage, poll) =
+            (own.consumer, own.to, own.stage, std::mem::take(&mut own.returned));
+        if poll.results.is_empty() {
+            return;
+        }
+        let Some((member, _)) = self.to_commit(consumer) else { return };
+        for ToSend { of: (partition, offset), value, .. } in &poll.results {
+            let input = Input { group: member.group.clone(), partition: *partition, offset: *offset };
+            self.world.checks.ledger.transactions.on_input(input, to.topic, value);
+        }
+        self.applications.transforms[index].polls.push_back((member, poll));
+        if stage == Stage::Polls {
+            self.tell(consumer, MemberCommand::Poll(false));
+            self.poll_on(index);
+        }
+    }
+
     fn send_results(&mut self, index: usize) {
         let own = &self.applications.transforms[index];
-        let (consumer, producer, to) = (own.consumer, own.producer, own.to);
-        for (key, value) in own.records.clone() {
-            let result = Payload::Named(vec![format!("{value}{RESULT}")]);
-            for command in self.sends.produce(producer, to, result, key.as_deref()) {
+        let (producer, to, (member, poll)) = (own.producer, own.to, own.polls[0].clone());
+        for ToSend { key, value, .. } in poll.results {
+            for command in self.sends.produce(producer, to, Payload::Named(vec![value]), key.as_deref()) {
                 self.world.command(producer, command);
             }
         }
-        let (group, offsets) = self.to_commit(consumer).expect("it is checked that it is in a group");
-        let own = &mut self.applications.transforms[index];
-        own.sent = (own.records.len(), offsets.clone());
-        let offsets = offsets.into_iter().map(next_to_read).collect();
-        self.call(index, Stage::SendsOffsets, TransactionCommand::SendOffsets(group, offsets));
+        let offsets = poll.ended.into_iter().map(next_to_read).collect();
+        self.call(index, Stage::SendsOffsets, TransactionCommand::SendOffsets(member, offsets));
     }
 
-    /// On to what `poll` has returned meanwhile, or to the next one.
+    /// On to what `poll` has returned, or to the next one.
     fn poll_on(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
-        own.stage = Stage::Polls;
-        let consumer = own.consumer;
-        if own.records.is_empty() {
+        if own.polls.is_empty() {
+            own.stage = Stage::Polls;
+            let consumer = own.consumer;
             self.tell(consumer, MemberCommand::Poll(true));
+        } else {
+            self.call(index, Stage::Begins, TransactionCommand::Begin);
         }
     }
 }

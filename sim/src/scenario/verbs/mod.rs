@@ -16,13 +16,14 @@ pub(in crate::scenario) mod operators;
 mod processes;
 pub(in crate::scenario) mod quorum;
 pub(in crate::scenario) mod time;
+mod transaction_tools;
 pub(in crate::scenario) mod transactions;
 
 use super::check::effects::Whole;
 use super::check::settings::OfTopics;
 use super::check::size::Size;
 use super::check::worlds::Cluster;
-use super::condition::Condition;
+use super::condition::{Condition, TransactionStateWord};
 use super::names::Names;
 use super::problem::Problem;
 use super::run::{At, InVain, Needs, Runner, Stop};
@@ -300,6 +301,12 @@ verbs! {
     DeleteTopic(DeleteTopic) = "delete_topic", Operator;
     /// An operator deletes the records of a partition below an offset.
     DeleteRecords(DeleteRecords) = "delete_records", Operator;
+    /// An operator lists the transactional ids: they must be these, in these states (from 3.0 on).
+    ListTransactions(Table<TransactionStateWord>) = "list_transactions", Operator;
+    /// An operator asks the coordinator of a transactional id for its state and partitions (from 3.0 on).
+    DescribeTransaction(String) = "describe_transaction", Operator;
+    /// An operator asks the leader of a partition for its producers and their open transactions (from 3.0 on).
+    DescribeProducers(Partition) = "describe_producers", Operator;
     /// An operator ends the oldest transaction that is open in a partition, as one does that hangs (from 3.0 on).
     AbortTransaction(Partition) = "abort_transaction", Operator;
     /// An operator asks for the election of preferred leaders.

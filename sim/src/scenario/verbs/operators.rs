@@ -356,23 +356,6 @@ impl Verb<DeleteRecords> for verb::DeleteRecords {
     }
 }
 
-impl Verb<Partition> for verb::AbortTransaction {
-    fn check(of: &Partition, names: &Names, path: &Path) -> Result<(), Found> {
-        partition_at(names, of.0, path)
-    }
-
-    fn idle(of: &Partition, run: &Runner<'_>) -> Option<String> {
-        let leader = run.look().leader(of.0).and_then(|leader| run.world.nodes.broker_node(leader))?;
-        let view = run.look().replica(leader, of.0)?;
-        view.log.open_transactions().next().is_none().then(|| format!("no transaction is open in {}", of.0))
-    }
-
-    fn act(of: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let text = format!("end the oldest open transaction in {}", of.0);
-        run.order(&text, Command::AbortTransaction(of.0), None, at)
-    }
-}
-
 impl Verb<Many<Partition>> for verb::ElectPreferred {
     fn check(of: &Many<Partition>, names: &Names, path: &Path) -> Result<(), Found> {
         partitions(names, of, path)

@@ -196,12 +196,12 @@ pub(in crate::scenario) fn next_to_read(
 }
 
 impl SendOffsets {
-    /// The group and its offsets, as the application has them at this moment.
-    fn offsets(&self, run: &Runner<'_>) -> (ConsumerGroupMetadata, Vec<OffsetCommitPartition>) {
+    /// The group and its offsets, as the application has them at this moment; none if its consumer reads nothing.
+    fn offsets(&self, run: &Runner<'_>) -> Option<(ConsumerGroupMetadata, Vec<OffsetCommitPartition>)> {
         let (group, offsets) = match (&self.of, &self.group) {
             (Some(consumer), _) => {
                 let node = run.world.nodes.find(consumer).expect("clients are nodes");
-                run.to_commit(node).expect("it is checked that it is in a group")
+                run.to_commit(node)?
             }
             (None, group) => {
                 let group = group.clone().unwrap_or_default().into();
@@ -211,7 +211,7 @@ impl SendOffsets {
                 (ConsumerGroupMetadata::of(&group), offsets.filter_map(offset).collect())
             }
         };
-        (group, offsets.into_iter().map(next_to_read).collect())
+        Some((group, offsets.into_iter().map(next_to_read).collect()))
     }
 }
 
@@ -251,7 +251,14 @@ impl Verb<SendOffsets> for verb::SendOffsets {
     fn act(sent: &SendOffsets, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let clients: Vec<String> = std::iter::once(&sent.by).chain(&sent.of).cloned().collect();
         run.running(&clients, &at.argument)?;
-        let (group, offsets) = sent.offsets(run);
+        let Some((group, offsets)) = sent.offsets(run) else {
+            let consumer = sent.of.as_deref().unwrap_or_default();
+            return Err(run.unmet(
+                format!("{consumer} has no offsets to send: it has not subscribed yet"),
+                &[],
+                at.step,
+            ));
+        };
         let said: Vec<String> =
             offsets.iter().map(|one| format!("{} {}", one.partition, one.offset)).collect();
         let said = if said.is_empty() { "nothing".to_owned() } else { said.join(", ") };
@@ -283,6 +290,13 @@ impl Verb<Transform> for verb::Transform {
         for (consumer, producer) in &transform.by.0 {
             member(names, consumer, &by.name(consumer))?;
             transactional(names, producer, &by.key(consumer))?;
+            if transform.by.0.iter().any(|(other, same)| other != consumer && same == producer) {
+                let problem = Problem::new(format!("{producer} stands beside two consumers"));
+                return Err((
+                    by.key(consumer),
+                    problem.help("a producer has one transaction at a time: give each instance its own"),
+                ));
+            }
             let client = names.clients.iter().find(|client| client.name == *consumer);
             let commits = client.and_then(|client| client.spec.settings.get("enable.auto.commit"));
             if commits.is_none_or(|Setting(value)| !value.trim().eq_ignore_ascii_case("false")) {
@@ -291,6 +305,10 @@ impl Verb<Transform> for verb::Transform {
             }
         }
         topic(names, &transform.from, &path.key("from"))?;
+        if transform.to.0.topic.name() == transform.from {
+            let problem = Problem::new("the application would read its own results, for ever");
+            return Err((path.key("to"), problem.help("expected another topic than `from`")));
+        }
         destination(names, transform.to, &path.key("to"))
     }
 
@@ -304,7 +322,9 @@ impl Verb<Transform> for verb::Transform {
         run.heading(&format!("transform {from} into {to}, exactly once: {}", instances.join(", ")));
         for pair in nodes.chunks_exact(2) {
             let one = transforms::Transform::new(pair[0], pair[1], from, to.0);
-            run.applications.transforms.retain(|other| other.consumer != one.consumer);
+            run.applications
+                .transforms
+                .retain(|other| other.consumer != one.consumer && other.producer != one.producer);
             run.applications.transforms.push(one);
             run.begin_transforms(pair[0]);
         }

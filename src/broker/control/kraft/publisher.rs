@@ -182,6 +182,7 @@ impl KRaftControl {
         let is_new = |state: &LeaderAndIsrPartition| data.replicas.partition(state.partition).is_none();
         let gains = starts || to_lead.iter().chain(&to_follow).any(is_new);
         if !to_lead.is_empty() || !to_follow.is_empty() {
+            data.reload_transactions(&to_lead, env);
             data.take_roles(&to_lead, &to_follow, &self.configs, env);
             for state in to_lead.iter().chain(&to_follow) {
                 data.replicas.assign_topic_id(

@@ -1,0 +1,100 @@
+//! How an operator looks at transactions, and ends one (`kafka-transactions.sh`). The story tells what the tool prints.
+
+use super::{Verb, verb};
+use crate::scenario::check::mentions::partition_at;
+use crate::scenario::check::worlds::{Cluster, needs_api};
+use crate::scenario::condition::{TransactionStateWord, transactional_id};
+use crate::scenario::names::Names;
+use crate::scenario::problem::Problem;
+use crate::scenario::run::{At, Runner, Stop};
+use crate::scenario::source::{Found, Path};
+use crate::scenario::words::{Partition, Table};
+use kafka::command::Command;
+use kafka::messages::ApiKey;
+use kafka::transaction::records::TransactionState;
+
+/// Whether a release has the tool.
+fn has_tool(cluster: &Cluster<'_>) -> Result<(), Problem> {
+    let instead = "it comes with 3.0 (KIP-664); the conditions `transaction` and `open_transactions` work in every release";
+    needs_api((ApiKey::ListTransactions, 0), cluster, "is no kafka-transactions.sh", instead)
+}
+
+fn in_words<'a>(ids: impl Iterator<Item = (&'a str, TransactionState)>) -> String {
+    let mut all: Vec<String> = ids.map(|(id, state)| format!("{id} as {}", state.name())).collect();
+    all.sort_unstable();
+    if all.is_empty() { "no id".to_owned() } else { all.join(", ") }
+}
+
+impl Verb<Table<TransactionStateWord>> for verb::ListTransactions {
+    fn check(ids: &Table<TransactionStateWord>, names: &Names, path: &Path) -> Result<(), Found> {
+        ids.0.iter().try_for_each(|(id, _)| transactional_id(names, id, &path.name(id)))
+    }
+
+    fn exists(_: &Table<TransactionStateWord>, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        has_tool(cluster)
+    }
+
+    fn act(ids: &Table<TransactionStateWord>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        run.order("list transactions", Command::ListTransactions, None, at)?;
+        let wanted = in_words(ids.0.iter().map(|(id, state)| (id.as_str(), state.value())));
+        let is = in_words(run.applications.listed.iter().map(|one| (&*one.transactional_id, one.state)));
+        if at.in_trigger || is == wanted {
+            return Ok(());
+        }
+        Err(run.unmet(format!("the tool was to list {wanted}, and listed {is}"), &[], at.step))
+    }
+}
+
+impl Verb<String> for verb::DescribeTransaction {
+    fn check(id: &String, names: &Names, path: &Path) -> Result<(), Found> {
+        transactional_id(names, id, path)
+    }
+
+    fn exists(_: &String, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        has_tool(cluster)
+    }
+
+    fn act(id: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        run.order(
+            &format!("describe transactional id {id}"),
+            Command::DescribeTransaction(id.clone()),
+            None,
+            at,
+        )
+    }
+}
+
+impl Verb<Partition> for verb::DescribeProducers {
+    fn check(of: &Partition, names: &Names, path: &Path) -> Result<(), Found> {
+        partition_at(names, of.0, path)
+    }
+
+    fn exists(_: &Partition, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        has_tool(cluster)
+    }
+
+    fn act(of: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        run.order(&format!("describe the producers of {of}"), Command::DescribeProducers(of.0), None, at)
+    }
+}
+
+impl Verb<Partition> for verb::AbortTransaction {
+    fn check(of: &Partition, names: &Names, path: &Path) -> Result<(), Found> {
+        partition_at(names, of.0, path)
+    }
+
+    fn exists(_: &Partition, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        has_tool(cluster)
+    }
+
+    fn idle(of: &Partition, run: &Runner<'_>) -> Option<String> {
+        let leader = run.look().leader(of.0).and_then(|leader| run.world.nodes.broker_node(leader))?;
+        let view = run.look().replica(leader, of.0)?;
+        view.log.open_transactions().next().is_none().then(|| format!("no transaction is open in {}", of.0))
+    }
+
+    fn act(of: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let text = format!("end the oldest open transaction in {}", of.0);
+        run.order(&text, Command::AbortTransaction(of.0), None, at)
+    }
+}
