@@ -23,6 +23,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 5, 0), 3),
     (Release::new(3, 8, 0), 4),
     (Release::new(4, 0, 0), 5),
+    (Release::new(4, 4, 0), 6),
 ];
 
 /// The first version that says which member commits.
