@@ -150,13 +150,26 @@ pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     all.max_by_key(|(name, _)| since(name)).map(|(_, why)| why.as_str())
 }
 
-/// What stands under an era in a table of eras, or under `else`.
+/// What stands under an era in a table of eras, else under the narrowest range that has it (`2.7.0..3.2`), else under `else`.
 pub fn own<'a, T>(table: &'a Table<T>, era: &Era) -> Option<&'a T> {
     let release = |name: &str| Era::parse(name).ok().map(|era| era.release);
     // `2.8.2` says more than `2.8`, which also means it.
     let own = table.0.iter().filter(|(name, _)| release(name) == Some(era.release));
     let own = own.max_by_key(|(name, _)| name.len());
-    own.map(|(_, value)| value).or_else(|| table.get("else"))
+    let in_range = || {
+        let around = table.0.iter().filter_map(|(name, value)| {
+            let (first, last) = name.split_once("..")?;
+            let range = between(release(first)?, release(last)?);
+            range.contains(&era.release).then_some(((range.len(), name), value))
+        });
+        around.min_by_key(|(width, _)| *width).map(|(_, value)| value)
+    };
+    own.map(|(_, value)| value).or_else(in_range).or_else(|| table.get("else"))
+}
+
+/// These two releases and all between them; none if they stand in the wrong order.
+pub fn between(first: Release, last: Release) -> Vec<Release> {
+    can_run().filter(|release| (first..=last).contains(release)).collect()
 }
 
 /// The era that a node runs in a run of `base`: its own, that of its kind, or the run's.

@@ -154,8 +154,13 @@ pub fn value(names: &Names, value: &str, path: &Path) -> Result<(), Found> {
 
 /// A name in a table of eras.
 pub fn era_or_else(era: &str, path: &Path) -> Result<(), Found> {
-    if era != "else" {
-        eras::read(era).map_err(|problem| (path.name(era), problem))?;
+    let read = |name| eras::read(name).map(|read| read.release).map_err(|problem| (path.name(era), problem));
+    if let Some((first, last)) = era.split_once("..") {
+        if eras::between(read(first)?, read(last)?).is_empty() {
+            return Err((path.name(era), Problem::new("a range of releases begins with the older one")));
+        }
+    } else if era != "else" {
+        read(era)?;
     }
     Ok(())
 }
