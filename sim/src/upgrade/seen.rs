@@ -1,8 +1,9 @@
 //! Finds stories that end otherwise because of what an upgrade changes.
 //!
-//! Candidates are the stories that name an issue or a rule as something to read. Each is run in both releases; where it ends
-//! otherwise, it is run in the newer one with the rules of a change as the older one had them. If that ends as the newer release
-//! does, something else made the difference.
+//! Candidates are the stories that name an issue as something to read, or a rule that no other issue of the upgrade changes: a story
+//! of one fix of a rule says nothing about its other fixes. Each is run in both releases; where it ends
+//! otherwise, it is run in each with the rules of a change as the other one has them. If neither run ends differently for
+//! that, something else made the difference.
 
 use super::Upgrade;
 use crate::builtin::SCENARIOS;
@@ -25,6 +26,8 @@ pub struct Seen {
     pub story: &'static str,
     /// What it comes to in the older release, and in the newer one.
     pub came: [String; 2],
+    /// The rules that make the difference. An issue may have mended other things, too.
+    pub rules: Vec<&'static str>,
 }
 
 /// What a run comes to, as far as people care.
@@ -42,7 +45,7 @@ struct Came {
 const MOST_EVENTS: u64 = 300_000;
 
 impl Came {
-    /// Runs a story that can be read for this release, with these rules as an older release has them. None if it does not come to its
+    /// Runs a story that can be read for this release, with these rules as another release has them. None if it does not come to its
     /// end, or has rules of its own: then it is no story of that release.
     fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<Came> {
         let mut era = Era::of(release);
@@ -85,7 +88,7 @@ const NOTICED: Micros = Micros(5_000_000);
 
 /// A story in both releases, if it ends otherwise.
 struct Otherwise {
-    ready: Ready,
+    ready: [Ready; 2],
     came: [Came; 2],
 }
 
@@ -96,8 +99,8 @@ fn otherwise(story: &str, upgrade: &Upgrade) -> Option<Otherwise> {
         let came = Came::of(&ready, release, &[], release)?;
         Some((ready, came))
     };
-    let ((_, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
-    (before.damage != after.damage).then_some(Otherwise { ready, came: [before, after] })
+    let ((old, before), (new, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
+    (before.damage != after.damage).then_some(Otherwise { ready: [old, new], came: [before, after] })
 }
 
 /// For each change that a story shows, by its number: the story.
@@ -111,7 +114,11 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
         .filter(|(_, rules)| !rules.is_empty())
         .collect();
     let tells = |story: &Story, (fix, rules): &(&'static Fix, Vec<&'static str>)| {
-        let names = |read: &String| *read == fix.number || rules.contains(&what_is_read(read).as_str());
+        let is_only = |rule: &str| {
+            changes.iter().all(|(other, its)| other.number == fix.number || !its.contains(&rule))
+        };
+        let is_its_rule = |read: &str| rules.contains(&read) && is_only(read);
+        let names = |read: &String| *read == fix.number || is_its_rule(&what_is_read(read));
         story.read.iter().any(names)
     };
     let told: Vec<&Story> =
@@ -132,12 +139,20 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
             told.iter().filter(|story| differ.contains_key(story.name) && tells(story, change)).collect();
         candidates.sort_by_key(|story| !story.read.contains(&fix.number));
         candidates.into_iter().find_map(|story| {
-            let Otherwise { ready, came: [before, after] } = &differ[story.name];
+            let Otherwise { ready: [old, new], came: [before, after] } = &differ[story.name];
             // A flaw is seen where the release that has it fares worse.
             let is_shown = (before.damage > after.damage) == fix.is_flaw_of(upgrade.from);
-            let swapped = Came::of(ready, upgrade.to, rules, upgrade.from).filter(|_| is_shown)?;
-            let makes_it = swapped.damage != after.damage;
-            makes_it.then(|| Seen { story: story.name, came: Came::apart(before, after) })
+            let changes = |ready, release, other, came: &Came| {
+                Came::of(ready, release, rules, other).is_some_and(|swapped| swapped.damage != came.damage)
+            };
+            let makes_it = is_shown
+                && (changes(new, upgrade.to, upgrade.from, after)
+                    || changes(old, upgrade.from, upgrade.to, before));
+            makes_it.then(|| Seen {
+                story: story.name,
+                came: Came::apart(before, after),
+                rules: rules.clone(),
+            })
         })
     };
     let mut found = BTreeMap::new();

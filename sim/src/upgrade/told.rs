@@ -48,6 +48,11 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     page.text
 }
 
+/// The story that shows this behaviour, and not just another one of the same issue.
+fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
+    stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
+}
+
 struct Page {
     from: Release,
     to: Release,
@@ -84,7 +89,7 @@ impl Page {
             self.text += &format!("\n{about}: {}\n", own.len());
             for same_part in own.chunk_by(|one, next| one.part == next.part) {
                 self.say(1, &format!("{}:", same_part[0].part));
-                same_part.iter().for_each(|fix| self.flaw(fix, stories.get(fix.number.as_str())));
+                same_part.iter().for_each(|fix| self.flaw(fix, story_of(fix, stories)));
             }
         }
     }
@@ -104,7 +109,7 @@ impl Page {
             }
             _ => self.say(5, &format!("→ {}", fix.after)),
         }
-        if let Some(Seen { story, came: [before, after] }) = seen {
+        if let Some(Seen { story, came: [before, after], .. }) = seen {
             let Page { from, to, .. } = *self;
             self.say(5, &format!("See `trial run {story} --era {from}`: {before}"));
             self.say(5, &format!("and with `--era {to}`: {after}"));
@@ -180,7 +185,7 @@ pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
                 Here::Left(why) => (false, Some(why.text())),
                 _ => (true, None),
             };
-            let seen = stories.get(fix.number.as_str());
+            let seen = story_of(fix, stories);
             all.push(json!({
                 "flaw": change,
                 "number": fix.number,
