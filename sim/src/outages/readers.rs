@@ -93,7 +93,11 @@ impl Readers {
             let reads =
                 |node: &NodeId| scene.runs(*node) && leader.is_none_or(|leader| scene.talk(*node, leader));
             let has_reader = reader.by.iter().any(reads);
-            reader.unread.set(!has_reader, scene.nodes.now);
+            let is_deleted = || {
+                scene.nodes.control_plane().partition_state(*partition).is_none()
+                    || scene.nodes.control_plane().is_being_deleted(partition.topic)
+            };
+            reader.unread.set(!has_reader && !is_deleted(), scene.nodes.now);
         }
     }
 
