@@ -85,6 +85,9 @@ pub enum ChannelEvent {
         /// The cluster's level of `transaction.version`, as far as a broker there knows (KIP-890): a part of its ApiVersions.
         transaction_version: i16,
     },
+    /// The peer's system has accepted the connection, but its process stands still and does not answer ApiVersions.
+    /// `Connected` or `Disconnected` may follow. Only producers and consumers are told this.
+    Accepted,
     /// Nobody answered, or the peer refused.
     Failed,
     /// A connection that stood is gone. Every outstanding call has been answered with [`Disconnected`] before this.

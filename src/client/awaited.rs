@@ -20,4 +20,6 @@ pub enum Awaited {
     Metadata(Topic),
     /// The coordinator of its group.
     Coordinator,
+    /// The first answer of a broker that has accepted its connection.
+    Versions(NodeId),
 }

@@ -8,6 +8,7 @@
 //!
 //! - *Disconnected*: nothing to the peer; after a loss not before its back-off has passed.
 //! - *Connecting*: asked for; from 2.7 on given up after `socket.connection.setup.timeout.ms` (KIP-601).
+//! - *CheckingApiVersions*: between these two, if the peer is frozen; given up after `request.timeout.ms`.
 //! - *Ready*: requests can be sent, as many at once as the client allows.
 //! - *Lost*: a call was answered with "disconnected", so everything in flight is lost, but the channel's own event is
 //!   still to come; until then it cannot be opened again.
@@ -44,6 +45,11 @@ pub enum ConnectionState {
     /// Connecting; given up at this time.
     Connecting {
         /// Never, before 2.7.
+        give_up_at: Time,
+    },
+    /// Accepted by a peer that has not answered ApiVersions yet.
+    CheckingApiVersions {
+        /// When that request times out.
         give_up_at: Time,
     },
     /// Connected to a peer of this era.
@@ -119,11 +125,17 @@ impl Connection {
         matches!(self.state, ConnectionState::Connecting { .. })
     }
 
+    /// Whether it waits for the answer to ApiVersions.
+    pub fn checks_versions(&self) -> bool {
+        matches!(self.state, ConnectionState::CheckingApiVersions { .. })
+    }
+
     /// When something about it must be looked at without an event: the oldest request, or the attempt, has had its
     /// time.
     pub fn gives_up_at(&self) -> Time {
         match self.state {
-            ConnectionState::Connecting { give_up_at } => give_up_at,
+            ConnectionState::Connecting { give_up_at }
+            | ConnectionState::CheckingApiVersions { give_up_at } => give_up_at,
             _ => self.in_flight.front().map_or(Time::NEVER, |oldest| oldest.expires_at),
         }
     }

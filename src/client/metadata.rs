@@ -9,22 +9,27 @@
 //!    newer one (rule `metadata-epochs`).
 //! 4. An answer that names no broker counts as none.
 //! 5. A consumer goes on asking for topics that are missing (rule `missing-topic`).
+//! 6. From 3.7 on a former leader names the new one in its refusal, and the client goes there (KIP-951).
 //!
 //! Left out: topics that are forgotten when unused (`metadata.max.idle.ms`), updates of single topics (KIP-526), the
-//! leader that a 3.7 broker names in its refusal (KIP-951). Releases differ in whether a leaderless partition makes the
+//! address of a leader that a refusal names. Releases differ in whether a leaderless partition makes the
 //! client ask again by itself; here it asks again when it needs that leader, and so does a producer for a missing topic.
 
 use super::backoff::ExponentialBackoff;
 use super::topic_pattern::TopicPattern;
 use crate::era::Era;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
+use crate::messages::fetch::CurrentLeader;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
 use crate::node::Env;
 use crate::partition_map::PartitionMap;
 use crate::phases::{Periodic, Phase};
 use crate::rules::metadata_epochs::{MetadataEpochs, Told};
+use crate::rules::overtaken_metadata::OvertakenMetadata;
+use crate::rules::unconfirmed_epoch::UnconfirmedEpoch;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 /// A leader that can be talked to (`LeaderAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -54,6 +59,7 @@ struct KnownPartition {
 #[derive(Clone, Debug)]
 pub struct Metadata {
     rule: MetadataEpochs,
+    overtaken: OvertakenMetadata,
     back_off: ExponentialBackoff,
     max_age: Micros,
     /// Whom to ask: the bootstrap list until the first answer, then the brokers named in the last one.
@@ -72,6 +78,8 @@ pub struct Metadata {
     /// All topics that match are wanted, too.
     pattern: Option<TopicPattern>,
     partitions: PartitionMap<KnownPartition>,
+    /// The racks of the replicas of each partition, if any broker has a rack.
+    racks: BTreeMap<TopicPartition, Vec<Option<Arc<str>>>>,
     /// Somebody asked for an update.
     requested: bool,
     /// Since the last question a topic was wanted for the first time.
@@ -93,6 +101,8 @@ impl Metadata {
     pub fn new(era: &Era, back_off: ExponentialBackoff, max_age: Micros, bootstrap: Vec<NodeId>) -> Metadata {
         Metadata {
             rule: era.rules.metadata_epochs,
+            overtaken: era.rules.overtaken_metadata,
+            racks: BTreeMap::new(),
             back_off,
             max_age,
             nodes: bootstrap,
@@ -237,6 +247,42 @@ impl Metadata {
         self.topics.iter().map(|(topic, count)| (*topic, *count))
     }
 
+    /// The application commits an offset of this epoch. Says whether the leader counts as outdated because of that.
+    pub fn commits_epoch(
+        &mut self,
+        partition: TopicPartition,
+        epoch: LeaderEpoch,
+        rule: UnconfirmedEpoch,
+        env: &mut Env<'_>,
+    ) -> bool {
+        let Some(known) = self.partitions.get_mut(partition) else { return false };
+        let doubts = env.decide(rule, |rule| rule.doubts(known.seen.is_some()));
+        if doubts {
+            known.seen = Some(epoch);
+            self.requested = true;
+        }
+        doubts
+    }
+
+    /// A refusal names the leader (`updatePartitionLeadership`). Returns that leader if it is news.
+    pub fn hear_of_leader(&mut self, partition: TopicPartition, named: CurrentLeader) -> Option<Leader> {
+        self.node_of(named.leader?)?;
+        let epoch = Some(named.epoch);
+        let known = self.partitions.get_mut(partition).filter(|known| known.seen < epoch)?;
+        *known = KnownPartition { leader: named.leader, epoch, seen: epoch };
+        self.leader(partition)
+    }
+
+    /// The racks of the replicas of a partition.
+    pub fn racks_of(&self, partition: TopicPartition) -> Vec<Option<Arc<str>>> {
+        self.racks.get(&partition).cloned().unwrap_or_else(|| vec![None])
+    }
+
+    /// Whether the last update has failed.
+    pub fn has_failed(&self) -> bool {
+        self.failures > 0
+    }
+
     /// How many partitions a topic has, if that is known.
     pub fn partition_count(&self, topic: Topic) -> Option<i32> {
         self.topics.get(&topic).copied().flatten()
@@ -279,6 +325,7 @@ impl Metadata {
     pub fn failed(&mut self, env: &mut Env<'_>) {
         self.not_before = env.now + self.back_off.wait(self.failures, env.entropy);
         self.failures += 1;
+        self.new_topics = false;
         self.requested = true;
     }
 
@@ -292,6 +339,8 @@ impl Metadata {
         self.not_before = env.now + self.back_off.wait(0, env.entropy);
         self.expires_at = env.now + self.max_age - std::mem::take(&mut self.ahead);
         self.requested = false;
+        self.new_topics = env.decide(self.overtaken, |rule| rule.asks_again(self.new_topics));
+        self.racks.clear();
         self.version += 1;
         self.nodes.clear();
         self.nodes.extend(answer.brokers.iter().map(|(_, node)| *node));
@@ -322,6 +371,16 @@ impl Metadata {
             *count = partitions.iter().map(|partition| partition.partition + 1).max();
             for told in partitions {
                 let partition = TopicPartition { topic: topic.topic, partition: told.partition };
+                if !answer.racks.is_empty() {
+                    let rack = |replica: &BrokerId| {
+                        answer
+                            .racks
+                            .iter()
+                            .find(|(broker, _)| broker == replica)
+                            .map(|(_, rack)| rack.clone())
+                    };
+                    self.racks.insert(partition, told.replicas.iter().map(rack).collect());
+                }
                 let change = self.update_partition(partition, &told, version);
                 changes.extend(change.filter(|_| env.notes_wanted));
             }

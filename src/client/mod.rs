@@ -12,7 +12,8 @@
 //! 6. [`backoff`]: how long to wait (`ExponentialBackoff`).
 //! 7. [`awaited`]: what a client waits for, for stories.
 //!
-//! Left out: going back to that list after five minutes without metadata (KIP-1102), `connections.max.idle.ms`, throttling, the ApiVersions request (a peer's release is told on connecting),
+//! Left out: going back to that list after five minutes without metadata (KIP-1102), `connections.max.idle.ms`,
+//! throttling, the ApiVersions request (a peer's release is told on connecting, or when a frozen peer wakes up),
 //! DNS. Kafka keeps bootstrap connections apart from those to brokers; here a broker has one connection, however it was
 //! found.
 

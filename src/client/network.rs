@@ -10,11 +10,11 @@
 //! 4. Whenever a connection breaks or cannot be made, metadata is asked for again: the broker may be dead.
 //! 5. Metadata is asked from the least loaded broker: connected with the fewest requests in flight, else one that is
 //!    being connected to, else the one not tried for the longest time. While an update is due and not asked for,
-//!    nothing else is sent.
-//!
+//!    nothing else is sent. Up to 2.2 a new connection is better than a busy one (rule `least-loaded`).
 //! 6. If none of the brokers that it knows can be asked, it begins with its first list again: by default from 4.0 on (KIP-899).
 //!
-//! Left out: see [`super`].
+//! Left out: see [`super`]. From 2.4.1 on every connection that fails delays an update that is due; here only one does that carried
+//! the request or waited for ApiVersions. Up to 2.2 a new connection is as good as an idle one; here the idle one is taken.
 
 use super::backoff::ExponentialBackoff;
 use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
@@ -25,6 +25,7 @@ use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input, Purpose};
 use crate::note::{ClientNote, Note};
+use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -74,6 +75,16 @@ macro_rules! settings_of {
 
 settings_of!(ProducerConfig, ConsumerConfig);
 
+impl ClientSettings {
+    /// The same as rule `setup-timeout` has it, also where the release knows no such setting.
+    pub fn by_rules(self, rules: &Rules) -> ClientSettings {
+        let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
+        let connection_setup =
+            rules.setup_timeout.is_own().then(|| self.connection_setup.unwrap_or(by_default));
+        ClientSettings { connection_setup, ..self }
+    }
+}
+
 /// Whether a broker can be sent a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Readiness {
@@ -106,8 +117,8 @@ pub struct NetworkClient {
     /// Which part of its node its calls are of.
     part: u8,
     calls: u64,
-    /// The owner's calls that were lost and that it has not taken notice of yet.
-    lost: VecDeque<CallId>,
+    /// The owner's calls that were lost and that it has not taken notice of yet, and whether by a time-out.
+    lost: VecDeque<(CallId, bool)>,
 }
 
 impl NetworkClient {
@@ -153,9 +164,42 @@ impl NetworkClient {
         }
     }
 
-    /// The next of the owner's calls whose connection was lost, in the order of sending.
+    /// The next of the owner's calls whose connection was lost, in the order that rule `lost-requests` says.
     pub fn next_lost(&mut self) -> Option<CallId> {
+        self.next_loss().map(|(call, _)| call)
+    }
+
+    /// The same, and whether this client closed the connection because a request had timed out.
+    pub fn next_loss(&mut self) -> Option<(CallId, bool)> {
         self.lost.pop_front()
+    }
+
+    /// The rules of its release.
+    pub fn rules(&self) -> &Rules {
+        &self.era.rules
+    }
+
+    /// The brokers that have accepted a connection and not answered ApiVersions.
+    pub fn silent(&self) -> impl Iterator<Item = NodeId> {
+        self.connections
+            .iter()
+            .filter(|connection| connection.checks_versions())
+            .map(|connection| connection.route.node)
+    }
+
+    /// Whether a request to a broker is in flight, apart from those to a coordinator.
+    pub fn is_busy(&self, node: NodeId) -> bool {
+        self.connections
+            .iter()
+            .any(|connection| connection.route == node.into() && !connection.in_flight.is_empty())
+    }
+
+    /// Opens the connection to a broker if there is none and its back-off is over.
+    pub fn try_connect(&mut self, node: NodeId, env: &mut Env<'_>) {
+        let index = self.connection(node.into());
+        if self.connections[index].can_connect(env.now) {
+            self.connect(index, env);
+        }
     }
 
     /// Does what is due: gives up on what took too long, asks for metadata.
@@ -174,6 +218,16 @@ impl NetworkClient {
     pub fn deadline(&self, now: Time) -> Time {
         let gives_up = self.connections.iter().map(Connection::gives_up_at).min().unwrap_or(Time::NEVER);
         gives_up.min(self.next_metadata(now))
+    }
+
+    /// The same for the sender of a producer, which may sleep through the end of an attempt to connect.
+    pub fn deadline_of_sender(&self, now: Time) -> Time {
+        let sleeps = || !self.era.rules.setup_timeout.wakes(self.metadata.due_at() <= now);
+        let looks_at = |connection: &Connection| match connection.is_connecting() && sleeps() {
+            true => now + self.settings.request_timeout,
+            false => connection.gives_up_at(),
+        };
+        self.connections.iter().map(looks_at).fold(self.next_metadata(now), Time::min)
     }
 
     /// Whether a request can be sent to a broker; opens its connection if there is none.
@@ -303,7 +357,18 @@ impl NetworkClient {
     fn on_channel(&mut self, to: Route, event: ChannelEvent, env: &mut Env<'_>) {
         let index = self.connection(to);
         match (event, &self.connections[index].state) {
-            (ChannelEvent::Connected { peer, transaction_version }, ConnectionState::Connecting { .. }) => {
+            (ChannelEvent::Accepted, ConnectionState::Connecting { .. }) => {
+                let connection = &mut self.connections[index];
+                let give_up_at = env.now + self.settings.request_timeout;
+                connection.state = ConnectionState::CheckingApiVersions { give_up_at };
+                connection.failures =
+                    env.decide(self.era.rules.silent_broker, |rule| rule.failures(connection.failures));
+                connection.setup_failures = 0;
+            }
+            (
+                ChannelEvent::Connected { peer, transaction_version },
+                ConnectionState::Connecting { .. } | ConnectionState::CheckingApiVersions { .. },
+            ) => {
                 let connection = &mut self.connections[index];
                 connection.state = ConnectionState::Ready { peer, transaction_version };
                 connection.failures = 0;
@@ -312,7 +377,9 @@ impl NetworkClient {
             (ChannelEvent::Failed, ConnectionState::Connecting { .. })
             | (
                 ChannelEvent::Disconnected,
-                ConnectionState::Connecting { .. } | ConnectionState::Ready { .. },
+                ConnectionState::Connecting { .. }
+                | ConnectionState::CheckingApiVersions { .. }
+                | ConnectionState::Ready { .. },
             ) => {
                 self.lose(index, false, env);
                 self.back_off(index, env);
@@ -332,18 +399,25 @@ impl NetworkClient {
         } else {
             env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out: closed }));
         }
+        let held_up_metadata =
+            connection.checks_versions() && self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
         connection.state = ConnectionState::Lost;
+        if self.era.rules.lost_requests.are_reversed() {
+            connection.in_flight.make_contiguous().reverse();
+        }
         let of_metadata = self.metadata_call.map(|metadata| metadata.call);
         let mut metadata_lost = false;
         for request in connection.in_flight.drain(..) {
             if Some(request.call) == of_metadata {
                 metadata_lost = true;
             } else {
-                self.lost.push_back(request.call);
+                self.lost.push_back((request.call, closed));
             }
         }
         if metadata_lost {
             self.metadata_call = None;
+        }
+        if (metadata_lost || held_up_metadata) && self.era.rules.lost_metadata.backs_off() {
             self.metadata.failed(env);
         }
         self.metadata.request_update();
@@ -359,7 +433,7 @@ impl NetworkClient {
         if matches!(connection.state, ConnectionState::Lost | ConnectionState::Disconnected { .. }) {
             return;
         }
-        let lost = connection.in_flight.drain(..).map(|request| request.call);
+        let lost = connection.in_flight.drain(..).map(|request| (request.call, false));
         assert!(from.channel != Channel::Data, "metadata are asked for on that channel, and would be lost");
         self.lost.extend(lost);
         env.push(Effect::Disconnect { to: from.node, channel: from.channel });
@@ -438,7 +512,9 @@ impl NetworkClient {
     /// Whether a broker that could be asked is being connected to, or has enough to do.
     fn waits_for_connection(&self) -> bool {
         let known = self.connections.iter().filter(|connection| self.is_for_data(&connection.route));
-        let is_there = |connection: &Connection| connection.is_connecting() || connection.peer().is_some();
+        let is_there = |connection: &Connection| {
+            connection.is_connecting() || connection.checks_versions() || connection.peer().is_some()
+        };
         known.into_iter().any(is_there)
     }
 
@@ -465,12 +541,18 @@ impl NetworkClient {
             let connection = &self.connections[*index];
             connection.can_connect(env.now).then_some(connection.last_attempt.0)
         };
-        if all().any(|index| ready(&index).is_some()) {
-            let best = all().filter_map(|index| ready(&index)).min();
+        let rule = self.era.rules.least_loaded;
+        let is_connecting = all().any(|index| self.connections[index].is_connecting());
+        let has_unused = is_connecting || all().any(|index| idle(&index).is_some());
+        let best = all().filter_map(|index| ready(&index)).min();
+        if best.is_some_and(|in_flight| !(has_unused && rule.prefers_new(in_flight))) {
             let candidates: Vec<usize> = all().filter(|index| ready(index) == best).collect();
             return Some(choose(&candidates, env));
         }
-        if all().any(|index| self.connections[index].is_connecting()) {
+        // ApiVersions is a request in flight.
+        if is_connecting
+            || (!rule.prefers_new(1) && all().any(|index| self.connections[index].checks_versions()))
+        {
             return None;
         }
         let best = all().filter_map(|index| idle(&index)).min()?;

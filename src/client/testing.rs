@@ -110,6 +110,7 @@ pub fn metadata(brokers: &[i32], leaders: &[(Option<i32>, i32)]) -> MetadataResp
     };
     let partitions = Ok(leaders.iter().enumerate().map(partition).collect());
     MetadataResponse {
+        racks: Vec::new(),
         brokers: brokers.iter().map(|number| broker(*number)).collect(),
         controller: None,
         topics: vec![TopicMetadata { topic: Topic::new("orders"), topic_id: None, partitions }],

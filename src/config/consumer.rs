@@ -5,7 +5,7 @@
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
 use crate::consumer::assignor::Assignor;
-use crate::era::Era;
+use crate::era::{Era, Release};
 use crate::messages::fetch::IsolationLevel;
 use crate::time::Micros;
 use std::sync::Arc;
@@ -144,6 +144,15 @@ impl ConsumerConfig {
             // `Heartbeat`: IllegalArgumentException.
             return Err(values.refuse("heartbeat.interval.ms", "less than `session.timeout.ms`"));
         }
-        read(&values, &group)
+        let config = read(&values, &group)?;
+        // The constructor of `KafkaConsumer` throws ConfigException, until KAFKA-7050.
+        const CHECKS_TIMEOUT: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 0, 0), false)];
+        if era.release.look_up(CHECKS_TIMEOUT) == Some(&true)
+            && config.request_timeout <= group.session_timeout.max(config.fetch_max_wait)
+        {
+            let expected = "more than `session.timeout.ms` and `fetch.max.wait.ms`";
+            return Err(values.refuse("request.timeout.ms", expected));
+        }
+        Ok(config)
     }
 }

@@ -12,6 +12,7 @@
 //!
 //! Left out: callbacks of `commitAsync`, offsets and metadata of the application's own.
 
+use super::back_off::Failed;
 use super::member::{About, BeforeJoin, Commit, Sent};
 use super::membership::Phase;
 use super::position_validation::can_validate;
@@ -119,6 +120,9 @@ impl Consumer {
         if positions.is_empty() {
             return false;
         }
+        if commit == Commit::Async {
+            self.see_epochs(&positions, env);
+        }
         let offsets = positions.iter().map(|(partition, offset, _)| (*partition, *offset)).collect();
         let rule = self.era.rules.failed_commit;
         let member = self.member_mut();
@@ -145,6 +149,23 @@ impl Consumer {
         };
         member.ask(request.into(), About::Commit(Sent { commit, offsets, generation }));
         true
+    }
+
+    /// `commitAsync` shows the epochs of its offsets to the metadata.
+    fn see_epochs(&mut self, positions: &[(TopicPartition, Offset, Option<LeaderEpoch>)], env: &mut Env<'_>) {
+        for (partition, _, epoch) in positions {
+            if let Some(epoch) = epoch.filter(|_| self.rule.tracks_epochs())
+                && self.client.metadata.commits_epoch(
+                    *partition,
+                    epoch,
+                    self.era.rules.unconfirmed_epoch,
+                    env,
+                )
+                && let Some(assigned) = self.subscriptions.find(*partition)
+            {
+                assigned.has_no_leader();
+            }
+        }
     }
 
     /// A commit was answered.
@@ -190,7 +211,10 @@ impl Consumer {
 
     /// A commit that somebody waits for is made again after the back-off.
     fn try_again(&mut self, sent: Sent, error: CommitError, env: &mut Env<'_>) {
-        let retry_at = env.now + self.config.retry_backoff;
+        let retry_at = match sent.commit {
+            Commit::Sync | Commit::Close => self.retry_at(Failed::Offsets, env),
+            _ => env.now + self.config.retry_backoff,
+        };
         let member = self.member_mut();
         match sent.commit {
             Commit::Sync | Commit::Close => member.commit_again_at = Some(retry_at),
@@ -240,6 +264,9 @@ impl Consumer {
             let not_before = member.membership.not_before();
             return if not_before > now { not_before } else { Time::NEVER };
         }
+        if member.membership.not_before() > now {
+            return member.membership.not_before();
+        }
         member.positions_asked = Some(generation);
         let group = member.membership.group().clone();
         let request = OffsetFetchRequest { group, partitions: Some(partitions), require_stable: true };
@@ -276,7 +303,7 @@ impl Consumer {
             membership.on_lost(ApiKey::OffsetFetch, env.now);
         } else {
             // CoordinatorLoadInProgress, UnstableOffsetCommit: later.
-            membership.wait(env.now);
+            self.back_off(Failed::Offsets, env);
         }
     }
 

@@ -21,6 +21,7 @@
 
 use super::isolation::Isolation;
 use super::member::Held;
+use super::position_validation::can_validate;
 use super::subscription_state::{AssignedPartition, End, FetchState, Position};
 use super::{Consumer, PendingCall, Purpose};
 use crate::client::{FetchSessionHandler, Leader, Metadata, Readiness};
@@ -67,7 +68,9 @@ impl Consumer {
         }
         for from in readers.drain(..) {
             let pending = |call: &PendingCall| call.node == from.node && call.purpose == Purpose::Fetch;
-            if self.calls.iter().any(pending) {
+            if self.calls.iter().any(pending)
+                || (self.era.rules.busy_broker.waits_for_others() && self.client.is_busy(from.node))
+            {
                 continue;
             }
             match self.client.ready(from.node, env) {
@@ -273,6 +276,12 @@ impl Consumer {
                     assigned.preferred_replica = None;
                 }
                 self.client.metadata.request_update();
+                if let Some(named) = fetched.current_leader
+                    && let Some(leader) = self.client.metadata.hear_of_leader(partition, named)
+                    && self.rule.tracks_epochs()
+                {
+                    assigned.leader_is(leader, can_validate(&self.client, leader.node));
+                }
             }
         }
         self.subscriptions.move_to_end(partition);

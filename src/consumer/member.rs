@@ -2,7 +2,8 @@
 //! what the group gives becomes what is read.
 //!
 //! 1. FindCoordinator goes to the broker that has the least to do; all else waits until the coordinator is connected. If it
-//!    cannot be, it counts as lost. Whoever gives his coordinator up closes that connection, and what he asked there is lost.
+//!    cannot be, it counts as lost. From 1.0 on a member that gives its coordinator up closes that connection (rule
+//!    `former-coordinator`).
 //! 2. JoinGroup may take as long as the slowest member works, and has a time-out of its own (rule `join-timeout`).
 //! 3. Answers to JoinGroup and SyncGroup are read by the thread that polls; all others by whichever thread is there.
 //! 4. A leader that deals out topics which it does not read itself asks for their metadata first.
@@ -13,10 +14,10 @@
 //! 6. Who is assigned partitions by its application, and has a `group.id`, is no member: it asks its group's coordinator only
 //!    where the group stands, and commits (rule `lone-coordinator`).
 //!
-//! Left out: in Kafka the thread that polls waits for each of these answers in a place of its own;
-//! up to 0.11 the connection to a coordinator that was given up stays, and answers may still come on it.
+//! Left out: in Kafka the thread that polls waits for each of these answers in a place of its own.
 
 use super::application::{Application, Doing, Processing};
+use super::back_off::{Attempts, Failed};
 use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, Phase, RebalanceEvent};
 use super::subscription_state::{AssignedPartition, FetchState, Position};
@@ -25,6 +26,7 @@ use crate::client::{Readiness, Route};
 use crate::command::{Command, Delivery, MemberCommand, StartAt};
 use crate::config::ConsumerConfig;
 use crate::era::Era;
+use crate::error::KafkaError;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::join_group::JoinGroupResponse;
@@ -69,6 +71,7 @@ pub struct Member {
     /// The coordinator that it spoke to last.
     spoke_to: Option<NodeId>,
     is_closed: bool,
+    pub(super) attempts: Attempts,
 }
 
 /// Whether a member has committed before it joins again.
@@ -187,6 +190,7 @@ impl Member {
             awaits_metadata: None,
             spoke_to: None,
             is_closed: false,
+            attempts: Attempts::default(),
         }
     }
 
@@ -390,7 +394,9 @@ impl Consumer {
         let member = self.member_mut();
         let now = member.membership.coordinator().map(|(_, node)| node);
         let before = std::mem::replace(&mut member.spoke_to, now);
-        if let Some(node) = before.filter(|before| now != Some(*before)) {
+        if let Some(node) = before.filter(|before| now != Some(*before))
+            && self.era.rules.former_coordinator.is_closed()
+        {
             self.client.disconnect(Route { node, channel: Channel::Coordinator }, env);
             self.take_losses(env);
         }
@@ -435,6 +441,7 @@ impl Consumer {
                 (Readiness::Ready, Some(to)) => self.send_to_coordinator(to, request, about, env),
                 (Readiness::NotBefore(_), Some(_)) if request.api() != ApiKey::FindCoordinator => {
                     self.on_member_loss(about, env);
+                    self.back_off(Failed::Search, env);
                 }
                 (readiness, _) => {
                     if let Readiness::NotBefore(at) = readiness {
@@ -503,10 +510,19 @@ impl Consumer {
                 }
                 member.membership.on_find_coordinator(answer.coordinator, now);
                 if answer.coordinator.is_err() {
+                    self.back_off(Failed::Search, env);
                     self.give_up_waiting_commits(env);
                 }
             }
-            (_, Response::Heartbeat(answer)) => member.membership.on_heartbeat(answer.error, now),
+            (_, Response::Heartbeat(answer)) => {
+                member.membership.on_heartbeat(answer.error, now);
+                match answer.error {
+                    Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+                        self.back_off_heartbeat(env)
+                    }
+                    _ => member.attempts.heartbeats = 0,
+                }
+            }
             (_, Response::LeaveGroup(_)) => {}
             (About::Positions(generation), Response::OffsetFetch(answer)) => {
                 self.on_committed_positions(generation, answer, env);
@@ -533,7 +549,11 @@ impl Consumer {
             About::Former => {}
             About::Membership(api) => {
                 membership.on_lost(api, env.now);
+                if api == ApiKey::Heartbeat {
+                    self.back_off_heartbeat(env);
+                }
                 if api == ApiKey::FindCoordinator {
+                    self.back_off(Failed::Search, env);
                     self.give_up_waiting_commits(env);
                 }
             }
@@ -609,9 +629,12 @@ impl Consumer {
         waits
     }
 
-    /// What it knows of topics, as assignors want it; of racks it knows nothing.
+    /// What it knows of topics, as assignors want it.
     pub(super) fn partitions_of_topics(&self) -> super::assignor::PartitionRacks {
         let known = self.client.metadata.topics().filter_map(|(topic, count)| Some((topic, count?)));
-        known.map(|(topic, count)| (topic, vec![vec![None]; count as usize])).collect()
+        let racks = |topic, partition| self.client.metadata.racks_of(TopicPartition { topic, partition });
+        known
+            .map(|(topic, count)| (topic, (0..count).map(|partition| racks(topic, partition)).collect()))
+            .collect()
     }
 }

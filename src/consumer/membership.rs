@@ -134,8 +134,8 @@ pub struct Membership {
     assignor_states: BTreeMap<Name, AssignorState>,
     /// Of who leads, as far as it knows: what its group reads (`groupSubscription`), there or not.
     group_topics: Option<Vec<Topic>>,
-    /// Of who leads: how many partitions topics had when it dealt them out.
-    dealt_out: Option<BTreeMap<Topic, usize>>,
+    /// Of who leads: which partitions topics had when it dealt them out.
+    dealt_out: Option<dealing::MetadataSnapshot>,
     /// Whether they have others now.
     topics_differ: bool,
     events: Vec<RebalanceEvent>,
@@ -244,6 +244,16 @@ impl Membership {
     /// It was refused something for now: the foreground asks nothing before its back-off is over.
     pub fn wait(&mut self, now: Time) {
         self.not_before = now + self.settings.retry_backoff;
+    }
+
+    /// The same, until this time.
+    pub(super) fn wait_until(&mut self, until: Time) {
+        self.not_before = until;
+    }
+
+    /// The next heartbeat is due at this time.
+    pub(super) fn beat_at(&mut self, at: Time) {
+        self.heartbeat_at = at;
     }
 
     /// When the next heartbeat is due, or has been if none is sent.
@@ -389,7 +399,8 @@ impl Membership {
 
     /// The application wants no more of it: first what it owns is given up (`onLeavePrepare`).
     pub fn unsubscribe(&mut self) -> Option<Request> {
-        self.give_up_all();
+        let rebalances = matches!(self.phase, Phase::Rejoining | Phase::Syncing);
+        self.give_up_all(self.era.rules.lost_partitions.are_lost_by_leaving(rebalances));
         let request = self.leave("the consumer unsubscribed from all topics");
         (self.rejoin_needed, self.topics_differ, self.dealt_out) = (false, false, None);
         (self.topics, self.joined) = (Vec::new(), Vec::new());
@@ -427,6 +438,7 @@ impl Membership {
             match error {
                 KafkaError::MemberIdRequired => self.member = response.member,
                 KafkaError::UnknownMemberId => self.reset_generation(),
+                KafkaError::RebalanceInProgress if self.era.rules.unstored_join.joins_again() => {}
                 KafkaError::CoordinatorLoadInProgress
                 | KafkaError::NotCoordinator
                 | KafkaError::CoordinatorNotAvailable => {
@@ -646,7 +658,7 @@ impl Membership {
         self.had.clone_from(&self.assigned);
         let put_out = self.generation == NO_GENERATION;
         if put_out || self.protocol == RebalanceProtocol::Eager {
-            return self.give_up_all();
+            return self.give_up_all(false);
         }
         let (kept, dropped): (Vec<_>, Vec<_>) = std::mem::take(&mut self.assigned)
             .into_iter()
@@ -657,14 +669,14 @@ impl Membership {
         }
     }
 
-    /// It owns nothing any more.
-    fn give_up_all(&mut self) {
+    /// It owns nothing any more. `is_late`: it cannot commit now, though it is still a member.
+    fn give_up_all(&mut self, is_late: bool) {
         let owned = std::mem::take(&mut self.assigned);
         if owned.is_empty() {
             return;
         }
         let put_out = self.generation == NO_GENERATION;
-        let lost = put_out && self.era.rules.lost_partitions.are_told_apart();
+        let lost = (put_out || is_late) && self.era.rules.lost_partitions.are_told_apart();
         self.events.push(if lost { RebalanceEvent::Lost(owned) } else { RebalanceEvent::Revoked(owned) });
     }
 }

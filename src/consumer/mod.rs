@@ -19,11 +19,11 @@
 //! 7. What the group wants of it decides [`membership`]; its requests go to the coordinator on a connection of their own
 //!    (`member.rs`). Commits are in `commits.rs`.
 //!
-//! Left out: pausing and `max.poll.records` for who is in no group. In Kafka up to 1.x a fetch also waits for other requests to the
-//! same broker.
+//! Left out: pausing and `max.poll.records` for who is in no group.
 
 pub mod application;
 pub mod assignor;
+mod back_off;
 mod commits;
 mod fetcher;
 mod isolation;
@@ -55,6 +55,7 @@ use crate::rules::position_validation::PositionValidation;
 use crate::time::{Micros, Time};
 use application::Processing;
 use member::Member;
+use std::collections::BTreeSet;
 use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 
 /// One consumer process.
@@ -110,7 +111,7 @@ impl Consumer {
     /// A consumer that knows these brokers to begin with (`bootstrap.servers`).
     pub fn new(config: ConsumerConfig, era: Era, bootstrap: Vec<NodeId>) -> Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
-        let mut client = NetworkClient::new(era.clone(), settings, bootstrap);
+        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
         Consumer {
             rule: era.rules.position_validation,
@@ -151,6 +152,12 @@ impl Consumer {
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| Awaited::Answer { from, call, written: None };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
+        all.extend(self.client.silent().map(Awaited::Versions));
+        let subscribed = self.member.iter().flat_map(|member| member.membership.topics()).copied();
+        let assigned = self.subscriptions.partitions.iter().map(|assigned| assigned.partition.topic);
+        let unknown =
+            subscribed.chain(assigned).filter(|topic| self.client.metadata.partition_count(*topic).is_none());
+        all.extend(unknown.map(Awaited::Metadata).collect::<BTreeSet<_>>());
         let reads = |assigned: &&AssignedPartition| assigned.state != FetchState::Stopped;
         let wanted = self.subscriptions.partitions.iter().filter(reads).map(|assigned| assigned.partition);
         all.extend(wanted.filter(|partition| !self.client.reaches_leader(*partition)).map(Awaited::Leader));

@@ -1,6 +1,7 @@
 //! Finds a position for partitions that have none, by ListOffsets (`Fetcher.resetOffsetsIfNeeded`).
 //!
-//! 1. The leader is asked for the start or the end of its log; one request a leader, for all such partitions.
+//! 1. The leader is asked for the start or the end of its log; one request a leader, for all such partitions (rule
+//!    `offset-lookup`).
 //! 2. The answer becomes the position, unless the application has gone elsewhere meanwhile. It carries no epoch, so it
 //!    is not validated.
 //! 3. An application that wants what was written since some time asks in the same way (`offsetsForTimes`).
@@ -33,6 +34,10 @@ impl Consumer {
             }
         }
         for leader in targets.drain(..) {
+            let open = self.calls.iter().filter(|call| call.purpose == Purpose::ListOffsets).count();
+            if !self.era.rules.offset_lookup.asks(open) {
+                break;
+            }
             match self.client.ready(leader.node, env) {
                 Readiness::Ready => self.send_list_offsets_to(leader, env),
                 Readiness::Waiting => {}
@@ -62,6 +67,9 @@ impl Consumer {
                 let epoch = led.epoch.filter(|_| self.rule.tracks_epochs());
                 partitions.push((assigned.partition, query, epoch));
                 assigned.asked = Some(call);
+                if !self.era.rules.offset_lookup.asks(partitions.len()) {
+                    break;
+                }
             }
         }
         let request =

@@ -15,12 +15,10 @@
 //!
 //! In the background heartbeats are sent, and a member whose application does not poll for `max.poll.interval.ms` leaves.
 //!
-//! Left out: the thread in the background looks at its timers every `retry.backoff.ms`, here at the very moment; up to 1.x
-//! `poll` does not return while the group is without a coordinator or a generation; up to 2.3 what was fetched of a partition
-//! that is paused is thrown away and fetched again (KAFKA-7548).
+//! Left out: the thread in the background looks at its timers every `retry.backoff.ms`, here at the very moment.
 
 use super::Consumer;
-use super::application::{Commits, Doing};
+use super::application::{Commits, Doing, POLL_TIMEOUT};
 use super::member::{BeforeJoin, Commit, Held};
 use super::membership::Phase;
 use super::subscription_state::{FetchState, Position};
@@ -112,7 +110,8 @@ impl Consumer {
             again =
                 again.min(Some(membership.not_before()).filter(|at| *at > env.now).unwrap_or(Time::NEVER));
         }
-        if is_settled || (rule.returns_records(knows_coordinator, until <= env.now) && !waits_for_commit) {
+        let goes_on = self.era.rules.poll_without_coordinator.goes_on(knows_coordinator);
+        if is_settled || (rule.returns_records(goes_on, until <= env.now) && !waits_for_commit) {
             if is_settled {
                 self.commit_if_due(env);
                 again = again.min(self.ask_positions(env.now));
@@ -142,6 +141,10 @@ impl Consumer {
             }
             again = again.min(fetches);
         }
+        if until <= env.now && !self.era.rules.poll_timeout.returns(is_settled) {
+            self.member_mut().application.doing = Doing::Polls { until: env.now + POLL_TIMEOUT };
+            return None;
+        }
         if until <= env.now {
             env.note(|| Note::Client(ClientNote::PollReturned { records: 0 }));
             self.finish_work(env);
@@ -162,6 +165,8 @@ impl Consumer {
         let meanwhile = rule.meanwhile(member.membership.is_eager());
         match member.before_join {
             BeforeJoin::Open => member.before_join_until = env.now + patience,
+            // It reads nothing between its last try and its JoinGroup.
+            BeforeJoin::Again if member.membership.not_before() > env.now => {}
             BeforeJoin::Asked | BeforeJoin::Again if member.before_join_until <= env.now => {
                 member.forget_commit(Commit::BeforeJoin);
                 member.before_join = BeforeJoin::Done;
@@ -288,12 +293,20 @@ impl Consumer {
                 own.any(|assigned| assigned.partition == held.partition && assigned.is_paused)
             };
             let member = self.member.as_deref_mut().expect("only who subscribes comes here");
-            let next = member.held.iter().position(|held| !paused(held));
+            let rule = self.era.rules.paused_records;
+            let next = member
+                .held
+                .iter()
+                .position(|held| !paused(held) || env.decide(rule, |rule| rule.are_dropped()));
             let Some(mut held) = next.and_then(|next| member.held.remove(next)) else { break };
             let partition = held.partition;
             let Some(assigned) = self.subscriptions.find(partition) else { continue };
             assigned.is_held = false;
-            let FetchState::Fetching(position) = assigned.state else { continue };
+            let is_paused = assigned.is_paused;
+            let Some(position) = assigned.valid_position().filter(|_| !is_paused) else {
+                env.note(|| Note::Client(ClientNote::FetchedInVain { partition, is_paused }));
+                continue;
+            };
             if position.offset != held.from {
                 continue;
             }

@@ -57,10 +57,11 @@ impl Consumer {
         }
         let waits = |state: &FetchState| matches!(state, FetchState::AwaitValidation(_));
         let (mut targets, mut retry_at) = self.find_targets(waits, env);
+        let due = if targets.is_empty() { Vec::new() } else { self.due_validations(env.now) };
         for leader in targets.drain(..) {
             match self.client.ready(leader.node, env) {
                 Readiness::Ready if can_validate(&self.client, leader.node) => {
-                    self.send_validation(leader, env)
+                    self.send_validation(leader, &due, env)
                 }
                 Readiness::Ready => self.believe_all(leader.node),
                 Readiness::Waiting => {}
@@ -82,19 +83,32 @@ impl Consumer {
         }
     }
 
-    fn send_validation(&mut self, leader: Leader, env: &mut Env<'_>) {
+    /// What is to be asked now, and who leads there.
+    fn due_validations(&self, now: Time) -> Vec<(NodeId, EpochQuestion)> {
+        let due = self
+            .subscriptions
+            .partitions
+            .iter()
+            .filter(|assigned| assigned.asked.is_none() && assigned.not_before <= now);
+        due.filter_map(|assigned| {
+            let FetchState::AwaitValidation(position) = assigned.state else { return None };
+            let (partition, led, leader_epoch) =
+                (assigned.partition, position.leader?, position.offset_epoch?);
+            Some((led.node, EpochQuestion { partition, current_leader_epoch: led.epoch, leader_epoch }))
+        })
+        .collect()
+    }
+
+    fn send_validation(&mut self, leader: Leader, due: &[(NodeId, EpochQuestion)], env: &mut Env<'_>) {
         let version = self.client.version(leader.node, ApiKey::OffsetsForLeaderEpoch).expect("asked before");
         let call = self.client.next_call();
         let mut partitions = Vec::new();
-        for assigned in &mut self.subscriptions.partitions {
-            let FetchState::AwaitValidation(position) = assigned.state else { continue };
-            let led_here = position.leader.filter(|led| led.node == leader.node);
-            if let (Some(led), Some(leader_epoch)) = (led_here, position.offset_epoch)
-                && assigned.asked.is_none()
-                && assigned.not_before <= env.now
-            {
-                let partition = assigned.partition;
-                partitions.push(EpochQuestion { partition, current_leader_epoch: led.epoch, leader_epoch });
+        for (node, question) in due {
+            let is_led_there = *node == leader.node;
+            if env.decide(self.era.rules.validated_partitions, |rule| rule.names(is_led_there)) {
+                partitions.push(question.clone());
+            }
+            if let Some(assigned) = self.subscriptions.find(question.partition).filter(|_| is_led_there) {
                 assigned.asked = Some(call);
             }
         }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
-use crate::command::ProducerRecord;
+use crate::command::{MemberCommand, ProducerRecord};
 use crate::error::KafkaError;
 use crate::ids::LeaderEpoch;
 use crate::log::batch::{BatchHeader, RecordBatch};
@@ -10,6 +10,7 @@ use crate::log::records;
 use crate::messages::fetch::{
     AbortedTransaction, FetchPartition, FetchResponse, FetchedPartition, IsolationLevel,
 };
+use crate::messages::find_coordinator::FindCoordinatorResponse;
 use crate::messages::list_offsets::{ListOffsetsResponse, ListedOffset, OffsetQuery};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, OffsetsForLeaderEpochResponse};
 use crate::messages::{ApiKey, Request};
@@ -458,4 +459,36 @@ fn a_spurious_wake_changes_nothing() {
     let sent = bench.take(ApiKey::Fetch);
     fetched(&mut bench, &sent, vec![batch(5, 1, 2)]);
     assert_eq!(fork.position(orders(0)), Some(Offset(5)), "a copy has a life of its own");
+}
+
+#[test]
+fn up_to_1_1_a_request_must_outlast_a_session() {
+    for (release, timeout, starts) in [("1.1", "10000", false), ("1.1", "10001", true), ("2.0", "5000", true)]
+    {
+        let era = Era::parse(release).expect("a release");
+        let given = [("request.timeout.ms".to_owned(), timeout.to_owned())];
+        assert_eq!(ConsumerConfig::new(&era, &given).is_ok(), starts, "{release} {timeout}");
+    }
+}
+
+#[test]
+fn from_3_7_on_a_member_waits_longer_and_longer_for_its_coordinator() {
+    for (release, expected) in [("3.6", 9), ("3.7", 4)] {
+        let mut bench = consumer(release, &[("group.id", "billing")]);
+        bench.command(Command::Member(MemberCommand::Subscribe(vec![orders(0).topic])));
+        bench.answer_metadata(&[1], &[(Some(1), 2)]);
+        let mut asked = 0;
+        for _ in 0..85 {
+            if bench.waiting(ApiKey::FindCoordinator) > 0 {
+                let sent = bench.take(ApiKey::FindCoordinator);
+                bench.answer(
+                    &sent,
+                    FindCoordinatorResponse { coordinator: Err(KafkaError::CoordinatorNotAvailable) },
+                );
+                asked += 1;
+            }
+            bench.advance(10);
+        }
+        assert_eq!(asked, expected, "{release}");
+    }
 }

@@ -106,6 +106,7 @@ impl Channels {
         };
         channel.link = match (event, &channel.link) {
             (ChannelEvent::Connected { peer, .. }, _) => Link::Ready(peer),
+            (ChannelEvent::Accepted, _) => return,
             // The call in flight has been answered before, and the pause has begun.
             (ChannelEvent::Disconnected, Link::BackingOff(until)) => Link::BackingOff(*until),
             (ChannelEvent::Failed | ChannelEvent::Disconnected, _) if channel.queue.is_empty() => {

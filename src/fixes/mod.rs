@@ -99,6 +99,7 @@ reasons! {
     NotYet("not-yet"): "Not built yet: every release here does as the newest ones do.",
     Threads("threads"): "It takes two threads of a process, and a process here does one thing at a time.",
     Load("load"): "Memory, processor time and very large numbers are not simulated.",
+    Buffers("buffers"): "A request leaves its sender whole: there are no buffers that could change while it is sent.",
     Transactions("transactions"): "Of transactions only the main differences are built: here every release does as the newest ones do.",
     NewProtocol("new-protocol"): "The group protocol of KIP-848 is not built yet.",
     Compaction("compaction"): "Logs are not compacted.",

@@ -160,7 +160,8 @@ pub struct FetchedPartition {
     pub diverging_epoch: Option<DivergingEpoch>,
     /// A nearer replica to read from; no records then.
     pub preferred_replica: Option<BrokerId>,
-    /// Of the metadata log: who leads its quorum, and in which epoch.
+    /// Of the metadata log: who leads its quorum, and in which epoch. From version 16 on also who leads a partition that a
+    /// consumer is refused (KIP-951).
     pub current_leader: Option<CurrentLeader>,
     /// Of the metadata log: the snapshot that its reader needs instead of records.
     pub snapshot: Option<OffsetAndEpoch>,
@@ -168,7 +169,7 @@ pub struct FetchedPartition {
     pub records: Vec<RecordBatch>,
 }
 
-/// Who leads the quorum (`LeaderIdAndEpoch`).
+/// Who leads the quorum, or a partition (`LeaderIdAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CurrentLeader {
     /// The leader, if whoever answers knows one.

@@ -11,6 +11,7 @@
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId};
+use std::sync::Arc;
 
 /// First release and newest version, ascending.
 pub const VERSIONS: &[(Release, i16)] = &[
@@ -38,6 +39,8 @@ pub struct MetadataRequest {
 pub struct MetadataResponse {
     /// The live brokers and where they are.
     pub brokers: Vec<(BrokerId, NodeId)>,
+    /// The racks of those that have one.
+    pub racks: Vec<(BrokerId, Arc<str>)>,
     /// The controller, if known.
     pub controller: Option<BrokerId>,
     /// Topic by topic.

@@ -7,11 +7,13 @@
 //! | transactional_id           | 3 (KIP-98)    | whose transaction the records belong to                    |
 //! | answer.log_append_time     | 2             | with `LogAppendTime`                                       |
 //! | answer.log_start_offset    | 5 (KIP-107)   | lets an idempotent producer tell deletion from loss        |
+//! | answer.current_leader      | 10 (KIP-951)  | saves a producer the question who leads now                |
 //!
 //! The records of a partition come in message format v1 up to version 2, and in v2 from version 3 on.
 //!
 //! Left out: topic ids (KIP-516), record errors of version 8 (KIP-467), throttle time (no quotas).
 
+use super::fetch::CurrentLeader;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
@@ -85,6 +87,8 @@ pub struct ProduceOutcome {
     pub log_append_time: Option<Timestamp>,
     /// Where the log starts (version 5 on).
     pub log_start_offset: Option<Offset>,
+    /// Who leads, if this broker does not (version 10 on).
+    pub current_leader: Option<CurrentLeader>,
 }
 
 impl ProduceRequest {

@@ -27,6 +27,27 @@ notes! {
             /// Whom it had asked.
             broker: BrokerId,
         },
+        /// A producer splits a batch that was refused as too large.
+        BatchSplit {
+            /// Which partition.
+            partition: TopicPartition,
+            /// Into how many.
+            parts: u32,
+        },
+        /// The sender thread of a producer ends, since a batch was split too often.
+        SenderDies,
+        /// A producer cannot send a batch again, since it has lost track of it.
+        BatchForgotten {
+            /// Which partition.
+            partition: TopicPartition,
+        },
+        /// A consumer throws away records that it has fetched and not returned.
+        FetchedInVain {
+            /// Which partition.
+            partition: TopicPartition,
+            /// Whether the partition is paused; else its position is in doubt.
+            is_paused: bool,
+        },
         /// An idempotent producer was given an id.
         ProducerIdGiven {
             /// The id.

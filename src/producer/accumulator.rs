@@ -36,7 +36,7 @@ pub struct Accumulator {
     linger: Micros,
     /// What its batches are like where sends share them.
     shape: Shape,
-    ratios: CompressionRatios,
+    pub(super) ratios: CompressionRatios,
     /// Whether an application waits for memory: then no batch waits for more records.
     pub is_exhausted: bool,
     /// Whether a transaction ends: then none waits either.
@@ -46,8 +46,8 @@ pub struct Accumulator {
     filled: Vec<TopicPartition>,
     /// About how much memory the batches take that wait.
     pub held: u64,
-    /// Where the next drain begins, so that a request that was full does not starve the partitions at the end.
-    drain_from: Option<TopicPartition>,
+    /// Where the next drain begins (`turns.rs`); after one that filled its request, the partition that did not fit.
+    pub(super) drain_from: Option<TopicPartition>,
 }
 
 /// What a batch takes beside its records.

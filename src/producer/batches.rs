@@ -4,7 +4,7 @@
 //! `batch.size` becomes several, of which each has at least one record. All records of a send have the wall clock's time when
 //! they were handed over (`CreateTime`). A batch is a message set in the format of the producer's release.
 //!
-//! Left out: splitting a batch that a broker finds too large (KIP-126): MESSAGE_TOO_LARGE is final.
+//! A batch that a broker finds too large is split (`split.rs`).
 
 use super::open_batch::OpenBatch;
 use crate::command::{ProducerRecord, SendId};
@@ -53,6 +53,10 @@ pub struct ProducerBatch {
     pub may_have_been_appended: bool,
     /// Whether it was given another sequence number since it was last sent.
     pub is_renumbered: bool,
+    /// How often its records were in a batch that was split. A part begins with one attempt, which uses up no retry.
+    pub splits: u16,
+    /// Whether its producer has lost track of its number (rule `same-sequence`).
+    pub is_forgotten: bool,
     /// The CRCs that it had before it was renumbered: a log may know it by them.
     pub earlier_crcs: Vec<u32>,
 }
@@ -77,6 +81,8 @@ impl ProducerBatch {
             not_before: now,
             may_have_been_appended: false,
             is_renumbered: false,
+            splits: 0,
+            is_forgotten: false,
             earlier_crcs: Vec::new(),
         }
     }

@@ -26,9 +26,11 @@ mod sends;
 mod sequences;
 #[cfg(test)]
 mod sequences_tests;
+mod split;
 #[cfg(test)]
 mod tests;
 mod transactions;
+mod turns;
 
 use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
@@ -54,6 +56,7 @@ use sends::Sends;
 use sequences::Sequences;
 use std::collections::VecDeque;
 use transactions::Transactions;
+use turns::Turns;
 
 /// One producer process.
 #[derive(Clone, Debug)]
@@ -70,6 +73,8 @@ pub struct Producer {
     empty_batch_size: EmptyBatchSize,
     /// Its application is inside a `send()` that never returns.
     hangs: bool,
+    /// Whether its sender thread is alive.
+    has_sender: bool,
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
@@ -83,6 +88,7 @@ pub struct Producer {
     /// When the first batch in flight expires.
     in_flight_expires: Time,
     sends: Sends,
+    turns: Turns,
     /// What makes it idempotent.
     sequences: Option<Box<Sequences>>,
     /// What makes it transactional.
@@ -125,18 +131,20 @@ impl Producer {
             new_partition: era.rules.new_partition,
             empty_batch_size: era.rules.empty_batch_size,
             hangs: false,
+            has_sender: true,
             sequences: Sequences::new(&config, &era),
             transactions: Transactions::new(&config, &era),
             knows_transactions: transactions::known_in(&era),
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::new(&config, MessageFormat::of(&era)),
-            client: NetworkClient::new(era, settings, bootstrap),
+            client: NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap),
             blocked: VecDeque::new(),
             held_by_blocked: 0,
             looked_at: (0, 0),
             in_flight: Vec::new(),
             in_flight_expires: Time::NEVER,
             sends: Sends::default(),
+            turns: Turns::default(),
             wake_at: Time::NEVER,
             leaders: Vec::new(),
             config,
@@ -156,6 +164,7 @@ impl Producer {
             Awaited::Answer { from, call, written }
         };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
+        all.extend(self.client.silent().map(Awaited::Versions));
         let waiting =
             self.accumulator.partitions().filter(|partition| !self.client.reaches_leader(*partition));
         all.extend(waiting.map(Awaited::Leader));
@@ -345,15 +354,23 @@ impl Producer {
 
     /// One turn of the sender: all that can be done now.
     fn run(&mut self, env: &mut Env<'_>) {
+        if !self.has_sender {
+            self.admit(env);
+            self.wake_at = self.blocked.front().map_or(Time::NEVER, |blocked| blocked.gives_up_at);
+            return;
+        }
+        if self.client.metadata.has_failed() {
+            self.connect_to_leaders(env);
+        }
         self.client.poll(env);
-        while let Some(call) = self.client.next_lost() {
+        while let Some((call, timed_out)) = self.client.next_loss() {
             if self.transactions.as_ref().is_some_and(|transactions| transactions.asks_by(call)) {
                 self.on_coordinator_lost();
                 continue;
             }
             match &self.sequences {
                 Some(sequences) if sequences.asks_by(call) => self.on_producer_id(None, env),
-                _ => self.on_produce_lost(call, env),
+                _ => self.on_produce_lost(call, timed_out, env),
             }
         }
         self.admit(env);
@@ -372,7 +389,7 @@ impl Producer {
             .min(call_ends)
             .min(self.accumulator.next_event(env.now))
             .min(self.in_flight_expires)
-            .min(self.client.deadline(env.now));
+            .min(self.client.deadline_of_sender(env.now));
     }
 }
 
@@ -388,6 +405,7 @@ impl Node for Producer {
             }
             Input::Command(Command::Transaction(command)) => self.on_transaction(command, env),
             Input::Command(other) => unreachable!("no command for a producer: {other:?}"),
+            _ if !self.has_sender => {}
             input => match self.hear(input, env) {
                 None => {}
                 Some((call, response))

@@ -43,6 +43,11 @@ impl CompressionRatios {
         self.0.get(&topic).copied().unwrap_or(1.0)
     }
 
+    /// A batch was too large: the next ones of its topic do not count on compression.
+    pub fn forget(&mut self, topic: Topic) {
+        self.0.remove(&topic);
+    }
+
     /// A batch was compressed. The guess gets better slowly and worse at once: too large a batch is refused.
     pub fn observe(&mut self, topic: Topic, observed: Option<f32>) {
         let Some(observed) = observed else { return };

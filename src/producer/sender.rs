@@ -30,6 +30,9 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
+/// Stands for the request of a batch that counts as in flight although nobody will answer.
+const NO_CALL: CallId = CallId(u64::MAX);
+
 /// A produce request in flight.
 #[derive(Clone, Debug)]
 pub(super) struct InFlightProduce {
@@ -37,6 +40,8 @@ pub(super) struct InFlightProduce {
     broker: BrokerId,
     /// In the order of the request; a batch that has expired meanwhile is gone.
     batches: Vec<(TopicPartition, Option<ProducerBatch>)>,
+    /// The sequence numbers of those that have expired.
+    expired: Vec<(TopicPartition, i32)>,
 }
 
 impl InFlightProduce {
@@ -63,6 +68,7 @@ impl Producer {
             return later;
         }
         let mut retry_at = Time::NEVER;
+        self.follow_leaders(env);
         self.find_leaders(env);
         let mut leaders = std::mem::take(&mut self.leaders);
         for (node, broker) in leaders.drain(..) {
@@ -75,6 +81,8 @@ impl Producer {
                         break;
                     }
                 }
+                let first = self.begin_turn(node);
+                self.accumulator.drain_from = first;
                 let metadata = &self.client.metadata;
                 let of_node =
                     |partition| metadata.leader(partition).is_some_and(|leader| leader.node == node);
@@ -91,12 +99,25 @@ impl Producer {
                 if batches.is_empty() {
                     break;
                 }
+                if let Some(full_at) = self.accumulator.drain_from.filter(|at| Some(*at) != first) {
+                    self.end_turn(node, full_at, env);
+                }
                 self.number(&mut batches);
                 self.send_produce(node, broker, batches, env);
             }
         }
         self.leaders = leaders;
         retry_at
+    }
+
+    /// Connects to the leaders of batches that are ready. Kafka's sender does so before it looks for a broker to ask for
+    /// metadata, and then waits for that connection. That matters when both back-offs end together.
+    pub(super) fn connect_to_leaders(&mut self, env: &mut Env<'_>) {
+        for partition in self.accumulator.ready(env.now) {
+            if let Some(leader) = self.client.metadata.leader(partition) {
+                self.client.try_connect(leader.node, env);
+            }
+        }
     }
 
     /// Collects the leaders to send to; asks for metadata if one is unknown.
@@ -152,7 +173,7 @@ impl Producer {
             batches.iter().for_each(|batch| self.accumulator.mute(batch.partition, true));
         }
         let batches = batches.into_iter().map(|batch| (batch.partition, Some(batch))).collect();
-        self.in_flight.push(InFlightProduce { call, broker, batches });
+        self.in_flight.push(InFlightProduce { call, broker, batches, expired: Vec::new() });
         self.in_flight_expires = self.next_in_flight_expiry();
     }
 
@@ -161,16 +182,19 @@ impl Producer {
         self.config.max_in_flight == 1 && !self.planted.mutes_nothing()
     }
 
-    fn take_in_flight(&mut self, call: CallId) -> InFlightProduce {
+    fn take_in_flight(&mut self, call: CallId, env: &mut Env<'_>) -> InFlightProduce {
         let index = self.in_flight.iter().position(|request| request.call == call);
         let request = self.in_flight.remove(index.expect("an answer belongs to a request in flight"));
+        for (partition, sequence) in &request.expired {
+            self.strike_out(*partition, *sequence, env);
+        }
         self.in_flight_expires = self.next_in_flight_expiry();
         request
     }
 
     /// A request was answered.
     pub(super) fn on_produce_response(&mut self, call: CallId, response: ProduceResponse, env: &mut Env<'_>) {
-        let request = self.take_in_flight(call);
+        let request = self.take_in_flight(call, env);
         assert_eq!(response.partitions.len(), request.batches.len(), "one outcome for each batch");
         for ((partition, batch), outcome) in request.batches.into_iter().zip(response.partitions) {
             assert_eq!(outcome.partition, partition, "outcomes come in the order of the request");
@@ -180,16 +204,24 @@ impl Producer {
                         self.count_acked(&batch, offset);
                         self.deliver_acked(&batch, Some(offset), request.broker, env);
                     }
+                    Err(KafkaError::MessageTooLarge) if self.split(&batch, env) => {}
                     Err(error) => self.refused(batch, error, outcome.log_start_offset, request.broker, env),
                 }
+            }
+            if let Some(named) = outcome.current_leader {
+                self.client.metadata.hear_of_leader(partition, named);
             }
             self.accumulator.mute(partition, false);
         }
     }
 
     /// A request's connection was lost.
-    pub(super) fn on_produce_lost(&mut self, call: CallId, env: &mut Env<'_>) {
-        let request = self.take_in_flight(call);
+    pub(super) fn on_produce_lost(&mut self, call: CallId, timed_out: bool, env: &mut Env<'_>) {
+        let error = match self.client.rules().unanswered_batch.tells_time_out(timed_out) {
+            true => ClientError::TimedOut,
+            false => ClientError::Disconnected,
+        };
+        let request = self.take_in_flight(call, env);
         for (partition, batch) in request.batches {
             if let Some(mut batch) = batch {
                 if self.planted.takes_silence_for_success() {
@@ -197,7 +229,7 @@ impl Producer {
                     continue;
                 }
                 batch.may_have_been_appended = true;
-                self.retry_or_fail(batch, ClientError::Disconnected, None, request.broker, env);
+                self.retry_or_fail(batch, error, None, request.broker, env);
             }
             self.accumulator.mute(partition, false);
         }
@@ -229,7 +261,7 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         let in_time = self.config.delivery_timeout.is_none_or(|timeout| batch.created + timeout > env.now);
-        let has_retries = batch.attempts < self.config.retries;
+        let has_retries = batch.attempts - u32::from(batch.splits > 0) < self.config.retries;
         let is_retriable = match error {
             ClientError::Kafka(error) => error.is_retriable(),
             ClientError::Disconnected | ClientError::TimedOut => true,
@@ -246,6 +278,16 @@ impl Producer {
             self.deliver_failed(&batch, error, env);
             return self.fail_transaction_of_batch(error, env);
         }
+        if self.is_stranded(&batch) {
+            let partition = batch.partition;
+            env.note(|| Note::Client(ClientNote::BatchForgotten { partition }));
+            batch.attempts += 1;
+            let batches = vec![(partition, Some(batch))];
+            self.in_flight.push(InFlightProduce { call: NO_CALL, broker, batches, expired: Vec::new() });
+            self.in_flight_expires = self.next_in_flight_expiry();
+            return;
+        }
+        self.watch_leader(batch.partition, broker);
         for part in batch.parts() {
             let (send, partition) = (part.send, batch.partition);
             env.note(|| Note::Client(ClientNote::Retries { send, partition, error, broker }));
@@ -264,13 +306,15 @@ impl Producer {
         let mut expired = Vec::new();
         let open = !self.planted.calls_expiry_definite();
         if let Some(timeout) = self.config.delivery_timeout.filter(|_| self.in_flight_expires <= env.now) {
-            for (_, slot) in self.in_flight.iter_mut().flat_map(|request| &mut request.batches) {
-                if slot.as_ref().is_some_and(|batch| batch.created + timeout <= env.now) {
-                    expired.extend(
-                        slot.take().map(|batch| ProducerBatch { may_have_been_appended: open, ..batch }),
-                    );
+            for request in &mut self.in_flight {
+                for (partition, slot) in &mut request.batches {
+                    if let Some(batch) = slot.take_if(|batch| batch.created + timeout <= env.now) {
+                        request.expired.push((*partition, batch.sequence()));
+                        expired.push(ProducerBatch { may_have_been_appended: open, ..batch });
+                    }
                 }
             }
+            self.in_flight.retain(|request| request.call != NO_CALL || request.expired.is_empty());
             self.in_flight_expires = self.next_in_flight_expiry();
         }
         expired.extend(self.accumulator.expired(env.now));

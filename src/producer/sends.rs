@@ -37,6 +37,22 @@ impl Sends {
         }
     }
 
+    /// The later records of a part go into a batch of their own. Returns the part that they are there.
+    pub(super) fn divide(&mut self, part: &mut Part) -> Part {
+        self.unfinished_of(part).left += 1;
+        part.piece.1 += 1;
+        Part { send: part.send, piece: (part.piece.0 + 1, part.piece.1), first: 0 }
+    }
+
+    fn unfinished_of(&mut self, part: &Part) -> &mut Unfinished {
+        self.unfinished.entry(part.send).or_insert(Unfinished {
+            left: part.piece.1,
+            base_offset: None,
+            error: None,
+            may_have_been_appended: false,
+        })
+    }
+
     fn finish_part(
         &mut self,
         part: &Part,
@@ -56,12 +72,7 @@ impl Sends {
             }));
             return;
         }
-        let unfinished = self.unfinished.entry(send).or_insert(Unfinished {
-            left: pieces,
-            base_offset: None,
-            error: None,
-            may_have_been_appended: false,
-        });
+        let unfinished = self.unfinished_of(part);
         unfinished.left -= 1;
         unfinished.may_have_been_appended |= outcome.is_ok() || batch.may_have_been_appended;
         match outcome {

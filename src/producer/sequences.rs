@@ -204,7 +204,7 @@ impl Producer {
     fn tracked(&self, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
         let in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
         let of_partition = in_flight.filter(move |batch| batch.partition == partition);
-        let all = of_partition.chain(self.accumulator.retries(partition));
+        let all = of_partition.chain(self.accumulator.retries(partition)).filter(|batch| !batch.is_forgotten);
         all.filter(|batch| self.sequences.as_ref().is_some_and(|sequences| sequences.tracks(batch)))
     }
 
@@ -280,6 +280,33 @@ impl Producer {
             })
         };
         self.accumulator.sendable(now).filter(|partition| belongs(*partition)).filter(is_held).collect()
+    }
+
+    /// Under which id and epoch the parts of a batch keep its numbers. Up to 0.11 each gets its number when it is sent.
+    pub(super) fn identity_of_parts(&mut self, batch: &ProducerBatch) -> Option<Identity> {
+        let sequences = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch))?;
+        if sequences.rule.counts_what_is_acked() {
+            sequences.numbers(batch.partition).next = batch.sequence();
+            return None;
+        }
+        batch.identity()
+    }
+
+    /// The request of a batch that had expired in flight is over, and the producer strikes out its number once more.
+    pub(super) fn strike_out(&mut self, partition: TopicPartition, sequence: i32, env: &mut Env<'_>) {
+        // The batches of an id that was given up are ignored.
+        if !self.sequences.as_ref().is_some_and(|sequences| sequences.rule.bumps_the_epoch()) {
+            return;
+        }
+        let rule = self.client.rules().same_sequence;
+        for batch in self.numbered(partition) {
+            batch.is_forgotten = env.decide(rule, |rule| rule.forgets(sequence, batch.sequence()));
+        }
+    }
+
+    /// Whether a batch cannot go back into its queue: the producer knows of no batch in flight, and throws.
+    pub(super) fn is_stranded(&self, batch: &ProducerBatch) -> bool {
+        batch.is_forgotten && self.tracked(batch.partition).next().is_none()
     }
 
     /// Numbers what was drained.
@@ -449,7 +476,8 @@ impl Producer {
         let in_flight = self.in_flight.iter_mut().flat_map(InFlightProduce::batches_mut);
         let of_partition = in_flight.filter(|batch| batch.partition == partition);
         let all = of_partition.chain(self.accumulator.retries_mut(partition));
-        let mut numbered: Vec<&mut ProducerBatch> = all.filter(|batch| sequences.tracks(batch)).collect();
+        let mut numbered: Vec<&mut ProducerBatch> =
+            all.filter(|batch| sequences.tracks(batch) && !batch.is_forgotten).collect();
         numbered.sort_by_key(|batch| batch.sequence());
         numbered
     }

@@ -81,6 +81,7 @@ pub(super) fn respond_from(
     log_start_offset: Option<Offset>,
 ) {
     let outcome = |(partition, result): (i32, &Result<i64, KafkaError>)| ProduceOutcome {
+        current_leader: None,
         partition: orders(partition),
         result: result.map(Offset),
         log_append_time: None,

@@ -5,10 +5,11 @@ use crate::kernel::work::{Item, Work};
 use crate::moments::Scene;
 use crate::net::connection::Direction;
 use crate::net::rules::Verdict;
-use crate::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied};
+use crate::net::{CONNECTION_SETUP_TIMEOUT, Packet, Replied, SYSTEM_CONNECT_TIMEOUT};
 use crate::trace::recorder::Known;
 use crate::world::World;
 use crate::world::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
+use crate::world::nodes::Process;
 use kafka::command::Delivery;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;
@@ -31,7 +32,10 @@ impl World {
                     "{node} connects to {to}, which is nowhere"
                 );
                 let connection = network.connect(scheduler, node, to, channel, leaves);
-                let gives_up = leaves + CONNECTION_SETUP_TIMEOUT;
+                let gives_up = match *self.nodes.slot(node).process {
+                    Process::Producer(_) | Process::Consumer(_) => leaves + SYSTEM_CONNECT_TIMEOUT,
+                    _ => leaves + CONNECTION_SETUP_TIMEOUT,
+                };
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));
             }
             Effect::Disconnect { to, channel } => {

@@ -271,6 +271,9 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                 result(hash, &outcome.result, |hash, offset| hash.put(offset.0 as u64));
                 option(hash, outcome.log_append_time.map(|time| time.0));
                 option(hash, outcome.log_start_offset.map(|offset| offset.0));
+                if let Some(current) = outcome.current_leader {
+                    hash.put_two(current.leader.map_or(NONE, |broker| broker.0), current.epoch.0);
+                }
             }
         }
         Response::Fetch(fetch) => {
@@ -327,6 +330,9 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         Response::Metadata(metadata) => {
             of_api(hash, ApiKey::Metadata, 0, metadata.topics.len());
             addresses(hash, &metadata.brokers);
+            for (broker, rack) in &metadata.racks {
+                hash.put_named(rack.as_bytes(), broker.0);
+            }
             hash.put(metadata.controller.map_or(NONE, |broker| broker.0) as u64);
             for described in &metadata.topics {
                 topic(hash, described.topic);

@@ -235,19 +235,10 @@ impl World {
                 }
                 (id, Input::Command(*command))
             }
-            Work::Connected(connection) => {
-                let (to, channel) = network.tell_connected(connection)?;
-                let peer = self.nodes.slot(to).era.clone();
-                let transaction_version =
-                    self.nodes.broker(to).map_or(0, |broker| broker.transaction_version());
-                self.channel_event(
-                    EventKind::Connected,
-                    node,
-                    cause,
-                    to,
-                    channel,
-                    ChannelEvent::Connected { peer, transaction_version },
-                )
+            Work::Connected(connection) => self.connected(node, cause, connection)?,
+            Work::Greet(connection) => {
+                network.greet(&mut self.kernel.scheduler, connection, self.nodes.now);
+                return None;
             }
             Work::ConnectFailed(connection) => {
                 let (to, channel) = network.tell_failed(connection)?;
@@ -299,6 +290,27 @@ impl World {
             self.record(id, node, Fact::Channel { to, channel, event: &event });
         }
         (id, Input::Channel { to, channel, event })
+    }
+
+    /// A connection stands. A client can use it only when the peer's process has answered ApiVersions: at once, unless it is paused.
+    fn connected(
+        &mut self,
+        node: NodeId,
+        cause: EventId,
+        connection: ConnectionId,
+    ) -> Option<(EventId, Input)> {
+        let network = &mut self.kernel.network;
+        let new = network.tell_connected(connection);
+        let (to, channel) = new.or_else(|| network.as_opened(connection))?;
+        let is_client = matches!(*self.nodes.slot(node).process, Process::Producer(_) | Process::Consumer(_));
+        let event = if new.is_some() && is_client && self.nodes.slot(to).status == Status::Paused {
+            self.give(to, cause, Work::Greet(connection));
+            ChannelEvent::Accepted
+        } else {
+            let transaction_version = self.nodes.broker(to).map_or(0, |broker| broker.transaction_version());
+            ChannelEvent::Connected { peer: self.nodes.slot(to).era.clone(), transaction_version }
+        };
+        Some(self.channel_event(EventKind::Connected, node, cause, to, channel, event))
     }
 
     /// A process starts with new memory.

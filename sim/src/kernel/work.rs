@@ -45,6 +45,8 @@ pub enum Work {
     },
     /// A channel it is opening stands.
     Connected(ConnectionId),
+    /// A client has connected while this process was paused, and waits for its ApiVersions.
+    Greet(ConnectionId),
     /// A channel it is opening cannot be opened.
     ConnectFailed(ConnectionId),
     /// A channel it opened is gone, or it closed it with calls outstanding: each call is answered, then the channel

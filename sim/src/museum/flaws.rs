@@ -131,6 +131,11 @@ pub const FLAWS: &[Flaw] = &[
     ),
     flaw!("groups/member-that-never-revokes", Rule("poll-while-joining", "until-answer")),
     flaw!(
+        "fixes/spin-without-a-coordinator",
+        Rule("poll-without-coordinator", "waits"),
+        "The loop spins only while `poll` waits for a heartbeat, so the later fix of that wait mends it as well, and gets the credit."
+    ),
+    flaw!(
         "groups/never-rejoins",
         Rule("rejoin-request", "until-joined"),
         "A member must ask for other topics than before, not be heard, and be the only one that wants them: one plan of groups \

@@ -355,6 +355,13 @@ impl Network {
         Some((connection.acceptor, connection.channel))
     }
 
+    /// A process that was paused answers the ApiVersions of a connection that its system accepted meanwhile.
+    pub(crate) fn greet(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
+        if self.as_accepted(id).is_some() && self.as_opened(id).is_some() {
+            self.transmit(scheduler, id, Direction::Backward, Packet::SynAck, at, Verdict::Send);
+        }
+    }
+
     /// The opener's process is told that it could not connect. `None` if it has given up meanwhile.
     pub(crate) fn tell_failed(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;

@@ -88,6 +88,25 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             let text = "its buffer is FULL: the application waits in send()";
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
+        ClientNote::BatchSplit { partition, parts } => {
+            let text = match parts {
+                1 => format!("{partition}: its batch is too large, but fits batch.size: sends it again"),
+                _ => format!("{partition}: its batch is too large: splits it into {parts}"),
+            };
+            Wording { once: true, ..plain(Zoom::Story, text) }
+        }
+        ClientNote::SenderDies => {
+            plain(Zoom::Story, "its sender thread DIES of StackOverflowError: it sends nothing any more")
+        }
+        ClientNote::BatchForgotten { partition } => plain(
+            Zoom::Story,
+            format!("{partition}: has FORGOTTEN a batch in flight, and cannot send it again"),
+        ),
+        ClientNote::FetchedInVain { partition, is_paused } => {
+            let why = if *is_paused { "the partition is paused" } else { "its position is in doubt" };
+            let text = format!("{partition}: throws away what it has fetched: {why}");
+            Wording { once: true, ..plain(Zoom::Story, text) }
+        }
         ClientNote::SendHangs { .. } => {
             let text = "`send()` looks for a partition for ever: the application HANGS";
             Wording { once: true, ..plain(Zoom::Story, text) }

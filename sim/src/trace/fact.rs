@@ -91,6 +91,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             scene.tells(Zoom::Effects)?;
             let event = match event {
                 ChannelEvent::Connected { .. } => "connected",
+                ChannelEvent::Accepted => "accepted, but not answered",
                 ChannelEvent::Failed => "could not connect",
                 ChannelEvent::Disconnected => "disconnected",
             };

@@ -132,7 +132,7 @@ pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
 pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (Zoom, String) {
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("gives up {}", partitions(revoked)),
-        RebalanceEvent::Lost(lost) => format!("has LOST {}: it was out of its group", partitions(lost)),
+        RebalanceEvent::Lost(lost) => format!("has LOST {}: it is too late to commit", partitions(lost)),
         RebalanceEvent::Assigned(added) if added.is_empty() && has_none => "is given NOTHING".to_owned(),
         RebalanceEvent::Assigned(added) if added.is_empty() => {
             return (Zoom::Messages, "is given nothing new".to_owned());

@@ -95,6 +95,7 @@ impl Kept {
             Fact::Channel { to, event, .. } => {
                 let kind = match event {
                     ChannelEvent::Connected { .. } => "Connected",
+                    ChannelEvent::Accepted => "Accepted",
                     ChannelEvent::Failed => "ConnectionFailed",
                     ChannelEvent::Disconnected => "Disconnected",
                 };

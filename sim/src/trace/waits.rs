@@ -28,10 +28,11 @@ pub(super) struct Waits {
     since: BTreeMap<(NodeId, Awaited), Since>,
 }
 
-#[derive(Copy, Clone, Debug)]
+#[derive(Clone, Debug)]
 struct Since {
     began: Time,
-    is_told: bool,
+    /// The reason that was told.
+    told: Option<String>,
 }
 
 impl Waits {
@@ -58,12 +59,14 @@ impl Waits {
             let scene = Scene { nodes, network, client };
             for awaited in awaited {
                 let key = (client, awaited);
-                let mut since = before.get(&key).copied().unwrap_or(Since { began: now, is_told: false });
-                if !since.is_told
+                let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
+                // No other line says that a group has no coordinator, so each new reason is told.
+                if (since.told.is_none() || awaited == Awaited::Coordinator)
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
+                    && since.told.as_ref() != Some(&wait.why)
                 {
-                    since.is_told = true;
+                    since.told = Some(wait.why.clone());
                     long.push((client, wait));
                 }
                 self.since.insert(key, since);
@@ -87,6 +90,9 @@ impl Scene<'_> {
             Awaited::Answer { from, written, .. } => {
                 let why = self.silence(from).or_else(|| self.missing_member(from, written?))?;
                 wait(format!("an answer from {}", self.nodes.name(from)), written, why)
+            }
+            Awaited::Versions(from) => {
+                wait(format!("ApiVersions from {}", self.nodes.name(from)), None, self.silence(from)?)
             }
             Awaited::Leader(partition) => {
                 if let Some(leader) = self.cut_off(partition) {

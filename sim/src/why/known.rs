@@ -219,6 +219,14 @@ pub const KNOWN: &[Known] = &[
         end: End::In(Release::new(4, 2, 0)),
         without: with_patient_coordinators,
     },
+    Known {
+        name: "large-batch",
+        source: "KAFKA-8350",
+        about: "A producer splits a batch that is too large for its topic into parts of batch.size. If that gives the same \
+                batch, it sends it again and again, until the batch expires or the sender thread dies.",
+        end: End::In(Release::new(4, 2, 0)),
+        without: |case| instead(case, "large-batch", "split", "halved"),
+    },
 ];
 
 impl Known {

@@ -102,6 +102,7 @@ impl Node for Probe {
                 let event = match event {
                     ChannelEvent::Connected { .. } => "connected",
                     ChannelEvent::Failed => "failed",
+                    ChannelEvent::Accepted => "accepted",
                     ChannelEvent::Disconnected => "disconnected",
                 };
                 format!("{event} {to} {}", channel_name(*channel))
@@ -157,7 +158,7 @@ fn response(request: &Request) -> Response {
     let topic = Topic::new(name_of(request));
     let topics =
         vec![kafka::messages::metadata::TopicMetadata { topic, topic_id: None, partitions: Ok(Vec::new()) }];
-    MetadataResponse { brokers: Vec::new(), controller: None, topics }.into()
+    MetadataResponse { brokers: Vec::new(), racks: Vec::new(), controller: None, topics }.into()
 }
 
 fn name_of(request: &Request) -> &'static str {

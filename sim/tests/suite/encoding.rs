@@ -391,6 +391,7 @@ fn zookeeper_requests() -> Vec<ZooKeeperRequest> {
 fn responses() -> Vec<Response> {
     let mut all = vec![Response::None];
     let outcome = ProduceOutcome {
+        current_leader: None,
         partition: partition(0),
         result: Ok(Offset(1)),
         log_append_time: None,
@@ -472,6 +473,7 @@ fn responses() -> Vec<Response> {
         isr = vec![BrokerId(1)],
     );
     let metadata = |partitions, controller, node| MetadataResponse {
+        racks: Vec::new(),
         brokers: vec![(BrokerId(1), NodeId(node))],
         controller,
         topics: vec![TopicMetadata { topic: Topic::new("orders"), topic_id: None, partitions }],

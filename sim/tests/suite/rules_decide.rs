@@ -197,7 +197,12 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("load-buffer", &["fixed", "grows"], NO_MEMBER),
     ("loading-group", &["not-coordinator", "in-progress"], NO_MEMBER),
     ("offsets-topic", &["as-many-as-alive", "enforced"], NO_MEMBER),
-    ("lost-partitions", &["revoked", "lost"], NO_MEMBER),
+    ("lost-partitions", &["revoked", "lost", "lost-in-rebalance"], NO_MEMBER),
+    (
+        "unanswered-batch",
+        &["network-error", "time-out"],
+        "what an application is told changes no run: the stories of fixes/no-answer-in-time show both",
+    ),
     (
         "isr-from-log",
         &["kept"],

@@ -47,6 +47,26 @@ fn stories_fare_worse_in_the_release_that_has_the_flaw() {
 }
 
 #[test]
+fn a_story_of_one_fix_is_not_named_for_another_of_the_same_rule() {
+    let changes = objects(&said(&["eras", "3.1.2..3.3.2", "--format", "json"]));
+    let story = |number: &str| {
+        &changes.iter().find(|change| change["number"] == number).expect("it is listed")["story"]
+    };
+    assert_eq!(story("KAFKA-14379")["name"], "rules/nearer-replica-gone");
+    assert!(story("KAFKA-13767").is_null());
+}
+
+#[test]
+fn a_story_is_told_to_its_end_in_every_release_of_a_range() {
+    for (release, answer) in
+        [("2.6.3", "! Yes."), ("2.7.0", "! No."), ("3.2.3", "! No."), ("3.3.1", "! Yes.")]
+    {
+        let story = said(&["run", "fixes/frozen-leader", "--era", release]);
+        assert!(story.contains(answer) && !story.contains("not reached"), "{story}");
+    }
+}
+
+#[test]
 fn an_upgrade_names_what_changes_the_end_of_a_scenario() {
     let text = said(&["eras", "2.8.0..3.9.2", "truncation/diverging-fetch"]);
     assert!(text.contains("diverging-fetch makes the difference") && text.contains("KAFKA-13141"), "{text}");

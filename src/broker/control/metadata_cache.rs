@@ -6,7 +6,7 @@
 //! 3. A follower refuses a leader that is not among the live brokers here, so UpdateMetadata has to come before
 //!    LeaderAndIsr when a broker has just started.
 //!
-//! Left out: listeners (a broker has one), racks in the answers to clients, automatic creation of the topics asked for.
+//! Left out: listeners (a broker has one), automatic creation of the topics asked for.
 
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
@@ -75,6 +75,12 @@ impl MetadataCache {
         Some((leader, self.live_broker(leader)?))
     }
 
+    /// The leader of a partition and its epoch, as the controller has told them.
+    pub fn leader_and_epoch(&self, partition: TopicPartition) -> Option<(BrokerId, crate::ids::LeaderEpoch)> {
+        let state = self.told.topics.get(&partition.topic)?.get(&partition.partition)?;
+        Some((state.leader, state.leader_epoch))
+    }
+
     /// How many brokers are alive.
     pub fn live_count(&self) -> usize {
         self.told.live.len()
@@ -116,7 +122,12 @@ impl MetadataCache {
             None => self.told.topics.keys().map(|topic| self.topic(*topic, error, rules)).collect(),
             Some(named) => named.iter().map(|topic| self.topic(*topic, error, rules)).collect(),
         };
-        MetadataResponse { brokers: self.told.live.clone(), controller: self.told.controller, topics }
+        MetadataResponse {
+            brokers: self.told.live.clone(),
+            racks: self.told.racks.clone(),
+            controller: self.told.controller,
+            topics,
+        }
     }
 
     fn topic(&self, topic: Topic, leaderless: KafkaError, rules: &Rules) -> TopicMetadata {

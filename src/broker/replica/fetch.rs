@@ -558,6 +558,7 @@ impl ReplicaManager {
             let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error };
             Note::Replica(asked.partition, note)
         });
+        let names_leader = super::current_leader::is_told(fetch.request.replica, fetch.version);
         FetchedPartition {
             last_stable_offset: None,
             aborted: Vec::new(),
@@ -567,7 +568,7 @@ impl ReplicaManager {
             log_start_offset: Some(Offset::NONE),
             diverging_epoch: None,
             preferred_replica: None,
-            current_leader: None,
+            current_leader: self.current_leader(asked.partition, error).filter(|_| names_leader),
             snapshot: None,
             records: Vec::new(),
         }

@@ -1,6 +1,7 @@
 //! What a broker stores, and who may read, write and count as in sync (`ReplicaManager`, `kafka.cluster.Partition`).
 
 pub mod checkpoints;
+mod current_leader;
 pub mod delete_records;
 pub mod epoch_end;
 pub mod fetch;

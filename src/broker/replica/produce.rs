@@ -31,6 +31,8 @@ use std::sync::Arc;
 
 /// The first version whose answer carries the log start offset (KIP-107).
 const CARRIES_LOG_START: i16 = 5;
+/// The first version whose refusal names the leader (KIP-951).
+const NAMES_LEADER: i16 = 10;
 
 /// A produce that waits for the high watermark.
 #[derive(Clone, Debug)]
@@ -80,6 +82,8 @@ struct Appended {
     required: Offset,
     /// Whether it still waits.
     waits: bool,
+    /// Whether a refusal names the leader.
+    names_leader: bool,
 }
 
 /// Where what a producer sent stands in the log.
@@ -280,6 +284,7 @@ impl ReplicaManager {
                 false => appended.map_or(Offset::NONE, |(_, next_offset, _)| next_offset),
             },
             waits: appended.is_ok(),
+            names_leader: version >= NAMES_LEADER,
             outcome: ProduceOutcome {
                 partition: tp,
                 log_append_time: stamped.and_then(|_| Some(appended.ok()?.2)),
@@ -287,6 +292,7 @@ impl ReplicaManager {
                     base_offset + i64::from(self.era.rules.planted.answers_the_next_offset())
                 }),
                 log_start_offset: log_start.filter(|_| version >= CARRIES_LOG_START),
+                current_leader: None,
             },
         }
     }
@@ -390,7 +396,13 @@ impl ReplicaManager {
     fn answer_appended(&mut self, produce: DelayedProduce, env: &mut Env<'_>) {
         match produce.tells {
             Tells::Producer(reply_to) => {
-                let partitions = produce.batches.into_iter().map(|batch| batch.outcome).collect();
+                let told = |Appended { mut outcome, names_leader, .. }| {
+                    if let (Err(error), true) = (outcome.result, names_leader) {
+                        outcome.current_leader = self.current_leader(outcome.partition, error);
+                    }
+                    outcome
+                };
+                let partitions = produce.batches.into_iter().map(told).collect();
                 self.reply(reply_to, ProduceResponse { partitions }, env);
             }
             Tells::Owner(owner, ticket) => {

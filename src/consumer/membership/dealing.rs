@@ -6,7 +6,10 @@ use super::{Membership, Name, RebalanceEvent, protocol};
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::join_group::JoinedMember;
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The partitions of topics, each with the racks of its replicas if these are watched.
+pub(super) type MetadataSnapshot = BTreeMap<Topic, Vec<BTreeSet<Option<Name>>>>;
 
 impl Membership {
     /// It leads these: from now on it watches what they read (`updateGroupSubscription`).
@@ -26,7 +29,7 @@ impl Membership {
     /// reads, and once it joins at what it reads itself.
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
         let Some(dealt_out) = &self.dealt_out else { return };
-        let now = counts(self.topics.iter().copied().chain(self.group_topics()), topics);
+        let now = self.snapshot(topics);
         self.topics_differ = now != *dealt_out;
     }
 
@@ -48,7 +51,7 @@ impl Membership {
             subscriptions
                 .push((member.member.clone(), Subscription { instance: member.instance.clone(), ..read }));
         }
-        let dealt_out = counts(self.topics.iter().copied().chain(self.group_topics()), topics);
+        let dealt_out = self.snapshot(topics);
         if skip_assignment {
             // A static leader that is back: everybody has what he had (KIP-814), and it watches the topics again.
             (self.dealt_out, self.topics_differ) = (Some(dealt_out), false);
@@ -103,9 +106,12 @@ impl Membership {
         self.assigned = assigned;
         self.events.push(RebalanceEvent::Assigned(added));
     }
-}
 
-/// How many partitions topics have; those that are not there are left out (`MetadataSnapshot`).
-fn counts(of: impl Iterator<Item = Topic>, topics: &PartitionRacks) -> BTreeMap<Topic, usize> {
-    of.filter_map(|topic| Some((topic, topics.get(&topic)?.len()))).collect()
+    /// What it watches of the topics of its group. Those that are not there are left out.
+    fn snapshot(&self, topics: &PartitionRacks) -> MetadataSnapshot {
+        let watches = self.era.rules.moved_racks.are_watched(self.settings.rack.is_some());
+        let racks = |racks: &Vec<Option<Name>>| racks.iter().filter(|_| watches).cloned().collect();
+        let read = self.topics.iter().copied().chain(self.group_topics());
+        read.filter_map(|topic| Some((topic, topics.get(&topic)?.iter().map(racks).collect()))).collect()
+    }
 }

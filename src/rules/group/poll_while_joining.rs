@@ -18,7 +18,7 @@ rule! {
 
 impl PollWhileJoining {
     /// Whether it returns what its consumer still reads. It waits for a coordinator that it does not know, and looks at records
-    /// when all of its time is over. (2.5.0 alone does not wait for that: left out.)
+    /// when all of its time is over. (For 2.5.0 see rule `poll-without-coordinator`.)
     pub fn returns_records(self, knows_coordinator: bool, is_over: bool) -> bool {
         match self {
             PollWhileJoining::JoinsFirst => false,

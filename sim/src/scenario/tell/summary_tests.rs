@@ -93,7 +93,8 @@ fn a_run_that_leaves_its_file_says_so() {
 
 #[test]
 fn a_change_with_which_every_record_fails_is_no_blank_row() {
-    let steps = r#"{ "produce": { "to": "orders-0", "values": ["m1", "m2"] } }, { "run_for": "5s" }"#;
+    let steps =
+        r#"{ "produce": { "to": "orders-0", "values": ["m1", "m2"], "every": "1s" } }, { "run_for": "5s" }"#;
     let change =
         |say: &str, bytes: u32| format!(r#"{{ "say": "{say}", "set": {{ "max.message.bytes": {bytes} }} }}"#);
     let table = |changes: &str| {

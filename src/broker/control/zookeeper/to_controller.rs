@@ -159,6 +159,7 @@ impl ToController {
                 self.send_shutdown(to, env);
                 None
             }
+            ChannelEvent::Accepted => None,
             ChannelEvent::Failed => {
                 self.links.remove(index);
                 self.on_connect_failed(to, env)

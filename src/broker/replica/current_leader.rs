@@ -1,0 +1,29 @@
+//! The leader that a broker names when it refuses a client (KIP-951; `KafkaApis.getCurrentLeader`).
+
+use super::replica_manager::ReplicaManager;
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, TopicPartition};
+use crate::messages::fetch::CurrentLeader;
+
+/// The first version of Fetch whose refusal names the leader.
+const FETCH_NAMES_LEADER: i16 = 16;
+
+impl ReplicaManager {
+    /// Who leads, if a refusal is about that: as its own replica knows it, else as its metadata does.
+    pub(super) fn current_leader(&self, tp: TopicPartition, error: KafkaError) -> Option<CurrentLeader> {
+        if !matches!(error, KafkaError::NotLeaderOrFollower | KafkaError::FencedLeaderEpoch) {
+            return None;
+        }
+        let (leader, epoch) = match self.partition(tp) {
+            Some(own) if own.is_leader() => (self.config.id, own.leader_epoch),
+            Some(own) => (own.followed()?, own.leader_epoch),
+            None => self.metadata.leader_and_epoch(tp)?,
+        };
+        (leader.0 >= 0).then_some(CurrentLeader { leader: Some(leader), epoch })
+    }
+}
+
+/// Whether whoever fetches is told. Followers make nothing of it.
+pub(super) fn is_told(replica: BrokerId, version: i16) -> bool {
+    replica == BrokerId::NONE && version >= FETCH_NAMES_LEADER
+}

@@ -1,0 +1,85 @@
+//! Splits a batch that a broker finds too large (KIP-126; `RecordAccumulator.splitAndReenqueue`, `ProducerBatch.split`).
+//!
+//! 1. Rule `large-batch` says how large the parts are. Nobody counts on compression for them.
+//! 2. They keep the age and the sequence numbers of the batch, stand first in their queue, and have all their retries.
+//! 3. Each split makes the chain of futures of a record longer, and Kafka walks it by recursion. In the end the stack overflows
+//!    and the sender thread dies: nothing is sent or answered any more (KAFKA-8350).
+
+use super::Producer;
+use super::batches::{Part, ProducerBatch};
+use super::open_batch::{OpenBatch, Shape};
+use crate::command::ProducerRecord;
+use crate::log::batch::{RecordBatch, RecordSet};
+use crate::log::producer_state::sequence_after;
+use crate::node::Env;
+use crate::note::{ClientNote, Note};
+
+/// After so many splits the stack overflows. The real number depends on the JVM; this is its order with a stack of 1 MB.
+const DEEPEST: u16 = 10_000;
+
+impl Producer {
+    /// Puts the parts of a batch into its queue. False if it is not split.
+    pub(super) fn split(&mut self, batch: &ProducerBatch, env: &mut Env<'_>) -> bool {
+        if batch.records.count() < 2 {
+            return false;
+        }
+        let shape = Shape {
+            format: self.format,
+            batch_size: u64::from(self.config.batch_size),
+            compression: self.config.compression,
+        };
+        let whole = || fill(&batch.records, Shape { batch_size: u64::MAX, ..shape })[0].size();
+        let part = (batch.splits > 0).then(whole);
+        let size =
+            env.decide(self.client.rules().large_batch, |rule| rule.split_into(shape.batch_size, part));
+        let Some(batch_size) = size else { return false };
+        if batch.splits == DEEPEST {
+            env.note(|| Note::Client(ClientNote::SenderDies));
+            self.has_sender = false;
+            return true;
+        }
+        let filled = fill(&batch.records, Shape { batch_size, ..shape });
+        let (partition, parts) = (batch.partition, filled.len() as u32);
+        env.note(|| Note::Client(ClientNote::BatchSplit { partition, parts }));
+        self.accumulator.ratios.forget(partition.topic);
+        let identity = self.identity_of_parts(batch);
+        let mut end = batch.records.count() as u32;
+        let mut sends: Vec<Part> = batch.parts().copied().collect();
+        // The last part first: each goes to the front.
+        for open in filled.into_iter().rev() {
+            let start = end - open.count();
+            let mut own = sends.split_off(sends.partition_point(|send| send.first < start));
+            own.iter_mut().for_each(|send| send.first -= start);
+            if own.first().is_none_or(|send| send.first > 0) {
+                own.insert(0, self.sends.divide(sends.last_mut().expect("every record belongs to a send")));
+            }
+            let mut part = ProducerBatch::begin(own.remove(0), partition, open, batch.created);
+            part.close();
+            (part.others, part.may_have_been_appended) = (own, batch.may_have_been_appended);
+            (part.splits, part.attempts, part.not_before) = (batch.splits + 1, 1, env.now);
+            if let Some(identity) = identity {
+                if self.transactions.is_some() {
+                    part.make_transactional();
+                }
+                part.renumber(identity, sequence_after(batch.sequence(), start as i32));
+            }
+            self.accumulator.reenqueue(part);
+            end = start;
+        }
+        true
+    }
+}
+
+/// The same records in batches of this shape.
+fn fill(records: &RecordSet, shape: Shape) -> Vec<OpenBatch> {
+    let mut filled: Vec<OpenBatch> = Vec::new();
+    for read in records.entries().iter().flat_map(RecordBatch::records) {
+        let read = read.expect("a producer can read what it has written");
+        let record = ProducerRecord { key: read.key, value: read.value, headers: read.headers };
+        if !filled.last().is_some_and(|last| last.has_room(&record, read.timestamp)) {
+            filled.push(OpenBatch::new(shape, 1.0));
+        }
+        filled.last_mut().expect("there is one by now").push(record, read.timestamp);
+    }
+    filled
+}
