@@ -339,7 +339,7 @@ impl Metadata {
         self.not_before = env.now + self.back_off.wait(0, env.entropy);
         self.expires_at = env.now + self.max_age - std::mem::take(&mut self.ahead);
         self.requested = false;
-        self.new_topics = env.decide(self.overtaken, |rule| rule.asks_again(self.new_topics));
+        self.new_topics = self.overtaken.asks_again(self.new_topics);
         self.racks.clear();
         self.version += 1;
         self.nodes.clear();
