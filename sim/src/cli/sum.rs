@@ -12,7 +12,9 @@ use std::path::PathBuf;
 /// Add up the parts of a search.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial explore --part 1/2 --found night && trial explore --part 2/2 --found night && trial sum night
+  trial explore --part 1/2 --found night
+  trial explore --part 2/2 --found night
+  trial sum night
 
 It prints the summary that the uncut search would have printed: each kind of failure once, with its shortest plan. Parts that \
 have not finished are named, and the others are added up. Parts of another search, or of another version of Trial, are refused.

@@ -222,6 +222,14 @@ pub const KNOWN: &[Known] = &[
             if is_refused && has_own_epochs(case) { None } else { with_patient_coordinators(case) }
         },
     },
+    Known {
+        name: "large-batch",
+        source: "KAFKA-8350",
+        about: "A producer splits a batch that is too large for its topic into parts of batch.size. If that gives the same \
+                batch, it sends it again and again, until the batch expires or the sender thread dies.",
+        end: End::In(Release::new(4, 2, 0)),
+        without: |case| instead(case, "large-batch", "split", "halved"),
+    },
 ];
 
 impl Known {

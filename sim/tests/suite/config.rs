@@ -9,6 +9,7 @@ use kafka::config::{
 };
 use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
+use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
 use kafka::time::Micros;
 use proptest::prelude::*;
@@ -89,6 +90,10 @@ written! {
     Option<Micros>: |value| value.map_or(String::new(), |span| span.written());
     Option<std::sync::Arc<str>>: |value| value.as_deref().unwrap_or_default().to_owned();
     Acks: |value| match value { Acks::All => "all", Acks::Leader => "1", Acks::None => "0" }.to_owned();
+    IsolationLevel: |value| match value {
+        IsolationLevel::ReadUncommitted => "read_uncommitted",
+        IsolationLevel::ReadCommitted => "read_committed",
+    }.to_owned();
     OffsetReset: |value| match value {
         OffsetReset::Earliest => "earliest",
         OffsetReset::Latest => "latest",
@@ -184,6 +189,16 @@ fn every_field_is_made_by_its_default() {
             "min.insync.replicas" => broker.topic_defaults.min_insync_replicas.written(),
             "unclean.leader.election.enable" => broker.topic_defaults.unclean_leader_election.written(),
             "log.message.timestamp.type" => timestamp_type(broker.topic_defaults.log_append_time),
+            "transaction.max.timeout.ms" => broker.transactions.max_timeout.written(),
+            "transactional.id.expiration.ms" => broker.transactions.id_expiration.written(),
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms" => broker.transactions.abort_interval.written(),
+            "transaction.remove.expired.transaction.cleanup.interval.ms" => broker.transactions.expiration_interval.written(),
+            "transaction.state.log.num.partitions" => broker.transactions.log_partitions.written(),
+            "transaction.state.log.replication.factor" => broker.transactions.log_replication_factor.written(),
+            "transaction.state.log.min.isr" => broker.transactions.log_min_isr.written(),
+            "transaction.state.log.segment.bytes" => broker.transactions.log_segment_bytes.written(),
+            "transaction.partition.verification.enable" => broker.transactions.verifies.written(),
+            "producer.id.expiration.ms" => broker.transactions.producer_expiration.written(),
             "log.message.timestamp.after.max.ms" => never(broker.topic_defaults.timestamp_after_max),
         };
         // The first four say nothing by default but through another setting, or are the broker's own.
@@ -217,6 +232,8 @@ fn every_field_is_made_by_its_default() {
             "delivery.timeout.ms" => producer.delivery_timeout.written(),
             "request.timeout.ms" => producer.request_timeout.written(),
             "max.in.flight.requests.per.connection" => producer.max_in_flight.written(),
+            "transactional.id" => producer.transactional_id.written(),
+            "transaction.timeout.ms" => producer.transaction_timeout.written(),
             "max.block.ms" => producer.max_block.written(),
             "linger.ms" => producer.linger.written(),
             "batch.size" => producer.batch_size.written(),
@@ -250,6 +267,7 @@ fn every_field_is_made_by_its_default() {
             "metadata.recovery.strategy" => consumer.recovery.clone().unwrap_or_default().to_string(),
             "default.api.timeout.ms" => consumer.group.api_timeout.written(),
             "auto.offset.reset" => consumer.auto_offset_reset.written(),
+            "isolation.level" => consumer.isolation.written(),
             "client.rack" => consumer.client_rack.written(),
             "group.id" => consumer.group.id.written(),
             "group.instance.id" => consumer.group.instance.written(),

@@ -6,9 +6,13 @@ use kafka::era::Era;
 use kafka::error::KafkaError;
 
 /// Where an old release reacted otherwise. `KafkaError` has the newer answer for all eras: no broker here gives a
-/// client of such an era the first of them, and the second belongs to idempotence.
-const OTHERWISE: [(KafkaError, &str); 2] =
-    [(KafkaError::ReplicaNotAvailable, "0.10.2.2-2.5.1"), (KafkaError::DuplicateSequenceNumber, "0.11.0.3")];
+/// client of such an era the first of them, the second belongs to idempotence, and producers tried again after the
+/// third before it was called retriable.
+const OTHERWISE: [(KafkaError, &str); 3] = [
+    (KafkaError::ReplicaNotAvailable, "0.10.2.2-2.5.1"),
+    (KafkaError::DuplicateSequenceNumber, "0.11.0.3"),
+    (KafkaError::ConcurrentTransactions, "0.11.0.3-3.2.3"),
+];
 
 #[test]
 fn codes_names_and_reactions_are_kafkas() {

@@ -41,8 +41,8 @@ fn expected_batches(facts: &Value) -> Vec<BatchInfo> {
                 crc: number(&batch["crc"]) as u32,
                 size: number(&batch["size"]) as u32,
                 max_timestamp: Timestamp(number(&batch["maxTimestamp"])),
-                is_transactional: false,
-                is_control: false,
+                is_transactional: batch["isTransactional"] == true,
+                is_control: batch["isControl"] == true,
             }));
         }
     }

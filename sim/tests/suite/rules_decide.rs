@@ -101,7 +101,11 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         &["recognised"],
         "no release has it: isr/own-write-refused tells it with the rule swapped",
     ),
-    ("unknown-partition", &["awaited"], "no release has it: `why` asks what would be with the rule swapped"),
+    (
+        "unknown-partition",
+        &["deleted", "awaited"],
+        "every release has the first, and only random plans come to it: `why` asks what would be with the rule swapped",
+    ),
     (
         "reelected-leader",
         &["forgets"],
@@ -187,7 +191,12 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     ("load-buffer", &["fixed", "grows"], NO_MEMBER),
     ("loading-group", &["not-coordinator", "in-progress"], NO_MEMBER),
     ("offsets-topic", &["as-many-as-alive", "enforced"], NO_MEMBER),
-    ("lost-partitions", &["revoked", "lost"], NO_MEMBER),
+    ("lost-partitions", &["revoked", "lost", "lost-in-rebalance"], NO_MEMBER),
+    (
+        "unanswered-batch",
+        &["network-error", "time-out"],
+        "what an application is told changes no run: the stories of fixes/no-answer-in-time show both",
+    ),
     (
         "isr-from-log",
         &["kept"],
