@@ -77,6 +77,7 @@ pub enum Channel {
 
 /// What happened to a channel, as told to the side that opened it.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(clippy::large_enum_variant, reason = "drivers of nodes name the era by value")]
 pub enum ChannelEvent {
     /// The connection stands; the receiver runs `peer`, whose ApiVersions bound the versions to use.
     Connected {

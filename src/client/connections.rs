@@ -36,6 +36,7 @@ impl From<NodeId> for Route {
 
 /// The state of one connection.
 #[derive(Clone, PartialEq, Debug)]
+#[allow(clippy::large_enum_variant, reason = "nearly every connection is ready")]
 pub enum ConnectionState {
     /// Not connected; may connect from this time on.
     Disconnected {

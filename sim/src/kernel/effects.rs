@@ -34,8 +34,11 @@ impl World {
                     "{node} connects to {to}, which is nowhere"
                 );
                 let connection = network.connect(scheduler, node, to, channel, leaves);
-                let gives_up = match *self.nodes.slot(node).process {
-                    Process::Producer(_) | Process::Consumer(_) => leaves + SYSTEM_CONNECT_TIMEOUT,
+                let slot = self.nodes.slot(node);
+                let gives_up = match *slot.process {
+                    Process::Producer(_) | Process::Consumer(_) if slot.era.rules.setup_timeout.is_own() => {
+                        leaves + SYSTEM_CONNECT_TIMEOUT
+                    }
                     _ => leaves + CONNECTION_SETUP_TIMEOUT,
                 };
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));

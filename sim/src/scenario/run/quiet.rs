@@ -27,14 +27,15 @@ const SILENT: i64 = 1000;
 #[derive(Copy, Clone, Default)]
 pub(super) struct Fingerprint {
     /// The version of the world, and its controller, when it was taken.
-    taken_at: Option<(u64, (Option<BrokerId>, Option<ControllerEpoch>))>,
+    taken_at: Option<(u64, Option<BrokerId>, Option<ControllerEpoch>)>,
     hash: u64,
 }
 
 impl Fingerprint {
     /// Takes it again, unless it cannot be another.
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
-        let now = (world.version(), Look(world).controller());
+        let (controller, epoch) = Look(world).controller();
+        let now = (world.version(), controller, epoch);
         if self.taken_at.replace(now) == Some(now) {
             debug_assert_eq!(self.hash, fingerprint(world), "a replica has changed without a mark");
             return false;
