@@ -3,7 +3,7 @@
 //! In reading order: [`batch`] is what a log is made of, as a broker sees it; [`partition_log`] one partition's log,
 //! [`read`] how it is read, [`truncate`] how it is cut; [`leader_epochs`] what truncation asks; [`segment`] and
 //! [`index`] its files; [`batch_index`] how batches are found; [`recovery`] what happens after a crash;
-//! [`producer_state`] what is known of idempotent producers, [`open_transactions`] and [`transaction_index`] of their transactions; [`checkpoint`], [`partition_metadata`] and
+//! [`producer_state`] what is known of idempotent producers, `open_transactions` and [`transaction_index`] of their transactions; [`checkpoint`], [`partition_metadata`] and
 //! [`meta_properties`] small files beside; [`log_manager`] a broker's log directory; [`records`], [`varint`] and [`compression`] what is inside a
 //! batch; [`message_set`] the formats before v2, [`conversion`] from one to the other; [`inspect`] a look from outside.
 

@@ -12,7 +12,7 @@
 //! 5. A snapshot is written when a segment is rolled, when the log is closed and when it was recovered, named by the
 //!    offset it stands for: `00000000000000000038.snapshot`. It has one batch of each producer, so that a broker that was shut down in order
 //!    remembers less than one that was killed.
-//! 6. A transaction begins with its producer's first transactional batch; what is open stands in [`super::open_transactions`],
+//! 6. A transaction begins with its producer's first transactional batch; what is open stands in `open_transactions.rs`,
 //!    too. A marker ends whatever its producer has open, and fences older epochs of producer and coordinator. It may be all
 //!    that is known of a producer (rule `marker-memory`).
 //! 7. A producer that has been silent for `producer.id.expiration.ms` (a day; up to 3.3 `transactional.id.expiration.ms`, a

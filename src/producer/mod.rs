@@ -10,7 +10,7 @@
 //!
 //! With idempotence, the default from 3.0.1 on, batches are numbered, so that none is appended twice (`sequences`).
 //!
-//! A producer with a `transactional.id` has transactions ([`transactions`]).
+//! A producer with a `transactional.id` has transactions (`transactions`).
 //!
 //! Left out: closing.
 

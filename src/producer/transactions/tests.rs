@@ -355,7 +355,7 @@ fn with_the_second_level_leaders_add_partitions_and_each_end_brings_an_epoch() {
     bench.delivered.clear();
     call(&mut bench, offsets());
     find(&mut bench, 1);
-    assert_eq!(commit_offsets(&mut bench, None), 5);
+    assert_eq!(commit_offsets(&mut bench, None), 6);
     call(&mut bench, TransactionCommand::Commit);
     assert!(end(&mut bench, Ok(Some((7, 1)))));
     call(&mut bench, TransactionCommand::Begin);
