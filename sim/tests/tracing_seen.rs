@@ -16,7 +16,7 @@ fn looking_on_changes_nothing_and_shows_virtual_time() {
     let traced = tracing::subscriber::with_default(subscriber, || run(&mut workload(2), 2, |_, _| ()));
     assert_eq!(traced, unseen);
     let text = String::from_utf8(seen.0.lock().unwrap().clone()).unwrap();
-    let line = text.lines().find(|line| line.contains("Request") && line.contains("probe-2")).unwrap();
+    let line = text.lines().find(|line| line.contains(": Request ") && line.contains("probe-2")).unwrap();
     assert!(
         line.trim_start().starts_with(|first: char| first.is_ascii_digit()) && line.contains("DEBUG"),
         "{line}"
