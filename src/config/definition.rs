@@ -199,8 +199,16 @@ impl Definition {
 
     /// The setting of this name, in whatever release.
     pub fn find(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        let all = Self::all(kind);
-        all.binary_search_by(|definition| definition.name.cmp(name)).ok().map(|index| &all[index])
+        // Names begin alike, and every broker of every trial asks for a hundred of them: lengths tell them apart sooner.
+        static BY_LENGTH: [OnceLock<Vec<&Definition>>; 4] = [const { OnceLock::new() }; 4];
+        let all = BY_LENGTH[kind as usize].get_or_init(|| {
+            let mut all: Vec<&Definition> = Self::all(kind).iter().collect();
+            all.sort_by_key(|definition| definition.name.len());
+            all
+        });
+        let order =
+            |known: &&Definition| known.name.len().cmp(&name.len()).then_with(|| known.name.cmp(name));
+        all.binary_search_by(order).ok().map(|index| all[index])
     }
 
     fn parse(line: &'static str) -> Definition {

@@ -91,6 +91,11 @@ impl ZooKeeper {
         self.tree.partition_state(partition)
     }
 
+    /// The id of its last transaction: while that is the same, all znodes are.
+    pub fn zxid(&self) -> i64 {
+        self.zxid
+    }
+
     /// The replicas assigned to a partition, preferred leader first; none if there is no such partition.
     pub fn assignment(&self, partition: TopicPartition) -> &[BrokerId] {
         match self.get(&topic_path(partition.topic)) {

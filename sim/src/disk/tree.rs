@@ -73,17 +73,23 @@ impl Operation {
 
 /// A path without its last name, and that name.
 fn split(path: &str) -> Option<(&str, &str)> {
-    let (parent, name) = path.trim_end_matches('/').rsplit_once('/')?;
-    (!name.is_empty()).then_some((parent, name))
+    let path = &path[..=path.bytes().rposition(|byte| byte != b'/')?];
+    let slash = path.bytes().rposition(|byte| byte == b'/')?;
+    Some((&path[..slash], &path[slash + 1..]))
 }
 
 impl Tree {
     /// What a path stands for.
     pub fn resolve(&self, path: &str) -> Option<Entry> {
-        let mut entry = Entry::Directory(0);
-        for name in path.split('/').filter(|name| !name.is_empty()) {
-            let Entry::Directory(number) = entry else { return None };
-            entry = *self.directories[number as usize].live.get(name)?;
+        let (mut entry, mut rest) = (Entry::Directory(0), path);
+        while !rest.is_empty() {
+            // Names are short: `str::split` would take longer to begin than this takes to end.
+            let length = rest.bytes().position(|byte| byte == b'/').unwrap_or(rest.len());
+            if length > 0 {
+                let Entry::Directory(number) = entry else { return None };
+                entry = *self.directories[number as usize].live.get(&rest[..length])?;
+            }
+            rest = rest.get(length + 1..).unwrap_or_default();
         }
         Some(entry)
     }

@@ -5,7 +5,7 @@ use crate::kernel::clock::WallClock;
 use crate::kernel::entropy::Entropy;
 use crate::kernel::work::Item;
 use crate::world::facts::EventId;
-use crate::world::nodes::Process;
+use crate::world::nodes::{Office, Process};
 use crate::world::spec::WorldSpec;
 use kafka::ids::NodeId;
 use kafka::node::{self, Purpose};
@@ -42,6 +42,8 @@ pub struct Machine {
     pub draws: [u32; PURPOSES],
     /// CPU time taken so far.
     pub cpu: Micros,
+    /// What its process was to the others after its last step.
+    pub(crate) office: Office,
 }
 
 /// A busy loop: turns that change nothing, not taken one by one.
@@ -76,6 +78,7 @@ impl Machine {
             spin: None,
             draws: [0; PURPOSES],
             cpu: Micros::ZERO,
+            office: Office::default(),
         }
     }
 

@@ -56,7 +56,7 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// How many records consumers were given.
     pub delivered_records: u64,
-    /// How many events have changed a replica or a process's life, or told an application something.
+    /// How often an event has changed a replica, or a process's life or office, or told an application something.
     pub changes: u64,
     /// Where it says what it does, if anybody wants to know.
     pub probe: Option<Arc<Probe>>,

@@ -1,15 +1,15 @@
 //! What will happen, in total order: (virtual time, tie, sequence).
 //!
-//! Two structures share that order. The [`Queue`] holds what is on its way: a heap of 24-byte entries, four children
-//! to a node so that a sift touches few cache lines, with the payloads in a slab beside it. [`Turns`] holds for each
-//! node the one moment at which it next wants the CPU (an inbox to work off, a deadline that passes): a tournament
-//! tree with one leaf per node, so that moving a deadline leaves nothing stale behind.
+//! Two structures share that order. The [`Queue`] holds what is on its way: a heap of small entries, with the
+//! payloads in a slab beside it. [`Turns`] holds for each node the one moment at which it next wants the CPU (an inbox to
+//! work off, a deadline that passes): a tournament tree with one leaf per node, so that moving a deadline leaves nothing stale behind.
 //!
 //! `tie` is 0 unless both orders of simultaneous events are to get their turn; then it is drawn, and `sequence` decides
 //! among equals. It never reorders one channel: the network gives a packet at least the tie of the one before.
 
 use kafka::time::Time;
 use std::cmp::Ordering;
+use std::collections::BinaryHeap;
 
 /// A place in the total order.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -66,23 +66,40 @@ impl PartialOrd for Key {
 /// A priority queue over payloads of any size.
 #[derive(Clone)]
 pub struct Queue<T> {
-    heap: Vec<Entry>,
+    heap: BinaryHeap<Entry>,
     slab: Vec<Option<T>>,
     free: Vec<u32>,
 }
 
-#[derive(Copy, Clone)]
+/// A key with its place in the slab. The earliest is the greatest, and no two have the same key.
+#[derive(Copy, Clone, PartialEq, Eq)]
 struct Entry {
     key: Key,
     slot: u32,
 }
 
-/// Children of a heap node.
-const ARITY: usize = 4;
+impl Ord for Entry {
+    #[inline]
+    fn cmp(&self, other: &Entry) -> Ordering {
+        other.key.cmp(&self.key)
+    }
+}
+
+impl PartialOrd for Entry {
+    #[inline]
+    fn partial_cmp(&self, other: &Entry) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+
+    #[inline]
+    fn le(&self, other: &Entry) -> bool {
+        other.key <= self.key
+    }
+}
 
 impl<T> Default for Queue<T> {
     fn default() -> Self {
-        Queue { heap: Vec::new(), slab: Vec::new(), free: Vec::new() }
+        Queue { heap: BinaryHeap::new(), slab: Vec::new(), free: Vec::new() }
     }
 }
 
@@ -99,35 +116,19 @@ impl<T> Queue<T> {
                 (self.slab.len() - 1) as u32
             }
         };
-        let mut hole = self.heap.len();
-        let entry = Entry { key, slot };
-        self.heap.push(entry);
-        while hole > 0 {
-            let parent = (hole - 1) / ARITY;
-            if self.heap[parent].key <= key {
-                break;
-            }
-            self.heap[hole] = self.heap[parent];
-            hole = parent;
-        }
-        self.heap[hole] = entry;
+        self.heap.push(Entry { key, slot });
     }
 
     /// The key of what happens next, or [`Key::NEVER`].
     pub fn next(&self) -> Key {
-        self.heap.first().map_or(Key::NEVER, |entry| entry.key)
+        self.heap.peek().map_or(Key::NEVER, |entry| entry.key)
     }
 
     /// Takes what happens next.
     pub fn pop(&mut self) -> Option<T> {
-        let first = *self.heap.first()?;
-        let last = self.heap.pop().expect("the heap has a first entry");
-        if !self.heap.is_empty() {
-            self.sift_down(last);
-        }
-        self.free.push(first.slot);
-        let payload = self.slab[first.slot as usize].take();
-        Some(payload.expect("an entry of the heap has a payload"))
+        let Entry { slot, .. } = self.heap.pop()?;
+        self.free.push(slot);
+        Some(self.slab[slot as usize].take().expect("an entry of the heap has a payload"))
     }
 
     /// All that is on its way, in no order.
@@ -143,29 +144,6 @@ impl<T> Queue<T> {
     /// Whether nothing is.
     pub fn is_empty(&self) -> bool {
         self.heap.is_empty()
-    }
-
-    fn sift_down(&mut self, entry: Entry) {
-        let mut hole = 0;
-        loop {
-            let children = ARITY * hole + 1;
-            if children >= self.heap.len() {
-                break;
-            }
-            let end = (children + ARITY).min(self.heap.len());
-            let (mut smallest, mut least) = (children, self.heap[children]);
-            for (child, other) in (children + 1..end).zip(&self.heap[children + 1..end]) {
-                let less = other.key < least.key;
-                smallest = if less { child } else { smallest };
-                least = if less { *other } else { least };
-            }
-            if entry.key <= least.key {
-                break;
-            }
-            self.heap[hole] = least;
-            hole = smallest;
-        }
-        self.heap[hole] = entry;
     }
 }
 

@@ -357,7 +357,7 @@ impl World {
     fn run(&mut self, node: NodeId, id: EventId, input: Input) {
         let index = usize::from(node.0);
         let now = self.nodes.now;
-        let Kernel { scheduler, machines, scratch, step_cost, probe, .. } = &mut self.kernel;
+        let Kernel { scheduler, machines, scratch, step_cost, probe, changes, .. } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
         let woken = matches!(input, Input::Wake);
@@ -394,6 +394,8 @@ impl World {
         machine.cpu = machine.cpu + skipped + cost;
         machine.busy_until = now + cost;
         machine.set_deadline(process.deadline(), woken, id);
+        let office = process.office();
+        *changes += u64::from(std::mem::replace(&mut machine.office, office) != office);
         let changed_nothing = effects.is_empty() && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
             && changed_nothing

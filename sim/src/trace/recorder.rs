@@ -49,6 +49,8 @@ pub struct Recorder {
     tables: Tables,
     decided: BTreeSet<Decided>,
     noted: BTreeSet<&'static str>,
+    /// Those of them that were counted, in the order in which they came.
+    counted: Vec<&'static str>,
     controller: Option<BrokerId>,
     waits: Waits,
     refused: BTreeMap<Arc<str>, String>,
@@ -92,8 +94,12 @@ impl Recorder {
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            if !matches!(note, Note::Ruled(_)) {
-                self.noted.insert(note.name());
+            // Nearly every note is of a kind that was counted before, and then its name is at the same address.
+            let name = note.name();
+            if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
+            {
+                self.counted.push(name);
+                self.noted.insert(name);
             }
         }
     }

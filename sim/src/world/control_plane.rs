@@ -127,6 +127,11 @@ impl Agreed {
         self.committed_to
     }
 
+    /// Grows with every change of a partition, and with every new controller.
+    pub(super) fn version(&self) -> u64 {
+        self.states_version + self.epoch.0.unsigned_abs() as u64
+    }
+
     /// Whether a controller knows more than this.
     pub(super) fn is_behind(&self, controller: &QuorumController) -> bool {
         controller.committed_to() > self.committed_to

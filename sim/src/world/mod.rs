@@ -190,11 +190,11 @@ impl World {
         self.kernel.events
     }
 
-    /// Grows with every change of a replica, of a partition's agreed state, of which processes run, and of what applications were
-    /// told. Who looks at nothing else need not look again while it is the same.
+    /// Grows with every change of a replica, of a partition's agreed state, of which processes run, of who is the controller, and of
+    /// what applications were told. Who looks at nothing else need not look again while it is the same.
     pub(crate) fn version(&self) -> u64 {
-        let agreed = self.nodes.control_plane();
-        self.kernel.changes + agreed.partition_states_version() + agreed.assignments_version()
+        // Every write to ZooKeeper is among the kernel's changes.
+        self.kernel.changes + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
     /// From now on metrics are kept. It changes no hash.

@@ -46,6 +46,39 @@ impl Process {
             _ => None,
         }
     }
+
+    /// What it is to the others.
+    #[inline]
+    pub(crate) fn office(&self) -> Office {
+        let active = |controller: &QuorumController| Some(ControllerEpoch(controller.active_epoch()?.0));
+        match self {
+            Process::ZooKeeper(zookeeper) => Office::Keeper(zookeeper.zxid()),
+            Process::Broker(broker) if broker.hangs() => Office::Hanging(broker.controller_epoch()),
+            Process::Broker(broker) => Office::Controller(match broker.as_controller() {
+                Some((controller, _)) => active(controller),
+                None => broker.controller_epoch(),
+            }),
+            Process::Controller(server) => Office::Controller(active(server.controller())),
+            _ => Office::default(),
+        }
+    }
+}
+
+/// What a process is to the others, beside its replicas. A step that changes it gives the world another version.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Office {
+    /// ZooKeeper, with its last transaction.
+    Keeper(i64),
+    /// The epoch in which it is the active controller, if it is.
+    Controller(Option<ControllerEpoch>),
+    /// The same of a broker that hangs in its shutdown.
+    Hanging(Option<ControllerEpoch>),
+}
+
+impl Default for Office {
+    fn default() -> Office {
+        Office::Controller(None)
+    }
 }
 
 /// A process that is none of Kafka's. Every [`Node`] that can be cloned and sent is one.

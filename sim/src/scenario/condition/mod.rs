@@ -167,17 +167,10 @@ written!(Condition);
 impl Condition {
     /// Whether it looks at nothing but what the version of a world counts (`World::version`). To say no is always right.
     pub(in crate::scenario) fn follows_version(&self) -> bool {
-        let is_counted = |role: &Role| *role != Role::Controller;
         match self {
-            Condition::Acked(_) | Condition::Failed(_) => true,
-            Condition::Leader(leader) => leader.is.iter().all(is_counted),
-            Condition::Isr(isr) => isr.is.0.iter().all(is_counted),
-            Condition::Replica(is) => {
-                is.remembers.is_none()
-                    && is.log.is_none()
-                    && is_counted(&is.at)
-                    && is.follows.iter().all(is_counted)
-            }
+            Condition::Acked(_) | Condition::Failed(_) | Condition::Alive(_) => true,
+            Condition::Leader(_) | Condition::Isr(_) | Condition::Controller(_) => true,
+            Condition::Replica(is) => is.remembers.is_none() && is.log.is_none(),
             Condition::All(all) | Condition::Any(all) => all.iter().all(Condition::follows_version),
             Condition::Not(one) => one.follows_version(),
             _ => false,

@@ -16,7 +16,7 @@ use crate::world::nodes::{Process, Status};
 use kafka::broker::view::Role as ReplicaRole;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::group::metadata::GroupState;
-use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Topic, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
 use std::hash::Hasher;
 
@@ -26,16 +26,15 @@ const SILENT: i64 = 1000;
 /// All that must stay as it is in a quiet cluster, in a few numbers.
 #[derive(Copy, Clone, Default)]
 pub(super) struct Fingerprint {
-    /// The version of the world, and its controller, when it was taken.
-    taken_at: Option<(u64, Option<BrokerId>, Option<ControllerEpoch>)>,
+    /// The version of the world when it was taken.
+    taken_at: Option<u64>,
     hash: u64,
 }
 
 impl Fingerprint {
     /// Takes it again, unless it cannot be another.
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
-        let (controller, epoch) = Look(world).controller();
-        let now = (world.version(), controller, epoch);
+        let now = world.version();
         if self.taken_at.replace(now) == Some(now) {
             debug_assert_eq!(self.hash, fingerprint(world), "a replica has changed without a mark");
             return false;
