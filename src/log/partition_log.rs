@@ -39,6 +39,7 @@ use crate::disk::{Disk, DiskError};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::group::OFFSETS_TOPIC;
+use crate::hash_order::HashOrder;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::rules::directory_flush::DirectoryFlush;
 use crate::rules::empty_segment::EmptySegment;
@@ -183,6 +184,8 @@ pub struct LogRules {
     pub forgotten_batch: ForgottenBatch,
     /// Rule `producer-snapshot`.
     pub producer_snapshot: ProducerSnapshot,
+    /// In which order a snapshot has its producers.
+    pub snapshot_order: HashOrder,
     /// Rule `follower-sequences`.
     pub follower_sequences: FollowerSequences,
     /// Rule `planted`.
@@ -213,6 +216,7 @@ impl LogRules {
             trimmed_epochs: era.rules.trimmed_epochs,
             forgotten_batch: era.rules.forgotten_batch,
             producer_snapshot: era.rules.producer_snapshot,
+            snapshot_order: HashOrder::of_snapshots(era),
             follower_sequences: era.rules.follower_sequences,
             planted: era.rules.planted,
         }

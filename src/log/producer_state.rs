@@ -130,6 +130,8 @@ impl ProducerEntry {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ProducerStates {
     producers: Arc<BTreeMap<i64, ProducerEntry>>,
+    /// Their ids, in the order in which they became known; some may be forgotten since.
+    arrivals: Arc<Vec<i64>>,
     transactions: OpenTransactions,
     /// The snapshots in its directory, oldest first.
     snapshots: Vec<Offset>,
@@ -222,9 +224,7 @@ impl ProducerStates {
         if header.attributes & CONTROL != 0 {
             return self.learn_marker(batch, rules);
         }
-        let entry = Arc::make_mut(&mut self.producers)
-            .entry(header.producer_id)
-            .or_insert_with(|| ProducerEntry::new(header.producer_epoch));
+        let entry = self.entry(header);
         entry.enter_epoch(header.producer_epoch);
         while entry.batches.len() >= rules.remembered_batches.count() {
             entry.batches.pop_front();
@@ -238,12 +238,20 @@ impl ProducerStates {
         None
     }
 
+    /// The producer of a batch, who is known from now on.
+    fn entry(&mut self, header: &BatchHeader) -> &mut ProducerEntry {
+        Arc::make_mut(&mut self.producers).entry(header.producer_id).or_insert_with(|| {
+            let arrivals = Arc::make_mut(&mut self.arrivals);
+            arrivals.retain(|id| *id != header.producer_id);
+            arrivals.push(header.producer_id);
+            ProducerEntry::new(header.producer_epoch)
+        })
+    }
+
     fn learn_marker(&mut self, batch: &RecordBatch, rules: &LogRules) -> Option<Ended> {
         let (is_aborted, coordinator_epoch) = marker(batch)?;
         let header = &batch.header;
-        let entry = Arc::make_mut(&mut self.producers)
-            .entry(header.producer_id)
-            .or_insert_with(|| ProducerEntry::new(header.producer_epoch));
+        let entry = self.entry(header);
         let began = entry.take_marker(header, coordinator_epoch, rules.marker_memory);
         let alone = Some(header.base_offset).filter(|_| rules.empty_transaction.counts());
         let (producer_id, marker) = (header.producer_id, header.base_offset);
@@ -301,7 +309,7 @@ impl ProducerStates {
         disk: &mut dyn Disk,
     ) -> Result<Offset, LogError> {
         self.delete_snapshots(directory, |offset| offset > end || offset <= start, disk)?;
-        self.producers = Arc::default();
+        (self.producers, self.arrivals) = Default::default();
         self.transactions = OpenTransactions::default();
         while let Some(newest) = self.snapshots.last().copied() {
             let file = disk.open(&segment::path(directory, newest, SUFFIX), false)?;
@@ -312,7 +320,9 @@ impl ProducerStates {
             if rules.short_snapshot.fails() && is_short(&bytes) {
                 return Err(LogError::Corrupt);
             }
-            if let Some(producers) = decode(&bytes) {
+            if let Some(listed) = decode_in_order(&bytes) {
+                self.arrivals = Arc::new(listed.iter().map(|(id, _)| *id).collect());
+                let producers = listed.into_iter().collect();
                 self.transactions = OpenTransactions::of(&producers);
                 self.producers = Arc::new(producers);
                 self.log_starts_at(start, rules);
@@ -336,7 +346,9 @@ impl ProducerStates {
         }
         let file = disk.open(&segment::path(directory, end, SUFFIX), true)?;
         disk.truncate(file, 0)?;
-        disk.append(file, Extent::plain(encode(&self.producers)))?;
+        let known = self.arrivals.iter().copied().filter(|id| self.producers.contains_key(id));
+        let ids = rules.snapshot_order.keys(known);
+        disk.append(file, Extent::plain(encode_in_order(ids.iter().map(|id| (id, &self.producers[id])))))?;
         if rules.producer_snapshot.is_flushed() {
             disk.flush(file)?;
         }
@@ -384,7 +396,7 @@ impl ProducerStates {
     /// Forgets everybody, and deletes all snapshots: the log is emptied.
     pub(super) fn clear(&mut self, directory: &str, disk: &mut dyn Disk) -> Result<(), DiskError> {
         self.delete_snapshots(directory, |_| true, disk)?;
-        self.producers = Arc::default();
+        (self.producers, self.arrivals) = Default::default();
         self.transactions = OpenTransactions::default();
         Ok(())
     }
@@ -426,6 +438,10 @@ fn is_short(bytes: &[u8]) -> bool {
 /// A snapshot as Kafka writes it: version 1, the CRC32C of what follows it, and of each producer id, epoch, last
 /// sequence, last offset, offset delta, timestamp, the coordinator's epoch and the first offset of what is open.
 pub fn encode(producers: &BTreeMap<i64, ProducerEntry>) -> Bytes {
+    encode_in_order(producers.iter())
+}
+
+fn encode_in_order<'a>(producers: impl ExactSizeIterator<Item = (&'a i64, &'a ProducerEntry)>) -> Bytes {
     let mut entries = Vec::with_capacity(HEAD + ENTRY * producers.len());
     entries.extend((producers.len() as i32).to_be_bytes());
     for (id, entry) in producers {
@@ -451,6 +467,10 @@ pub fn encode(producers: &BTreeMap<i64, ProducerEntry>) -> Bytes {
 
 /// Reads a snapshot; `None` if it is not whole.
 pub fn decode(bytes: &[u8]) -> Option<BTreeMap<i64, ProducerEntry>> {
+    decode_in_order(bytes).map(BTreeMap::from_iter)
+}
+
+fn decode_in_order(bytes: &[u8]) -> Option<Vec<(i64, ProducerEntry)>> {
     fn field<const N: usize>(bytes: &[u8], at: usize) -> Option<[u8; N]> {
         bytes.get(at..at + N)?.try_into().ok()
     }

@@ -15,6 +15,7 @@
 //! Version 1 is flexible, and written where the cluster's `transaction.version` is at least 1. No value is a tombstone: the id has
 //! expired.
 
+use crate::hash_order::HashOrder;
 use crate::ids::{ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use crate::time::{Micros, Timestamp};
@@ -112,8 +113,13 @@ pub fn read_key(bytes: &Bytes) -> Result<Option<Arc<str>>, Malformed> {
 }
 
 impl TransactionLogValue {
-    /// In bytes of version 0 or 1.
+    /// In bytes of version 0 or 1, as the newest release writes them.
     pub fn write(&self, version: i16) -> Bytes {
+        self.write_in(version, HashOrder::Java)
+    }
+
+    /// The same with its partitions in the order of any release.
+    pub fn write_in(&self, version: i16, order: HashOrder) -> Bytes {
         // The version itself stands before the struct, and is never a varint.
         let mut writer = if version > 0 { Writer::flexible() } else { Writer::default() };
         writer.int16(version);
@@ -123,7 +129,10 @@ impl TransactionLogValue {
         writer.int8(self.state as i8);
         match &self.partitions {
             None => writer.null(),
-            Some(partitions) => write_partitions(&mut writer, partitions, version),
+            Some(partitions) => {
+                let are_added = self.state == TransactionState::Ongoing;
+                write_partitions(&mut writer, order.by_topic(partitions, are_added), version);
+            }
         }
         writer.int64(self.last_update.0);
         writer.int64(self.start.0);
@@ -187,15 +196,7 @@ impl TransactionLogValue {
     }
 }
 
-/// By topic: Kafka has them in the order of a hash set, which means nothing.
-fn write_partitions(writer: &mut Writer, partitions: &BTreeSet<TopicPartition>, version: i16) {
-    let mut topics: Vec<(Topic, Vec<i32>)> = Vec::new();
-    for of in partitions {
-        match topics.last_mut().filter(|(topic, _)| *topic == of.topic) {
-            Some((_, numbers)) => numbers.push(of.partition),
-            None => topics.push((of.topic, vec![of.partition])),
-        }
-    }
+fn write_partitions(writer: &mut Writer, topics: Vec<(Topic, Vec<i32>)>, version: i16) {
     writer.length(topics.len());
     for (topic, numbers) in topics {
         writer.string(topic.name());

@@ -2,14 +2,16 @@
 
 use crate::log_support::{batch, config, disk, new_log, orders, rules, vector, write};
 use kafka::disk::Disk;
+use kafka::era::Era;
 use kafka::error::KafkaError;
+use kafka::hash_order::HashOrder;
 use kafka::ids::{LeaderEpoch, Offset, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::log::log_manager::LOG_DIRECTORY;
 use kafka::log::partition_log::{LogError, PartitionLog};
 use kafka::log::records::{self, ControlRecord, TRANSACTIONAL};
 use kafka::log::recovery::Known;
-use kafka::log::{producer_state, transaction_index};
+use kafka::log::transaction_index;
 use kafka::messages::fetch::AbortedTransaction;
 use kafka::time::{Time, Timestamp};
 use kafka::transaction::records::{TransactionLogValue, read_key, write_key};
@@ -131,15 +133,7 @@ fn the_same_appends_give_kafkas_files() {
         let files = recorded(release, case);
         for (name, bytes) in &files {
             let ours = disk.read_path(&format!("{LOG_DIRECTORY}/{partition}/{name}"));
-            if name.ends_with(producer_state::SUFFIX) {
-                // The order of several producers is that of a hash map.
-                let ours = ours.expect("a snapshot");
-                let theirs = producer_state::decode(bytes).expect("Kafka wrote it");
-                assert_eq!(producer_state::decode(&ours).as_ref(), Some(&theirs), "{release} {case}/{name}");
-                assert!(theirs.len() > 1 || ours[..] == bytes[..], "{release} {case}/{name}");
-            } else {
-                assert_eq!(ours.as_deref(), Some(&bytes[..]), "{release} {case}/{name}");
-            }
+            assert_eq!(ours.as_deref(), Some(&bytes[..]), "{release} {case}/{name}");
         }
         let ours = disk.paths().into_iter().filter(|path| path.contains(&format!("/{partition}/")));
         assert_eq!(ours.count(), files.len() + 1, "{release} {case}: its epochs are left out");
@@ -148,7 +142,7 @@ fn the_same_appends_give_kafkas_files() {
 
 #[test]
 fn records_of_coordinators_have_kafkas_bytes() {
-    for (release, version) in [("0.11.0.3", 0), ("4.4.0", 1)] {
+    for (release, version) in [("0.11.0.3", 0), ("2.8.2", 0), ("4.4.0", 1)] {
         let batches = sent(release, "__transaction_state");
         assert!(batches.len() > 50);
         for record in batches.iter().flat_map(|(_, batch)| batch.records()) {
@@ -156,13 +150,8 @@ fn records_of_coordinators_have_kafkas_bytes() {
             let (key, value) = (record.key.expect("a key"), record.value.expect("a value"));
             assert_eq!(write_key(&read_key(&key).expect("a key").expect("of an id")), key);
             let read = TransactionLogValue::read(&value).expect("a value");
-            let (mut ours, mut theirs) = (read.write(version).to_vec(), value.to_vec());
-            // The order of several partitions is that of a hash set.
-            if read.partitions.is_some_and(|all| all.len() > 1) {
-                ours.sort_unstable();
-                theirs.sort_unstable();
-            }
-            assert_eq!(ours, theirs, "{release}");
+            let order = HashOrder::of_transactions(&Era::parse(release).expect("a release"));
+            assert_eq!(read.write_in(version, order), value, "{release}");
         }
     }
 }

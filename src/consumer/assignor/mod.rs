@@ -10,13 +10,12 @@
 //! `sticky-assignor`. `cooperative_sticky.rs` holds back what another member must give up first (KIP-429). A scenario
 //! can give a [`CustomAssignor`] as data.
 //!
-//! Assignments equal Kafka's own to the order of each list, also where they follow Java's hashes (`java_map.rs`).
+//! Assignments equal Kafka's own to the order of each list, also where they follow Java's hashes ([`java_map`]).
 //! Where Kafka's code throws, there is no assignment but a [`Thrown`].
 
 mod constrained;
 mod cooperative_sticky;
 mod general;
-pub mod java_map;
 mod movements;
 mod racks;
 mod range;
@@ -25,6 +24,8 @@ mod sticky;
 
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
+#[doc(no_inline)]
+pub use crate::java_map;
 use bytes::Bytes;
 use java_map::{JavaMap, JavaSet};
 use std::collections::{BTreeMap, BTreeSet};

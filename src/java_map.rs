@@ -21,6 +21,12 @@ impl JavaHash for &str {
     }
 }
 
+impl JavaHash for i64 {
+    fn java_hash(&self) -> i32 {
+        (self ^ self >> 32) as i32
+    }
+}
+
 impl JavaHash for Topic {
     fn java_hash(&self) -> i32 {
         self.name().java_hash()

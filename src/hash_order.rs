@@ -1,0 +1,167 @@
+//! The order in which Kafka writes what it keeps in a hash map: producers into a snapshot, partitions into the record of a transaction.
+//!
+//! Nothing reads that order, but files are to be Kafka's byte for byte. It is that of the language in which the class is written, and
+//! for Scala of the version for which the release is built by default: 2.11 or 2.12 up to 2.5, and 2.13 since.
+//!
+//! Left out: a table that has grown stays large when entries go. Scala has yet another order for more than four topics or partitions
+//! of a transaction, and no recording shows it.
+
+use crate::era::{Era, Release};
+use crate::ids::{Topic, TopicPartition};
+use crate::java_map::{JavaHash, JavaMap, JavaSet};
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+/// Whose hash maps a class uses.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum HashOrder {
+    /// Those of Scala 2.11 and 2.12.
+    Scala212,
+    /// Those of Scala 2.13.
+    Scala213,
+    /// Java's.
+    Java,
+}
+
+impl HashOrder {
+    /// That of `ProducerStateManager`.
+    pub fn of_snapshots(era: &Era) -> HashOrder {
+        HashOrder::of(era, Release::new(3, 5, 0))
+    }
+
+    /// That of `TransactionLog`.
+    pub fn of_transactions(era: &Era) -> HashOrder {
+        HashOrder::of(era, Release::new(4, 3, 0))
+    }
+
+    fn of(era: &Era, in_java: Release) -> HashOrder {
+        let since = [
+            (Release::FIRST, HashOrder::Scala212),
+            (Release::new(2, 6, 0), HashOrder::Scala213),
+            (in_java, HashOrder::Java),
+        ];
+        *era.release.look_up(&since).expect("the table begins before every release")
+    }
+
+    /// The keys of a mutable map into which they were put one after the other.
+    pub fn keys<K: JavaHash + Copy>(self, put: impl Iterator<Item = K>) -> Vec<K> {
+        let mut keys: Vec<K> = put.collect();
+        // A table begins with 16 chains, and doubles when it is three quarters full.
+        let chains = |entries: usize| (4 * entries).div_ceil(3).next_power_of_two().max(16) as u32;
+        match self {
+            HashOrder::Scala212 => {
+                // From the last chain to the first, and in each the newest entry first.
+                let unused = 32 - chains(keys.len()).ilog2();
+                keys.reverse();
+                keys.sort_by_key(|key| Reverse(swapped(key.java_hash()).rotate_right(4) >> unused));
+            }
+            HashOrder::Scala213 => {
+                let chains = chains(keys.len() + 1);
+                keys.sort_by_key(|key| place_in_chains(key.java_hash(), chains));
+            }
+            HashOrder::Java => {
+                let mut set = JavaSet::default();
+                keys.drain(..).for_each(|key| _ = set.add(key));
+                keys.extend(set.keys());
+            }
+        }
+        keys
+    }
+
+    /// A mutable set of partitions. `is_union`: it was made of two others, and has no more room than these need.
+    fn members(self, partitions: &BTreeSet<TopicPartition>, is_union: bool) -> Vec<TopicPartition> {
+        let mut all: Vec<TopicPartition> = partitions.iter().copied().collect();
+        match self {
+            // It has 32 slots and no chains.
+            HashOrder::Scala212 => all.sort_by_key(|of| swapped(of.java_hash()).rotate_right(5) >> 27),
+            HashOrder::Scala213 if is_union => {
+                let chains = (4 * (all.len() + 1) / 3).next_power_of_two().max(8) as u32;
+                all.sort_by_key(|of| place_in_chains(of.java_hash(), chains));
+            }
+            HashOrder::Scala213 | HashOrder::Java => all = self.keys(all.into_iter()),
+        }
+        all
+    }
+
+    /// The partitions of a transaction, grouped by topic. `are_added`: some of them have just been added.
+    pub fn by_topic(self, partitions: &BTreeSet<TopicPartition>, are_added: bool) -> Vec<(Topic, Vec<i32>)> {
+        let mut groups: JavaMap<Topic, Vec<i32>> = JavaMap::default();
+        for of in self.members(partitions, are_added) {
+            groups.compute_if_absent(of.topic, Vec::new).push(of.partition);
+        }
+        let topics = groups.keys().copied();
+        let topics = match self {
+            HashOrder::Scala212 => self.keys(topics),
+            HashOrder::Scala213 => in_trie(topics.collect(), 0),
+            HashOrder::Java => topics.collect(),
+        };
+        topics.into_iter().filter_map(|topic| Some((topic, groups.remove(topic)?))).collect()
+    }
+}
+
+/// Where Scala 2.13 has a key in a table of so many chains, each of which is sorted by hash.
+fn place_in_chains(hash: i32, chains: u32) -> (u32, i32) {
+    let spread = hash as u32 ^ hash as u32 >> 16;
+    (spread & (chains - 1), spread as i32)
+}
+
+/// `scala.util.hashing.byteswap32`.
+fn swapped(hash: i32) -> u32 {
+    const GOLDEN: u32 = 0x9e37_75cd;
+    (hash as u32).wrapping_mul(GOLDEN).swap_bytes().wrapping_mul(GOLDEN)
+}
+
+/// The keys of an immutable map of Scala 2.13, which branches by five bits of the hash at a time: first those that are alone in their
+/// branch, then the other branches.
+fn in_trie(topics: Vec<Topic>, shift: u32) -> Vec<Topic> {
+    if shift >= u32::BITS {
+        return topics;
+    }
+    let mut branches: [Vec<Topic>; 32] = Default::default();
+    for topic in topics {
+        let hash = topic.java_hash() as u32;
+        let hash = hash.wrapping_add(!(hash << 9));
+        let hash = (hash ^ hash >> 14).wrapping_mul(17);
+        branches[((hash ^ hash >> 10) >> shift & 31) as usize].push(topic);
+    }
+    let (alone, shared): (Vec<_>, Vec<_>) = branches.into_iter().partition(|branch| branch.len() < 2);
+    alone
+        .into_iter()
+        .flatten()
+        .chain(shared.into_iter().flat_map(|branch| in_trie(branch, shift + 5)))
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn producers_stand_as_in_the_snapshots_of_real_brokers() {
+        for (release, put, written) in [
+            ("0.11.0.3", [4, 5], [5, 4]),
+            ("0.11.0.3", [1000, 8], [8, 1000]),
+            ("0.11.0.3", [3, 7], [7, 3]),
+            ("2.8.2", [2008, 1000], [1000, 2008]),
+            ("3.9.2", [8, 2000], [2000, 8]),
+            ("4.4.0", [1000, 8], [1000, 8]),
+        ] {
+            let order = HashOrder::of_snapshots(&Era::parse(release).expect("a release"));
+            assert_eq!(order.keys::<i64>(put.into_iter()), written, "{release}");
+        }
+    }
+
+    #[test]
+    fn no_partition_gets_lost_among_many() {
+        let topic = |number: i32| format!("topic-{}", number % 70);
+        let all: BTreeSet<_> = (0..200).map(|number| TopicPartition::new(&topic(number), number)).collect();
+        for order in [HashOrder::Scala212, HashOrder::Scala213, HashOrder::Java] {
+            let grouped = order.by_topic(&all, true);
+            assert_eq!(grouped.len(), 70);
+            let each = |(topic, numbers): (Topic, Vec<i32>)| {
+                numbers.into_iter().map(move |partition| TopicPartition { topic, partition })
+            };
+            assert_eq!(grouped.into_iter().flat_map(each).collect::<BTreeSet<_>>(), all, "{order:?}");
+        }
+    }
+}
