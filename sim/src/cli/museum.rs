@@ -45,8 +45,8 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
     let mut book = match file.exists() {
-        false if works => Book::default(),
         false if arguments.file.is_none() => Book::carried(),
+        false if works => Book::default(),
         _ => Book::read(file)?,
     };
     let mut hall = Hall { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
@@ -65,7 +65,8 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
                 wing.newest()
             )));
         }
-        if let Some(trials) = arguments.trials {
+        // What this program carries is not lost when a new file has less.
+        if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             hall.keep_more(&book, &wanted, trials as u64)?;
         }
         if arguments.anew {
