@@ -130,7 +130,7 @@ impl TransactionCall {
 /// What an application or an operator wants of a node.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Command {
-    /// Broker: stop in order (SIGTERM): controlled shutdown, flush, clean-shutdown marker, exit.
+    /// Broker: stop in order (SIGTERM): controlled shutdown, flush, clean-shutdown marker, exit. Producer: `close()`.
     ShutDown,
     /// ZooKeeper: end every session that this node holds, as if it had been silent too long.
     ExpireSession(NodeId),

@@ -2,7 +2,7 @@
 //!
 //! Every record that an application wanted to send has one end: it is *written* (with `acks=0`: sent), it has *failed* with
 //! Kafka's error, it is *unanswered* when the run ends, or it was *never sent*, since its producer was down or the run was
-//! over. Of the written ones some may be *lost* by then. Calls of `poll` and commits are counted likewise.
+//! over. Of the written ones some may be *lost* by then. Calls of `poll`, commits and calls about transactions are counted likewise.
 
 use crate::checkers::audit::{Audit, Audited, Fate};
 use crate::checkers::ledger::Outcome;
@@ -52,6 +52,10 @@ pub struct Figures {
     pub commits: u64,
     /// Commits that failed, by Kafka's name of the error.
     pub failed_commits: BTreeMap<String, u64>,
+    /// Calls about transactions that threw, by the call and the exception.
+    pub failed_calls: BTreeMap<String, u64>,
+    /// Partitions that have no leader when the run ends.
+    pub left_leaderless: Vec<TopicPartition>,
     /// The longest that anybody waited for an answer to a send, or still waits, and of which partition.
     pub longest_wait: Option<(TopicPartition, Micros)>,
     /// How long a record was waited for on average: whether it was written, has failed, or has no answer yet.
@@ -84,6 +88,8 @@ impl Figures {
             commits: consumed.commits,
             failed_polls: (*consumed.failed_polls).clone(),
             failed_commits: (*consumed.failed_commits).clone(),
+            failed_calls: (*consumed.failed_calls).clone(),
+            left_leaderless: outages.leaderless_for(LONG_WAIT, world.now()).collect(),
             longest_wait: ledger.longest_wait_of_all(world.now()),
             outages: outages.all(world.now()).filter(|(_, outage)| !outage.is_none()).collect(),
             ..Figures::default()
@@ -117,10 +123,14 @@ impl Figures {
         self.written - self.lost_unconfirmed
     }
 
+    /// Those of them that count for a reader of committed records.
+    pub fn committed(&self) -> u64 {
+        self.really_written() - self.aborted - self.open
+    }
+
     /// Records that were written and that no consumer was given, if there are consumers.
     pub fn not_read(&self) -> u64 {
-        let wanted = self.really_written() - self.aborted - self.open;
-        if self.has_readers { wanted.saturating_sub(self.read_once) } else { 0 }
+        if self.has_readers { self.committed().saturating_sub(self.read_once) } else { 0 }
     }
 
     /// How many records failed.
@@ -233,7 +243,23 @@ impl Figures {
             let commits = if failed == 1 { "commit" } else { "commits" };
             damage.push(format!("{failed} {commits} FAILED ({})", kinds(&self.failed_commits)));
         }
+        if !self.failed_calls.is_empty() {
+            let failed: u64 = self.failed_calls.values().sum();
+            let calls = if failed == 1 { "call" } else { "calls" };
+            damage.push(format!("{failed} {calls} THREW ({})", kinds(&self.failed_calls)));
+        }
         damage
+    }
+
+    /// What is not in order when the run ends, a few words each, whether a client has noticed or not.
+    pub fn left_over(&self) -> Vec<String> {
+        let open =
+            (self.open > 0).then(|| format!("{} {} in OPEN transactions", self.open, records(self.open)));
+        let leaderless = self.left_leaderless.split_first().map(|(first, others)| match others.len() {
+            0 => format!("{first} ends WITHOUT A LEADER"),
+            more => format!("{first} and {more} more end WITHOUT A LEADER"),
+        });
+        open.into_iter().chain(leaderless).collect()
     }
 
     /// What clients went through, in a line: what they got, and what they did not.
@@ -270,10 +296,13 @@ impl Figures {
             ("records unanswered", self.unanswered),
             ("records never sent", self.never_sent),
             (RECORDS_WRITTEN, self.really_written()),
+            ("records aborted", self.aborted),
+            ("records in open transactions", self.open),
             (RECORDS_READ, self.read_once),
             ("records read more than once", self.read_again),
             ("calls of poll that threw", self.failed_polls.values().sum()),
             ("commits failed", self.failed_commits.values().sum()),
+            ("calls about transactions that threw", self.failed_calls.values().sum()),
             ("longest wait, ms", self.waited().millis()),
             ("mean wait, ms", self.mean_wait.unwrap_or_default().millis()),
             ("longest without a leader, ms", self.leaderless().millis()),
@@ -302,6 +331,8 @@ impl Figures {
             "polls_failed_by": self.failed_polls,
             "commits": self.commits,
             "commits_failed_by": self.failed_commits,
+            "transaction_calls_failed_by": self.failed_calls,
+            "left_without_a_leader": self.left_leaderless.iter().map(ToString::to_string).collect::<Vec<_>>(),
             "longest_wait_us": self.waited().0,
             "longest_wait_of": self.longest_wait.map(|(partition, _)| partition.to_string()),
             "mean_wait_us": self.mean_wait.map(|wait| wait.0),

@@ -192,6 +192,14 @@ impl Outages {
         own.map(move |(partition, kept)| (partition, kept.outage(now)))
     }
 
+    /// The partitions that have no leader, and have had none for so long.
+    pub fn leaderless_for(&self, span: Micros, now: Time) -> impl Iterator<Item = TopicPartition> {
+        let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
+        let still =
+            own.filter(move |(_, kept)| kept.leaderless.since.is_some_and(|since| since + span <= now));
+        still.map(|(partition, _)| partition)
+    }
+
     /// The partition that was without a leader longest, without a break, if any was; the first of several.
     pub fn longest_leaderless(&self, now: Time) -> Option<(TopicPartition, Outage)> {
         worst(self.all(now), |outage| outage.longest_leaderless)

@@ -23,7 +23,7 @@ use crate::coordinator::Asker;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
-use crate::ids::{NodeId, Topic, TopicPartition};
+use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use crate::log::log_manager::OpenError;
 use crate::messages::Request;
 use crate::messages::init_producer_id::InitProducerIdRequest;
@@ -40,6 +40,15 @@ use std::sync::Arc;
 pub trait ConfigRepository {
     /// Those of a topic that this broker has, or is to have, a replica of.
     fn topic_config(&self, topic: Topic) -> &TopicConfig;
+}
+
+/// Which leaders a replica follows, and what it does about any other.
+#[derive(Copy, Clone)]
+pub(in crate::broker) enum Leaders<'a> {
+    /// Those that its broker knows to be alive. Told of another one, or of none, it stays as it is (`makeFollowers`).
+    Alive,
+    /// Those that are registered, and where they are. It steps down in any case (`applyLocalFollowersDelta`).
+    Registered(&'a dyn Fn(BrokerId) -> Option<NodeId>),
 }
 
 /// What the data plane wants of the control plane.
@@ -182,11 +191,12 @@ impl DataPlane {
         &mut self,
         to_lead: &[LeaderAndIsrPartition],
         to_follow: &[LeaderAndIsrPartition],
+        leaders: Leaders<'_>,
         configs: &dyn ConfigRepository,
         env: &mut Env<'_>,
     ) -> Vec<(TopicPartition, KafkaError)> {
         let mut failed = self.make_leaders(to_lead, configs, env);
-        failed.extend(self.make_followers(to_follow, configs, env));
+        failed.extend(self.make_followers(to_follow, leaders, configs, env));
         let works =
             |state: &&LeaderAndIsrPartition| failed.iter().all(|(failed, _)| *failed != state.partition);
         for state in to_lead.iter().filter(works) {
@@ -194,7 +204,7 @@ impl DataPlane {
         }
         // Who cannot follow because the leader is unavailable has not changed its role.
         for state in to_follow.iter().filter(works) {
-            if self.replicas.metadata.live_broker(state.leader).is_some() {
+            if self.place_of(state.leader, leaders).is_some() {
                 self.on_leadership(state.partition, None, env);
             }
         }
@@ -239,9 +249,18 @@ impl DataPlane {
         failed
     }
 
+    /// Whether a replica becomes the follower of this leader, and where it fetches then.
+    fn place_of(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
+        match leaders {
+            Leaders::Alive => self.replicas.metadata.live_broker(leader).map(Some),
+            Leaders::Registered(place) => Some(place(leader)),
+        }
+    }
+
     fn make_followers(
         &mut self,
         states: &[LeaderAndIsrPartition],
+        leaders: Leaders<'_>,
         configs: &dyn ConfigRepository,
         env: &mut Env<'_>,
     ) -> Vec<(TopicPartition, KafkaError)> {
@@ -250,11 +269,11 @@ impl DataPlane {
             let partition = state.partition;
             let topic = configs.topic_config(partition.topic);
             let (leader, epoch) = (state.leader, state.leader_epoch);
-            let done = match self.replicas.metadata.live_broker(leader) {
-                Some(node) => self.replicas.make_follower(state, topic, env).map(|restarts| {
-                    if restarts {
-                        to_fetch.push(ToFetch { partition, leader, node, epoch });
-                    }
+            let done = match self.place_of(leader, leaders) {
+                Some(node) => self.replicas.make_follower(state, topic, env).map(|restarts| match node {
+                    _ if !restarts => {}
+                    Some(node) => to_fetch.push(ToFetch { partition, leader, node, epoch }),
+                    None => self.fetchers.remove(partition),
                 }),
                 None => {
                     // Kafka logs it and answers no error.

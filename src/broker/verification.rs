@@ -286,6 +286,10 @@ impl DataPlane {
             let known = log.and_then(|log| Some(log.producers().known().get(&producer.0)?.epoch));
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
+            if known.is_some() {
+                // A batch of it has been appended. One that was verified and then refused has left its number here.
+                verifications.lowest.remove(&(partition, producer.0));
+            }
             let tried = sequence.map(|own| (own, verifications.tries(partition, producer, own)));
             let rules = &self.era.rules;
             let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
@@ -304,7 +308,6 @@ impl DataPlane {
                         env.decide(rules.verified_sequence, |rule| rule.accepts(own, lowest, adds))
                     };
                     if tried.is_none_or(is_first) {
-                        self.with_transactions().verifications.lowest.remove(&(partition, producer.0));
                         continue;
                     }
                     KafkaError::OutOfOrderSequenceNumber

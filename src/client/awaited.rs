@@ -22,4 +22,8 @@ pub enum Awaited {
     Coordinator,
     /// The first answer of a broker that has accepted its connection.
     Versions(NodeId),
+    /// Metadata of a partition with a leader epoch as new as the one that it remembers.
+    Epoch(TopicPartition),
+    /// The commit without which it does not join its group again.
+    Commit,
 }

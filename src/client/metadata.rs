@@ -53,6 +53,8 @@ struct KnownPartition {
     epoch: Option<LeaderEpoch>,
     /// The newest epoch heard of by any way. If it is newer than `epoch`, the leader is out of date and not used.
     seen: Option<LeaderEpoch>,
+    /// Whether the last answer was not believed, since its epoch was older.
+    is_doubted: bool,
 }
 
 /// A client's metadata.
@@ -269,7 +271,7 @@ impl Metadata {
         self.node_of(named.leader?)?;
         let epoch = Some(named.epoch);
         let known = self.partitions.get_mut(partition).filter(|known| known.seen < epoch)?;
-        *known = KnownPartition { leader: named.leader, epoch, seen: epoch };
+        *known = KnownPartition { leader: named.leader, epoch, seen: epoch, is_doubted: false };
         self.leader(partition)
     }
 
@@ -293,6 +295,11 @@ impl Metadata {
         let known = self.partitions.get(partition)?;
         let broker = known.leader.filter(|_| known.seen == known.epoch)?;
         Some(Leader { broker, node: self.node_of(broker)?, epoch: known.epoch })
+    }
+
+    /// Whether it has passed over what it was told last of a partition, since it remembers a newer leader epoch.
+    pub fn doubts(&self, partition: TopicPartition) -> bool {
+        self.partitions.get(partition).is_some_and(|known| known.is_doubted)
     }
 
     /// Where a broker is, if it is alive as far as known.
@@ -404,8 +411,12 @@ impl Metadata {
     ) -> Option<LeaderChange> {
         let known = self.partitions.get(partition).copied();
         let seen = known.and_then(|known| known.seen);
-        let Told::Believe(epoch) = self.rule.decide(seen, told.leader_epoch, version) else { return None };
-        self.partitions.insert(partition, KnownPartition { leader: told.leader, epoch, seen: epoch });
+        let Told::Believe(epoch) = self.rule.decide(seen, told.leader_epoch, version) else {
+            self.partitions.get_mut(partition)?.is_doubted = true;
+            return None;
+        };
+        self.partitions
+            .insert(partition, KnownPartition { leader: told.leader, epoch, seen: epoch, is_doubted: false });
         let changed = known.is_none_or(|known| (known.leader, known.epoch) != (told.leader, epoch));
         changed.then_some((partition, told.leader, epoch))
     }

@@ -16,6 +16,7 @@
 //! Left out: see [`super`]. From 2.4.1 on every connection that fails delays an update that is due; here only one does that carried
 //! the request or waited for ApiVersions. Up to 2.2 a new connection is as good as an idle one; here the idle one is taken.
 
+use super::Awaited;
 use super::backoff::ExponentialBackoff;
 use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
 use super::metadata::Metadata;
@@ -282,6 +283,14 @@ impl NetworkClient {
     /// Whether it knows who leads a partition, and is connected to him.
     pub fn reaches_leader(&self, partition: TopicPartition) -> bool {
         self.metadata.leader(partition).is_some_and(|leader| self.is_connected(leader.node))
+    }
+
+    /// What it lacks to speak to the leader of a partition.
+    pub fn awaits(&self, partition: TopicPartition) -> Option<Awaited> {
+        match self.metadata.doubts(partition) {
+            true => Some(Awaited::Epoch(partition)),
+            false => (!self.reaches_leader(partition)).then_some(Awaited::Leader(partition)),
+        }
     }
 
     /// The call that the next [`Self::send`] will be.

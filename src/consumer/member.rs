@@ -154,6 +154,11 @@ impl Member {
         !self.is_closed && self.membership.coordinator().is_none()
     }
 
+    /// Whether it is still at the commit that comes before it joins again.
+    pub(super) fn commits_in_vain(&self) -> bool {
+        matches!(self.before_join, BeforeJoin::Asked | BeforeJoin::Again)
+    }
+
     fn new(
         config: &ConsumerConfig,
         era: &Era,

@@ -72,6 +72,8 @@ pub struct Consumer {
     /// The version of the metadata that positions were last compared with.
     metadata_seen: u64,
     wake_at: Time,
+    /// When a ListOffsets that waits for its connection is given up.
+    unsent_until: Time,
     /// Kept for its memory only: the brokers to ask in one step.
     targets: Vec<Leader>,
     /// Fetch sessions, by broker.
@@ -122,6 +124,7 @@ impl Consumer {
             calls: Vec::new(),
             metadata_seen: 0,
             wake_at: Time::NEVER,
+            unsent_until: Time::NEVER,
             targets: Vec::new(),
             sessions: Vec::new(),
             wanted: Vec::new(),
@@ -148,6 +151,16 @@ impl Consumer {
         self.client.metadata.nodes()
     }
 
+    /// Whether no broker has answered it yet.
+    pub fn is_bootstrapping(&self) -> bool {
+        self.client.metadata.version() == 0
+    }
+
+    /// When it asks for metadata next.
+    pub fn asks_for_metadata_at(&self) -> Time {
+        self.client.metadata.due_at()
+    }
+
     /// What it waits for.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| Awaited::Answer { from, call, written: None };
@@ -160,7 +173,10 @@ impl Consumer {
         all.extend(unknown.map(Awaited::Metadata).collect::<BTreeSet<_>>());
         let reads = |assigned: &&AssignedPartition| assigned.state != FetchState::Stopped;
         let wanted = self.subscriptions.partitions.iter().filter(reads).map(|assigned| assigned.partition);
-        all.extend(wanted.filter(|partition| !self.client.reaches_leader(*partition)).map(Awaited::Leader));
+        all.extend(wanted.filter_map(|partition| self.client.awaits(partition)));
+        all.extend(
+            self.member.as_ref().is_some_and(|member| member.commits_in_vain()).then_some(Awaited::Commit),
+        );
         let is_alone = self.member.as_ref().is_some_and(|member| member.looks_for_coordinator());
         all.extend(is_alone.then_some(Awaited::Coordinator));
         all

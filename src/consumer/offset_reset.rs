@@ -7,6 +7,8 @@
 //! 3. An application that wants what was written since some time asks in the same way (`offsetsForTimes`).
 //! 4. Up to 1.0 nobody is asked while the leader of one of them is unknown, and nothing is read (rule `missing-positions`).
 //! 5. Any refusal, and a lost connection, asks again after `retry.backoff.ms`, and asks for metadata.
+//! 6. A request that could not be sent for `request.timeout.ms` asks for metadata, too (`ConsumerNetworkClient.failExpiredRequests`).
+//!    That matters only up to 2.6: later the attempt to connect ends before.
 
 use super::subscription_state::{AssignedPartition, End, FetchState, Position};
 use super::{Consumer, PendingCall, Purpose};
@@ -33,6 +35,7 @@ impl Consumer {
                 targets.clear();
             }
         }
+        let mut is_unsent = false;
         for leader in targets.drain(..) {
             let open = self.calls.iter().filter(|call| call.purpose == Purpose::ListOffsets).count();
             if !self.era.rules.offset_lookup.asks(open) {
@@ -40,12 +43,26 @@ impl Consumer {
             }
             match self.client.ready(leader.node, env) {
                 Readiness::Ready => self.send_list_offsets_to(leader, env),
-                Readiness::Waiting => {}
+                Readiness::Waiting => is_unsent |= !self.client.is_connected(leader.node),
                 Readiness::NotBefore(at) => retry_at = retry_at.min(at),
             }
         }
         self.targets = targets;
-        retry_at
+        retry_at.min(self.expire_unsent(is_unsent && !self.era.rules.setup_timeout.is_own(), env))
+    }
+
+    /// Gives up a request that waits too long for its connection. Returns when that will be.
+    fn expire_unsent(&mut self, is_unsent: bool, env: &mut Env<'_>) -> Time {
+        if is_unsent && self.unsent_until <= env.now {
+            self.unsent_until = Time::NEVER;
+            self.client.metadata.request_update();
+            self.client.maybe_update_metadata(env);
+        }
+        self.unsent_until = match is_unsent {
+            true => self.unsent_until.min(env.now + self.config.request_timeout),
+            false => Time::NEVER,
+        };
+        self.unsent_until
     }
 
     fn send_list_offsets_to(&mut self, leader: Leader, env: &mut Env<'_>) {

@@ -9,7 +9,9 @@
 //! 4. the part; 5. the weight ([`Weight`], 1 to 3);
 //! 6. what has it here: rules by name, `settings` (a default that changed), `code` (a difference of releases without a rule), or
 //!    `-` and a reason ([`WhyNot`]);
-//! 7. what happens before the fix; 8. what happens after it; 9. where in Kafka's source.
+//! 7. what happens before the fix; 8. what happens after it; 9. where in Kafka's source;
+//! 10. in some lines a mark: `kraft` if only clusters without ZooKeeper have the flaw though its part is in all, `price` if the change
+//!     makes something worse, or breaks what has worked.
 
 use crate::era::{Era, Release};
 use std::sync::LazyLock;
@@ -37,6 +39,8 @@ pub struct Fix {
     pub after: &'static str,
     /// Where in Kafka's source.
     pub place: &'static str,
+    /// `kraft`, `price`, or nothing.
+    mark: &'static str,
 }
 
 /// Who has a fix.
@@ -138,7 +142,12 @@ impl Fix {
 
     /// Whether it concerns clusters without ZooKeeper alone.
     pub fn is_of_quorum(&self) -> bool {
-        matches!(self.part, "kraft-controller" | "raft")
+        matches!(self.part, "kraft-controller" | "raft") || self.mark == "kraft"
+    }
+
+    /// Whether the change makes something worse, or breaks what has worked.
+    pub fn has_price(&self) -> bool {
+        self.mark == "price"
     }
 
     /// The rules that have it.
@@ -153,9 +162,11 @@ impl Fix {
 /// A line of the data. The tests read all of them.
 fn read(side: Side, line: &'static str) -> Fix {
     let cells: Vec<&str> = line.split('\t').collect();
-    let [number, first_in, introduced, part, weight, here, before, after, place] = cells[..] else {
+    let [number, first_in, introduced, part, weight, here, before, after, place, ref mark @ ..] = cells[..]
+    else {
         panic!("nine columns are expected: {line}")
     };
+    assert!(matches!(mark, [] | ["kraft" | "price"]), "no mark: {line}");
     let releases = |text: &str| -> Vec<Release> {
         let one = |word| Release::numbered(word).unwrap_or_else(|| panic!("no release: {word}"));
         text.split_whitespace().map(one).collect()
@@ -184,6 +195,7 @@ fn read(side: Side, line: &'static str) -> Fix {
         before,
         after,
         place,
+        mark: mark.first().copied().unwrap_or_default(),
     }
 }
 

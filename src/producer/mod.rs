@@ -12,10 +12,11 @@
 //!
 //! A producer with a `transactional.id` has transactions (`transactions`).
 //!
-//! Left out: closing.
+//! One that is closed sends what it has, and ends (`closing`).
 
 pub mod accumulator;
 pub mod batches;
+mod closing;
 #[cfg(test)]
 mod gathering_tests;
 mod many_sends;
@@ -76,6 +77,8 @@ pub struct Producer {
     hangs: bool,
     /// Whether its sender thread is alive.
     has_sender: bool,
+    /// Whether its application has called `close()`, or will when `send()` returns.
+    is_closing: bool,
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
@@ -133,6 +136,7 @@ impl Producer {
             empty_batch_size: era.rules.empty_batch_size,
             hangs: false,
             has_sender: true,
+            is_closing: false,
             sequences: Sequences::new(&config, &era),
             transactions: Transactions::new(&config, &era),
             knows_transactions: transactions::known_in(&era),
@@ -157,6 +161,11 @@ impl Producer {
         self.client.metadata.nodes()
     }
 
+    /// Whether no broker has answered it yet.
+    pub fn is_bootstrapping(&self) -> bool {
+        self.client.metadata.version() == 0
+    }
+
     /// What it waits for.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| {
@@ -166,9 +175,7 @@ impl Producer {
         };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
         all.extend(self.client.silent().map(Awaited::Versions));
-        let waiting =
-            self.accumulator.partitions().filter(|partition| !self.client.reaches_leader(*partition));
-        all.extend(waiting.map(Awaited::Leader));
+        all.extend(self.accumulator.partitions().filter_map(|partition| self.client.awaits(partition)));
         let unknown = self.blocked.front().filter(|blocked| !blocked.waits_for_memory);
         let topic = unknown.map(|blocked| blocked.partition.topic);
         all.extend(
@@ -193,6 +200,12 @@ impl Producer {
         self.accumulator.held + self.held_by_blocked
     }
 
+    /// Whether a batch is neither acked nor failed.
+    fn has_batches(&self) -> bool {
+        self.accumulator.all().next().is_some()
+            || self.in_flight.iter().any(|request| request.batches().next().is_some())
+    }
+
     /// The application sends.
     fn on_send(
         &mut self,
@@ -202,6 +215,15 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         assert!(!records.is_empty(), "an application sends at least one record");
+        if self.is_closing {
+            let (error, may_have_been_appended) = (ClientError::IllegalState, false);
+            return env.push(Effect::Deliver(Delivery::Failed {
+                send,
+                partition,
+                error,
+                may_have_been_appended,
+            }));
+        }
         let most = u64::from(self.config.max_request_size);
         if records.iter().any(|record| is_larger_than(most, record, self.format)) {
             let error = ClientError::Kafka(KafkaError::MessageTooLarge);
@@ -378,7 +400,10 @@ impl Producer {
         self.expire(env);
         self.client.maybe_update_metadata(env);
         let retry_at = match self.run_transactions(env) {
-            Ok(()) => self.send_ready(env),
+            Ok(()) => {
+                self.accumulator.is_flushing |= self.is_in_close();
+                self.send_ready(env)
+            }
             Err(later) => later,
         };
         let call_ends =
@@ -408,6 +433,7 @@ impl Node for Producer {
                 self.on_many_sends(first, topic, records, env)
             }
             Input::Command(Command::Transaction(command)) => self.on_transaction(command, env),
+            Input::Command(Command::ShutDown) => self.on_close_in_turn(),
             Input::Command(other) => unreachable!("no command for a producer: {other:?}"),
             _ if !self.has_sender => {}
             input => match self.hear(input, env) {
@@ -423,6 +449,9 @@ impl Node for Producer {
             },
         }
         self.run(env);
+        while self.is_in_close() && self.go_on_closing(env) {
+            self.run(env);
+        }
     }
 
     fn deadline(&self) -> Option<Time> {

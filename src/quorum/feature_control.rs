@@ -10,7 +10,7 @@ use super::QuorumController;
 use super::configuration_control::{MIN_ISR, record};
 use super::topic_control::{Outcome, decide};
 use crate::command::{OperatorError, refuse};
-use crate::era::{Era, Release};
+use crate::era::{Release, ReleaseRange};
 use crate::error::KafkaError;
 use crate::messages::update_features::{UpdateFeaturesRequest, UpdateFeaturesResponse, UpgradeType};
 use crate::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
@@ -24,6 +24,9 @@ use crate::metadata::version::MetadataVersion;
 use crate::node::Env;
 use crate::raft::client::RaftClient;
 use std::sync::Arc;
+
+/// The releases whose first records say that the cluster has never had ZooKeeper.
+const WRITES_MIGRATION_STATE: &[ReleaseRange] = &[(Release::new(3, 5, 0), Release::new(4, 0, 0))];
 
 fn level(name: &Arc<str>, feature_level: i16) -> MetadataRecord {
     FeatureLevelRecord { name: Arc::clone(name), feature_level }.into()
@@ -51,7 +54,7 @@ pub(super) fn first_records(release: Release, formatted: &Levels, min_isr: usize
     if levels.contains_key(ELR_FEATURE) {
         records.push(min_insync_replicas(min_isr));
     }
-    if version.is_migration_supported() && Era::of(release).has_zookeeper() {
+    if version.is_migration_supported() && release.is_in(WRITES_MIGRATION_STATE) {
         records.push(ZkMigrationStateRecord { zk_migration_state: 0 }.into());
     }
     if in_transaction {

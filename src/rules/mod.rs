@@ -419,6 +419,7 @@ rules! {
     refused_send: refused_send::RefusedSend,
     blocking_calls: blocking_calls::BlockingCalls,
     repeated_call: repeated_call::RepeatedCall,
+    closing_producer: closing_producer::ClosingProducer,
     compacted_topic: compacted_topic::CompactedTopic,
     timed_out_transaction: timed_out_transaction::TimedOutTransaction,
     failed_fence: failed_fence::FailedFence,

@@ -17,6 +17,7 @@ use crate::config::BrokerConfig;
 use crate::coordinator::{Asker, Store, partition_for};
 use crate::era::Era;
 use crate::error::KafkaError;
+use crate::hash_order::HashOrder;
 use crate::ids::{LeaderEpoch, Offset, ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::messages::produce::Acks;
@@ -202,8 +203,8 @@ impl TransactionCoordinator {
     fn write(&mut self, id: &Name, epoch: LeaderEpoch, next: Option<TransitMetadata>, tells: Tells) {
         let ticket = self.ticket();
         let version = i16::from(self.transaction_version > 0);
-        let value =
-            next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version).write(version));
+        let record = next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version));
+        let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
         // As long as the transaction itself may take.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
         self.wanted.push(Store {

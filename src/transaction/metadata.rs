@@ -281,9 +281,9 @@ impl TransactionMetadata {
         }
         // Each transaction has its own epoch: whoever names the one before repeats himself.
         let has_own_epochs = bumps && by_producer;
-        let may_repeat = has_own_epochs && self.now.client_version >= 2;
-        let rotated = may_repeat && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
-        let repeats = may_repeat && (rotated || id == own_id && own_epoch == epoch + 1);
+        let rotated =
+            has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
+        let repeats = has_own_epochs && (rotated || id == own_id && own_epoch == epoch + 1);
         if id != own_id && !rotated {
             return Err(KafkaError::InvalidProducerIdMapping);
         }

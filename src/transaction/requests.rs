@@ -8,7 +8,7 @@
 //! | AddPartitionsToTxn, to verify       | 4               | 5     | INVALID_TXN_STATE became TRANSACTION_ABORTABLE (KIP-890)   |
 
 use super::coordinator::{Name, Tells, TransactionCoordinator};
-use super::metadata::{Ended, Ending, TransactionMetadata};
+use super::metadata::{Ended, Ending, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
 use crate::coordinator::Asker;
@@ -120,15 +120,17 @@ impl TransactionCoordinator {
         let (Some(known), Ok(epoch)) = (self.ids.get(id), self.epoch_for(id)) else { return };
         let rule = self.era.rules.failed_fence;
         let mut producer = known.now.producer;
+        // No client asks, so the level of the cluster counts.
+        let version = self.transaction_version;
         if fences {
             producer = known.fence(|epoch, failed| rule.next(epoch, failed));
-            let version = known.now.client_version;
             producer.1 =
                 env.decide(self.era.rules.coordinators_abort, |rule| rule.epoch(producer.1, version));
         }
         let ending = Ending { producer, committed: false, by_producer: false, bumps: false };
         if let Ok(Ended::Prepare(next)) = known.end(ending, env.wall, || None) {
-            self.store(id, epoch, next, tells);
+            let client_version = if version >= 2 { version } else { 0 };
+            self.store(id, epoch, TransitMetadata { client_version, ..next }, tells);
         }
     }
 

@@ -1,4 +1,4 @@
-//! What consumers' applications were given, committed, and had thrown at them: counted in every run.
+//! What applications were given by their consumers, have committed, and had thrown at them: counted in every run.
 //!
 //! A record is known by its partition, its offset and the epoch of the leader that appended it: no leader writes two at one
 //! offset. So it is known how many records were read at all, and how many of them a group, or a consumer without one, was given more
@@ -25,6 +25,10 @@ pub struct Consumed {
     pub failed_commits: Arc<BTreeMap<String, u64>>,
     /// Calls of `poll` that threw, by the exception.
     pub failed_polls: Arc<BTreeMap<String, u64>>,
+    /// Calls about transactions that threw, by the call and the exception.
+    pub failed_calls: Arc<BTreeMap<String, u64>>,
+    /// How many records were read of topics that are deleted since, and how many of them more than once.
+    of_deleted: (u64, u64),
 }
 
 impl Consumed {
@@ -32,7 +36,18 @@ impl Consumed {
     pub fn distinct(&self) -> (u64, u64) {
         self.read
             .values()
-            .fold((0, 0), |(once, again), read| (once + read.once.count, again + read.again.count))
+            .fold(self.of_deleted, |(once, again), read| (once + read.once.count, again + read.again.count))
+    }
+
+    /// A topic of the same name will have the same offsets and epochs, and other records.
+    pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        let (once, again) = &mut self.of_deleted;
+        Arc::make_mut(&mut self.read).retain(|(of, _), read| {
+            if *of == partition {
+                (*once, *again) = (*once + read.once.count, *again + read.again.count);
+            }
+            *of != partition
+        });
     }
 
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
@@ -65,6 +80,11 @@ impl Consumed {
             }
             Delivery::Committed { result: Err(error), .. } => {
                 *Arc::make_mut(&mut self.failed_commits).entry(error.name(era).to_owned()).or_default() += 1;
+                return;
+            }
+            Delivery::Transaction { call, result: Err(error) } => {
+                let threw = format!("{}: {}", call.name(), error.name(era));
+                *Arc::make_mut(&mut self.failed_calls).entry(threw).or_default() += 1;
                 return;
             }
             Delivery::OffsetOutOfRange { position: Offset::NONE, .. } => {

@@ -32,12 +32,17 @@ pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
 
 /// Whether every broker that a client knows is down.
 pub fn knows_nobody(client: NodeId, nodes: &Nodes) -> bool {
-    let known = match &*nodes.slot(client).process {
-        Process::Producer(producer) => producer.known_brokers(),
-        Process::Consumer(consumer) => consumer.known_brokers(),
-        _ => return false,
-    };
-    known.iter().all(|node| nodes.slot(*node).status == Status::Down)
+    known_brokers(client, nodes)
+        .is_some_and(|known| known.iter().all(|node| nodes.slot(*node).status == Status::Down))
+}
+
+/// The brokers that a client knows of, if it is one.
+pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> {
+    match &*nodes.slot(client).process {
+        Process::Producer(producer) => Some(producer.known_brokers()),
+        Process::Consumer(consumer) => Some(consumer.known_brokers()),
+        _ => None,
+    }
 }
 
 /// Why this partition waits, if it may.

@@ -448,6 +448,7 @@ impl Checks {
         if history.states_version != nodes.control_plane().partition_states_version() {
             for partition in history.end_deleted(nodes) {
                 ledger.topic_is_deleted(partition);
+                consumed.topic_is_deleted(partition);
             }
             for change in history.read_states(nodes) {
                 let mut context = Context { at, event, nodes, ledger, force, findings };

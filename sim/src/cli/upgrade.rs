@@ -12,7 +12,7 @@ use crate::scenario::run::{RunResult, first_era, run as run_trial, seed_of};
 use crate::scenario::source::Source;
 use crate::scenario::validate::validate_with;
 use crate::trace::layout::{page, wrapped};
-use crate::upgrade::{Upgrade, json, stories, text};
+use crate::upgrade::{Upgrade, effect, json, stories, text};
 use kafka::era::{Era, Release};
 use std::path::Path;
 
@@ -55,11 +55,17 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         let result = run_trial(&ready, first_era(&ready), seed_of(&ready, None), true)?;
         Ok((ready, result))
     };
-    let ((_, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
+    let ((old, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
     let both = [before, after];
     let found = jobs::meanwhile("which rules make the difference?", || decisive::differences(&ready, &both));
-    let deciding: Vec<&'static str> =
-        found.iter().flat_map(|(.., deciding)| deciding.rules.clone()).collect();
+    // Where verdicts are alike, clients may still fare otherwise.
+    let events = both[0].events.max(both[1].events);
+    let of_clients =
+        || jobs::meanwhile("which rules do clients notice?", || effect(upgrade, [&old, &ready], events));
+    let effect = found.is_empty().then(of_clients).flatten();
+    let deciding =
+        found.iter().map(|(.., deciding)| &deciding.rules).chain(effect.iter().map(|effect| &effect.rules));
+    let deciding: Vec<&'static str> = deciding.flatten().copied().collect();
     if arguments.format == Format::Json {
         let numbers = |rule: &&str| upgrade.because_of(rule);
         out.line(&serde_json::json!({
@@ -79,15 +85,19 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         say(2, &format!("{}  {judged}", result.era));
         say(4, &format!("clients: {clients}"));
     }
-    match found.first() {
-        None if came(&both[0]) == came(&both[1]) => say(2, "It ends as before."),
-        None => say(2, "Nothing else is broken or lost than before."),
-        Some((.., deciding)) => {
-            say(2, &deciding.between_eras(&ready, &both[0].era, &both[1].era));
-            deciding.rules.iter().for_each(|rule| {
-                upgrade.because_of(rule).iter().for_each(|why| say(4, why));
-            });
+    match (found.first(), effect) {
+        (Some((.., deciding)), _) => say(2, &deciding.between_eras(&ready, &both[0].era, &both[1].era)),
+        (None, Some(effect)) => {
+            let fare = if effect.is_worse { "WORSE" } else { "better" };
+            let why = match &effect.rules[..] {
+                [] => "No single rule makes that: settings or messages have changed, too".to_owned(),
+                rules => format!("From this seed, {} makes the difference", rules.join(" or ")),
+            };
+            say(2, &format!("Clients fare {fare} in {}. {why}.", upgrade.to));
         }
+        (None, None) if came(&both[0]) == came(&both[1]) => say(2, "It ends as before."),
+        (None, None) => say(2, "Nothing else is broken, lost, failed or unread than before."),
     }
+    deciding.iter().flat_map(|rule| upgrade.because_of(rule)).for_each(|why| say(4, &why));
     Ok(())
 }

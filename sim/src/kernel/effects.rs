@@ -11,14 +11,30 @@ use crate::record_name::RecordName;
 use crate::trace::recorder::Known;
 use crate::world::World;
 use crate::world::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
-use crate::world::nodes::Process;
+use crate::world::nodes::{NodeSlot, Process};
 use kafka::command::Delivery;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;
 use kafka::log::conversion::as_in_the_log;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Effect, ExitReason, ReplyTo};
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
+
+/// How long a node's attempt to connect waits for an answer, unless the node gives up by itself.
+///
+/// Which of `bootstrap.servers` a client tries first is a draw that no scenario can steer. If a client before 2.7 lost two minutes by
+/// it, as Kafka's does, a scenario whose client begins while a broker is away would end by its seed, and not by its steps.
+fn connect_timeout(slot: &NodeSlot) -> Micros {
+    let is_bootstrapping = match &*slot.process {
+        Process::Producer(producer) => producer.is_bootstrapping(),
+        Process::Consumer(consumer) => consumer.is_bootstrapping(),
+        _ => return CONNECTION_SETUP_TIMEOUT,
+    };
+    match is_bootstrapping && !slot.era.rules.setup_timeout.is_own() {
+        true => CONNECTION_SETUP_TIMEOUT,
+        false => SYSTEM_CONNECT_TIMEOUT,
+    }
+}
 
 impl World {
     /// Carries out one effect of event `id`; what it sends leaves at `leaves`.
@@ -34,13 +50,7 @@ impl World {
                     "{node} connects to {to}, which is nowhere"
                 );
                 let connection = network.connect(scheduler, node, to, channel, leaves);
-                let slot = self.nodes.slot(node);
-                let gives_up = match *slot.process {
-                    Process::Producer(_) | Process::Consumer(_) if slot.era.rules.setup_timeout.is_own() => {
-                        leaves + SYSTEM_CONNECT_TIMEOUT
-                    }
-                    _ => leaves + CONNECTION_SETUP_TIMEOUT,
-                };
+                let gives_up = leaves + connect_timeout(self.nodes.slot(node));
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));
             }
             Effect::Disconnect { to, channel } => {

@@ -29,7 +29,7 @@ use std::panic::Location;
 use std::path::Path;
 
 /// Random clusters, settings, workloads and faults of a profile (`elections`, `durability`, `network`, `everything`,
-/// `groups`, `clients`), each run checked. Of the newest release, a hundred trials, unless asked otherwise.
+/// `groups`, `clients`), each run checked. Of 3.9, a hundred trials, unless asked otherwise.
 ///
 /// ```
 /// trial::explore("elections").era("3.9").trials(3).check();
@@ -61,7 +61,7 @@ pub fn explore(profile: &str) -> ExploreCheck {
     ExploreCheck::new(profile, Location::caller())
 }
 
-/// The newest release that can run.
+/// The newest release with ZooKeeper: what tests were written against that name none.
 fn newest_era() -> String {
     with_zookeeper().next_back().expect("there are releases").to_string()
 }

@@ -40,7 +40,7 @@ use proptest::test_runner::TestRunner;
 use std::fmt;
 use std::panic::Location;
 
-/// Plans of a profile: `elections`, `durability`, `network`, `everything`. Of the newest release that can run, unless asked
+/// Plans of a profile: `elections`, `durability`, `network`, `everything`. Of 3.9, unless asked
 /// otherwise. What is unknown aborts the test with one clear error.
 #[track_caller]
 pub fn plans(profile: &str) -> Plans {

@@ -70,6 +70,8 @@ pub const OF_BROKERS: &[&str] = &[
     "UnderReplicatedPartitions",
     // Kafka has it for each partition: this is the largest among those that the broker leads.
     "LastStableOffsetLag",
+    // Kafka has no such metric: what `kafka-transactions.sh describe-producers` shows of the partitions that the broker leads.
+    "OpenTransactions",
     "IsrShrinksPerSec.Count",
     "IsrShrinksPerSec.MeanRate",
     "IsrExpandsPerSec.Count",
@@ -465,23 +467,22 @@ impl Metrics {
 }
 
 fn of_broker(broker: &Broker, sensors: &Sensors, now: Time, name: &str) -> u64 {
-    let under_replicated = || {
-        let leads = |view: &kafka::broker::view::ReplicaView<'_>| view.role == Role::Leader;
-        let led =
-            broker.partitions().into_iter().filter_map(|partition| broker.replica(partition).filter(leads));
-        led.filter(|view| view.isr.len() <= view.followers.len()).count() as u64
+    let led = || {
+        let all = broker.partitions().into_iter().filter_map(|partition| broker.replica(partition));
+        all.filter(|view| view.role == Role::Leader)
     };
     let (what, attribute) = name.split_once('.').unwrap_or((name, "Value"));
     let counted = match what {
         "ActiveControllerCount" => u64::from(broker.controller_epoch().is_some()),
-        "UnderReplicatedPartitions" => under_replicated(),
-        "LastStableOffsetLag" => {
-            let all = broker.partitions().into_iter().filter_map(|partition| broker.replica(partition));
-            let led = all.filter(|view| view.role == Role::Leader);
-            led.map(|view| view.high_watermark - view.log.last_stable_offset(view.high_watermark))
-                .max()
-                .unwrap_or(0) as u64
+        "UnderReplicatedPartitions" => {
+            led().filter(|view| view.isr.len() <= view.followers.len()).count() as u64
         }
+        "LastStableOffsetLag" => {
+            let lags =
+                led().map(|view| view.high_watermark - view.log.last_stable_offset(view.high_watermark));
+            lags.max().unwrap_or(0) as u64
+        }
+        "OpenTransactions" => led().map(|view| view.log.open_transactions().count() as u64).sum(),
         "IsrShrinksPerSec" => sensors.shrinks,
         "IsrExpandsPerSec" => sensors.expansions,
         "MessagesInPerSec" => sensors.records.total,

@@ -41,10 +41,10 @@ pub use ends::{Arrival, Loss, Replied};
 
 /// How long a connection attempt waits for an answer: `socket.connection.setup.timeout.ms` (KIP-601, 2.7). Releases
 /// before it waited for the operating system, up to 127 s on Linux, unless a request time-out came first; this one
-/// constant stands for all brokers and tools, and for clients before 2.7.
+/// constant stands for all brokers and tools, and for the first contact of a client before 2.7.
 pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
 
-/// How long the operating system tries for a producer or consumer from 2.7 on, which gives up earlier by itself.
+/// How long the operating system tries for a producer or consumer. From 2.7 on these give up earlier by themselves.
 pub const SYSTEM_CONNECT_TIMEOUT: Micros = Micros(127_000_000);
 
 /// What travels on a connection. It is handed on a dozen times until it arrives, so messages are boxed.

@@ -17,6 +17,9 @@ use std::collections::BTreeMap;
 /// Fields that say nothing from one run to the next.
 const BY_CHANCE: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
 
+/// Fields that are 0 in every cluster that has never had ZooKeeper.
+const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
+
 /// Records by what they are about.
 #[derive(Default)]
 pub(super) struct Appended(BTreeMap<String, Vec<String>>);
@@ -54,7 +57,9 @@ impl Appended {
         let mut said: Vec<String> = fields
             .iter()
             .filter(|(name, _)| {
-                *name != "type" && *name != "partition" && !BY_CHANCE.contains(&name.as_str())
+                *name != "type"
+                    && *name != "partition"
+                    && !BY_CHANCE.iter().chain(ALWAYS_ZERO).any(|left| left == name)
             })
             .map(|(name, value)| format!("{name}={value}"))
             .collect();

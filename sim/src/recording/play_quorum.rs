@@ -21,6 +21,9 @@ use kafka::command::Command;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
 
+/// No recorder has waited longer for the scan for unclean elections.
+const SCAN: Micros = Micros::from_millis(25_000);
+
 /// So many elections are tried until the recorded controller has won.
 const ELECTIONS: u64 = 100;
 /// How long a recorder waited for what it expected.
@@ -137,7 +140,11 @@ impl<'a> Player<'a> {
         }
         if let Some(then) = &step.then {
             let seen = Micros::from_millis(then.after);
-            let until = if race.looked == Looked::Later { seen + LATER } else { seen };
+            let until = match race.looked {
+                Looked::Later => seen + LATER,
+                Looked::AfterScan => seen + SCAN,
+                _ => seen,
+            };
             self.settle_quorum(began + until, race.looked != Looked::Soon);
         }
         self.shape(race.slow, latency(self.recording), 1);

@@ -65,6 +65,8 @@ pub(super) enum Looked {
     Soon,
     /// A while after the last thing that the recorder saw.
     Later,
+    /// When the controller had looked for partitions without a leader, which it does every so often.
+    AfterScan,
     /// At once: nothing that the recorder watches had changed for a second already.
     AtOnce,
 }
@@ -130,6 +132,7 @@ impl fmt::Display for Race {
             Looked::Settled => {}
             Looked::Soon => parts.push("looked at as soon as it was quiet for a second".to_owned()),
             Looked::Later => parts.push("looked at a few seconds later".to_owned()),
+            Looked::AfterScan => parts.push("looked at after the next scan for unclean elections".to_owned()),
             Looked::AtOnce => parts.push("looked at at once".to_owned()),
         }
         if self.same_client {

@@ -43,6 +43,9 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         let draws = (1..=DRAWS).flat_map(|draw| paces.iter().map(move |pace| (draw, pace)));
         all.extend(draws.map(|(draw, pace)| Race { draw: Some((draw, drawn)), ..pace.clone() }));
     }
+    if operations().any(|operation| matches!(operation, Operation::Set(..))) {
+        all.push(Race { looked: Looked::AfterScan, ..plain.clone() });
+    }
     if touched.is_empty() {
         return all;
     }

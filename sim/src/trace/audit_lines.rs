@@ -76,10 +76,15 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
     let unnamed = audit.records.each().filter(|record| !record.is_named);
-    let (mut sent, mut kept) = (0, 0);
+    let (mut sent, mut kept, mut aborted, mut open) = (0, 0, 0, 0);
     for record in unnamed {
         sent += record.sends;
-        kept += if record.fate.is_kept() { record.sends } else { 0 };
+        match record.fate {
+            Fate::Aborted => aborted += record.sends,
+            Fate::Open => open += record.sends,
+            _ if record.fate.is_kept() => kept += record.sends,
+            _ => {}
+        }
     }
     if rows.is_empty() && sent == 0 {
         return;
@@ -106,9 +111,18 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
         let _ = writeln!(out, "        … and {} more", rows.len() - SHOWN);
     }
     if sent > 0 {
-        let _ = writeln!(
+        let batches = if sent == 1 { "batch" } else { "batches" };
+        let there = kept + aborted + open;
+        let are = if there == 1 { "is" } else { "are" };
+        let _ = write!(
             out,
-            "        of {sent} batches of the workload, {kept} are in the current leader's log"
+            "        of {sent} {batches} of the workload, {there} {are} in the current leader's log"
         );
+        for (count, what) in [(aborted, "aborted"), (open, "in open transactions")] {
+            if count > 0 {
+                let _ = write!(out, ", {count} of them {what}");
+            }
+        }
+        out.push('\n');
     }
 }

@@ -193,7 +193,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         },
         ReplicaNote::KeptFollowing { epoch, leader, .. } => plain(
             Zoom::Story,
-            format!("{of}goes on following {}, now {}", scene.broker(*leader), epoch_of(*epoch)),
+            format!("{of}goes on following {}, {}", scene.broker(*leader), epoch_of(*epoch)),
         ),
         ReplicaNote::ControlRefused { epoch, error } => {
             // The controller often says the same thing twice: that is no news.

@@ -91,7 +91,12 @@ pub fn moving(all: &[OngoingReassignment]) -> String {
 pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
     match note {
         QuorumNote::BecameMember { role: "Leader", epoch, .. } => {
-            plain(Zoom::Story, format!("leads the metadata quorum, {}", epoch_of(*epoch)))
+            let voters = scene.nodes.quorum_controller(scene.node).map_or(0, |(_, raft)| raft.voters().len());
+            let majority = match voters {
+                0 | 1 => String::new(),
+                _ => format!(": {} of {voters} voters are a majority", voters / 2 + 1),
+            };
+            plain(Zoom::Story, format!("leads the metadata quorum, {}{majority}", epoch_of(*epoch)))
         }
         QuorumNote::BecameMember { role: "Candidate", epoch, .. } => {
             plain(Zoom::Story, format!("stands for election in {}", epoch_of(*epoch)))

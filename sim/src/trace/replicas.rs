@@ -82,6 +82,8 @@ impl Replicas {
             let node = nodes.broker_node(*broker)?;
             let name = nodes.name(node).to_owned();
             let view = nodes.broker(node).and_then(|broker| broker.replica(partition));
+            // A broker without ZooKeeper has its replicas when it has read the metadata log.
+            let without = || if nodes.broker(node).is_some() { "none" } else { "down" }.to_owned();
             Some(match (view, self.last.get(&(node, partition))) {
                 (Some(view), _) => {
                     let role = match view.role {
@@ -98,14 +100,12 @@ impl Replicas {
                     let log = self.log(of, batches, start, [stable, Some(view.high_watermark)], names);
                     [name, role, known_epoch(view.leader_epoch), log]
                 }
-                (None, Some(last)) if last.lost => {
-                    [name, "down".to_owned(), known_epoch(last.epoch), "?".to_owned()]
-                }
+                (None, Some(last)) if last.lost => [name, without(), known_epoch(last.epoch), "?".to_owned()],
                 (None, Some(last)) => {
                     let log = self.log((node, partition), &last.batches, last.start, [None; 2], names);
-                    [name, "down".to_owned(), known_epoch(last.epoch), log]
+                    [name, without(), known_epoch(last.epoch), log]
                 }
-                (None, None) => [name, "down".to_owned(), String::new(), String::new()],
+                (None, None) => [name, without(), String::new(), String::new()],
             })
         });
         rows.collect()

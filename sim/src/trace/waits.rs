@@ -4,10 +4,13 @@
 //! is off, a process that stands still, a link that is cut, a message that is held, a partition that nobody may lead, a session
 //! that has not ended. A wait without such a reason is one that ends by itself.
 
+use crate::checkers::excuse::known_brokers;
 use crate::net::Network;
 use crate::world::facts::Wait;
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::client::Awaited;
+use kafka::consumer::member::Member;
+use kafka::group::metadata::Member as GroupMember;
 use kafka::group::{OFFSETS_TOPIC, partition_for};
 use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::time::{Micros, Time};
@@ -60,8 +63,8 @@ impl Waits {
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
-                // No other line says that a group has no coordinator, so each new reason is told.
-                if (since.told.is_none() || awaited == Awaited::Coordinator)
+                // No other line says that a group has no coordinator, or that a topic is there by now: each new reason is told.
+                if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
                     && since.told.as_ref() != Some(&wait.why)
@@ -88,7 +91,10 @@ impl Scene<'_> {
         let wait = |what: String, partition, why| Some(Wait { what, partition, why });
         match awaited {
             Awaited::Answer { from, written, .. } => {
-                let why = self.silence(from).or_else(|| self.missing_member(from, written?))?;
+                let why = self.silence(from).or_else(|| match written {
+                    Some(partition) => self.missing_member(from, partition),
+                    None => self.late_member(from),
+                })?;
                 wait(format!("an answer from {}", self.nodes.name(from)), written, why)
             }
             Awaited::Versions(from) => {
@@ -105,6 +111,22 @@ impl Scene<'_> {
             Awaited::Metadata(topic) => {
                 let why = self.knows_nobody().or_else(|| self.unknown(topic))?;
                 wait(format!("metadata of topic {topic}"), None, why)
+            }
+            Awaited::Epoch(partition) => {
+                let epoch = self.nodes.control_plane().partition_state(partition)?.0.leader_epoch;
+                let why = format!(
+                    "brokers tell of leader epoch {epoch}, and it believes none that is older than one that it remembers"
+                );
+                wait("a leader".to_owned(), Some(partition), why)
+            }
+            Awaited::Commit => {
+                let mut assigned = self.member()?.membership.assigned().iter();
+                let gone = assigned.find(|of| self.nodes.control_plane().partition_state(**of).is_none())?;
+                let why = format!(
+                    "topic {} is deleted, and it tries again until max.poll.interval.ms is over",
+                    gone.topic
+                );
+                wait("its commit before it joins again".to_owned(), None, why)
             }
             Awaited::Coordinator => {
                 let why = self.knows_nobody().or_else(|| self.no_coordinator())?;
@@ -191,7 +213,33 @@ impl Scene<'_> {
     fn unknown(&self, topic: Topic) -> Option<String> {
         let first = TopicPartition { topic, partition: 0 };
         let is_there = self.nodes.control_plane().partition_state(first).is_some();
-        (!is_there).then(|| "there is no such topic".to_owned())
+        let asks_at = match &*self.nodes.slot(self.client).process {
+            Process::Consumer(consumer) => consumer.asks_for_metadata_at(),
+            _ => Time::ZERO,
+        };
+        match is_there {
+            false => Some("there is no such topic".to_owned()),
+            true => (asks_at > self.nodes.now + LONG).then(|| {
+                "it exists by now, but is not asked for before metadata.max.age.ms is over".to_owned()
+            }),
+        }
+    }
+
+    fn member(&self) -> Option<&Member> {
+        match &*self.nodes.slot(self.client).process {
+            Process::Consumer(consumer) => consumer.member(),
+            _ => None,
+        }
+    }
+
+    /// Why a coordinator that runs does not answer who wants to join: others have not asked yet.
+    fn late_member(&self, coordinator: NodeId) -> Option<String> {
+        let own = &self.member()?.membership;
+        let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
+        let waits = |member: &&GroupMember| member.joins.is_some();
+        group.members.iter().filter(waits).find(|member| member.client == *own.client())?;
+        let late = group.members.iter().find(|member| !waits(member))?;
+        Some(format!("{} has not joined the rebalance", late.client))
     }
 
     fn no_coordinator(&self) -> Option<String> {
@@ -204,12 +252,20 @@ impl Scene<'_> {
         let all: Vec<_> = all.iter().filter(|partition| partition.topic.name() == topic).collect();
         let own = partition_for(&name, all.len() as i32);
         let partition = all.into_iter().find(|partition| partition.partition == own)?;
+        if let Some(coordinator) = self.cut_off(*partition) {
+            return Some(format!("that is {}, and {NOTHING_GETS_THROUGH}", self.nodes.name(coordinator)));
+        }
         Some(format!("{partition} has no leader: {}", self.leaderless(*partition)?))
     }
 
-    /// Whether every broker that this client knows is down: it asks those again and again.
+    /// Whether every broker that this client knows is down or cut off: it asks those again and again.
     fn knows_nobody(&self) -> Option<String> {
-        let is_lost = crate::checkers::excuse::knows_nobody(self.client, self.nodes);
-        is_lost.then(|| "every broker that it knows is down".to_owned())
+        let known = known_brokers(self.client, self.nodes)?;
+        let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;
+        let are = match known.iter().all(is_down) {
+            true => "down",
+            false => known.iter().all(|node| is_down(node) || self.is_cut(*node)).then_some("cut off")?,
+        };
+        Some(format!("every broker that it knows is {are}"))
     }
 }

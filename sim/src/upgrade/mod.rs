@@ -9,13 +9,14 @@
 mod seen;
 mod told;
 
+pub(crate) use seen::effect;
 pub use seen::{Seen, stories};
 pub use told::{json, text};
 
 use kafka::config::{ConfigKind, DefaultValue, Definition};
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
-use kafka::rules::{RuleValue, Rules};
+use kafka::rules::{RuleValue, Rules, quorum};
 
 /// What is otherwise in the newer of two releases. They may also be given in the other order: then it is what a way back costs.
 #[derive(Clone, Debug)]
@@ -66,18 +67,28 @@ const KINDS: [ConfigKind; 4] =
 impl Upgrade {
     /// Compares two releases.
     pub fn between(from: Release, to: Release) -> Upgrade {
+        // Who comes from a release with ZooKeeper alone keeps it as long as there is one.
+        let keeps_zookeeper =
+            from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum();
         let flaws = |had: Release, has: Release| {
             let goes = |fix: &&Fix| fix.is_flaw_of(had) && !fix.is_flaw_of(has);
             let mut flaws: Vec<&Fix> = Fix::all().iter().filter(goes).collect();
-            if from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum() {
-                // Who comes from a release with ZooKeeper alone keeps it as long as there is one.
-                flaws.retain(|fix| !fix.is_of_quorum());
-            }
+            flaws.retain(|fix| !(keeps_zookeeper && fix.is_of_quorum()));
             flaws.sort_by_key(|fix| (fix.side, fix.weight, fix.part));
             flaws
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
+        // A rule whose flaw came and went between the two may have another value, and decides nothing otherwise.
+        let is_past = |rule: &str, value: &RuleValue| {
+            let came_later =
+                |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);
+            Fix::all()
+                .iter()
+                .filter(came_later)
+                .any(|fix| fix.number == value.source && fix.rules().contains(&rule))
+        };
+        let never_asked = if keeps_zookeeper { quorum::names() } else { Vec::new() };
         let (old, other) = (Rules::of(from).values(), Rules::of(to).values());
         let mut decisions = Vec::new();
         for (index, info) in Rules::list().iter().enumerate() {
@@ -85,8 +96,9 @@ impl Upgrade {
                 *info.values.iter().find(|value| value.name == name).expect("a rule lists its values")
             };
             let (before, after) = (old[index].1, other[index].1);
-            if before != after && !explained(info.name) {
-                let (before, after) = (value(before), value(after));
+            let (before, after) = (value(before), value(after));
+            let is_asked = !never_asked.contains(&info.name) && !is_past(info.name, &after);
+            if before != after && is_asked && !explained(info.name) {
                 decisions.push(Decision { rule: info.name, about: info.about, before, after });
             }
         }

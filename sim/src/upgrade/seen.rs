@@ -15,6 +15,7 @@ use crate::scenario::run::{Budget, first_era, run_regardless_within, seed_of};
 use crate::scenario::validate::Ready;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
+use kafka::rules::Rules;
 use kafka::time::Micros;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -48,6 +49,17 @@ impl Came {
     /// Runs a story that can be read for this release, with these rules as another release has them. None if it does not come to its
     /// end, or has rules of its own: then it is no story of that release.
     fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<Came> {
+        Came::within(MOST_EVENTS, ready, release, rules, old)
+    }
+
+    /// The same for a scenario that may take so many events.
+    fn within(
+        events: u64,
+        ready: &Ready,
+        release: Release,
+        rules: &[&'static str],
+        old: Release,
+    ) -> Option<Came> {
         let mut era = Era::of(release);
         if *first_era(ready) != era {
             return None;
@@ -56,7 +68,7 @@ impl Came {
         {
             era.rules.set(rule, value).expect("a release has values that there are");
         }
-        let budget = Budget { events: MOST_EVENTS, ..Budget::default() };
+        let budget = Budget { events, ..Budget::default() };
         let result = run_regardless_within(ready, &era, seed_of(ready, None), budget)?;
         let figures = &result.figures;
         let idle = figures.waited() + figures.leaderless() + figures.unread();
@@ -65,7 +77,10 @@ impl Came {
                 result.verdict.violates.len() as u64,
                 figures.lost,
                 figures.failed() + figures.unanswered + figures.never_sent,
-                figures.failed_polls.values().chain(figures.failed_commits.values()).sum(),
+                [&figures.failed_polls, &figures.failed_commits, &figures.failed_calls]
+                    .into_iter()
+                    .flat_map(BTreeMap::values)
+                    .sum(),
                 figures.not_read() + figures.read_again,
                 idle.0 / NOTICED.0,
             ],
@@ -101,6 +116,45 @@ fn otherwise(story: &str, upgrade: &Upgrade) -> Option<Otherwise> {
     };
     let ((old, before), (new, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
     (before.damage != after.damage).then_some(Otherwise { ready: [old, new], came: [before, after] })
+}
+
+/// What an upgrade does to a scenario of somebody's own.
+pub(crate) struct Effect {
+    /// Whether clients fare worse afterwards.
+    pub is_worse: bool,
+    /// The rules that make a difference, each alone.
+    pub rules: Vec<&'static str>,
+}
+
+/// That, for a scenario as it was read for both releases, which takes about so many events. None if clients fare alike.
+pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) -> Option<Effect> {
+    let events = MOST_EVENTS + 4 * events;
+    let damage = |ready, release, rules: &[&'static str], other| {
+        Some(Came::within(events, ready, release, rules, other)?.damage)
+    };
+    let (from, to) = (upgrade.from, upgrade.to);
+    let (before, after) = (damage(old, from, &[], to)?, damage(new, to, &[], from)?);
+    // Waits are last, and hang on moments: they count only where nothing else differs.
+    let kind = before.iter().zip(&after).position(|(before, after)| before != after)?;
+    let names: Vec<&'static str> = Rules::list().iter().map(|rule| rule.name).collect();
+    let changed = upgrade.changed(&names);
+    let is_as =
+        |damage: Option<Vec<u64>>, other: &[u64]| damage.is_some_and(|damage| damage[kind] == other[kind]);
+    let mut rules = alone(&changed, &|rules| is_as(damage(new, to, rules, from), &before));
+    if rules.is_empty() {
+        rules = alone(&changed, &|rules| is_as(damage(old, from, rules, to), &after));
+    }
+    Some(Effect { is_worse: after[kind] > before[kind], rules })
+}
+
+/// The rules with each of which it is so. Many are tried at once, by halves.
+fn alone(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
+    match rules {
+        [] => Vec::new(),
+        _ if !is_so(rules) => Vec::new(),
+        [one] => vec![one],
+        _ => rules.chunks(rules.len().div_ceil(2)).flat_map(|half| alone(half, is_so)).collect(),
+    }
 }
 
 /// For each change that a story shows, by its number: the story.

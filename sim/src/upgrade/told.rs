@@ -31,7 +31,15 @@ pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
         ),
     );
     page.say(0, "A flaw with a * cannot be seen here; `--format json` says why.");
-    for (fixes, title) in [(gone, "what ends"), (new, "what begins")] {
+    if from.has_zookeeper() && !to.has_zookeeper() {
+        page.say(0, &format!("{to} has no ZooKeeper: a cluster that uses it must move to KRaft first, in 3.9 at the latest."));
+    }
+    let (priced, gone): (Vec<&Fix>, Vec<&Fix>) = gone.iter().partition(|fix| fix.has_price());
+    if !priced.is_empty() {
+        page.heading("Changes that have a price: check them before you upgrade");
+        priced.iter().for_each(|fix| page.flaw(fix, story_of(fix, stories)));
+    }
+    for (fixes, title) in [(&gone, "what ends"), (new, "what begins")] {
         for (side, who) in [(Side::Broker, "Brokers"), (Side::Client, "Clients")] {
             let own: Vec<&Fix> = fixes.iter().copied().filter(|fix| fix.side == side).collect();
             if !own.is_empty() {
@@ -195,6 +203,7 @@ pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
                 "before": fix.before,
                 "after": fix.after,
                 "first_in": fix.first_in.iter().map(ToString::to_string).collect::<Vec<_>>(),
+                "has_a_price": fix.has_price(),
                 "simulated": here,
                 "why_not": why_not,
                 "rules": fix.rules(),

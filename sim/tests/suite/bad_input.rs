@@ -569,7 +569,7 @@ fn every_value_of_a_setting_has_its_row() {
     let row =
         |value: &str| said.lines().find(|line| line.starts_with(value)).expect("it has a row").to_owned();
     assert!(row("1 ").contains("loses 5 batches") && said.contains("as expected"), "{said}");
-    assert!(said.contains("\nacks  lost  unanswered  longest wait  longest no leader  written/s"), "{said}");
+    assert!(said.contains("\nacks  lost  unanswered  longest wait  longest no leader  written  "), "{said}");
     assert!(said.contains("The same in every row: failed 0"), "{said}");
     let cells =
         |value: &str| row(value).split_whitespace().skip(1).take(2).map(str::to_owned).collect::<Vec<_>>();

@@ -54,6 +54,7 @@ mod slow_link;
 mod strategies;
 mod tidy;
 mod timings;
+mod trust;
 mod upgrades;
 mod vectors;
 mod view;

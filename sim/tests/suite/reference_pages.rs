@@ -2,7 +2,7 @@
 //! (`docs/commands.md`), profiles (in `docs/exploring.md`), and the APIs that nodes speak (in `docs/fidelity.md`).
 
 use crate::pages;
-use kafka::era::{Era, RELEASES, Release, ReleaseRange};
+use kafka::era::{RELEASES, Release, ReleaseRange};
 use kafka::messages::ApiKey;
 use kafka::rules::quorum::left_out::{LEFT_OUT, LeftOut};
 use kafka::rules::{RuleInfo, Rules, Subject};
@@ -176,11 +176,9 @@ fn the_page_of_exploring_lists_every_profile() {
 
 #[test]
 fn the_page_of_fidelity_lists_every_api() {
-    let can_run = RELEASES.iter().copied().filter(|release| Era::of(*release).has_zookeeper());
-    let all: Vec<Release> = can_run.collect();
     let mut text = String::from("| key | API | since | versions |\n|---:|---|---|---|\n");
     for api in ApiKey::ALL.iter().filter(|api| api.key() >= 0) {
-        let mut known = all.iter().filter_map(|release| Some((release, api.newest_version(*release)?)));
+        let mut known = RELEASES.iter().filter_map(|release| Some((release, api.newest_version(*release)?)));
         let Some((since, first)) = known.next() else { continue };
         let last = known.next_back().map_or(first, |(_, last)| last);
         text += &format!("| {} | {} | {since} | {first} to {last} |\n", api.key(), api.name());

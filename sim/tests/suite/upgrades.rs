@@ -75,6 +75,12 @@ fn an_upgrade_names_what_changes_the_end_of_a_scenario() {
 }
 
 #[test]
+fn an_upgrade_names_what_changes_the_lot_of_clients_though_no_promise_is_broken() {
+    let text = said(&["eras", "2.6.3..3.9.2", "fixes/overslept-connection"]);
+    assert!(text.contains("Clients fare better in 3.9.2") && text.contains("KAFKA-9893"), "{text}");
+}
+
+#[test]
 fn two_releases_are_read_like_any_and_bad_ones_refused() {
     let lines = said(&["eras", "3.9..3.9.2"]);
     assert!(lines.contains("behaves as"), "{lines}");

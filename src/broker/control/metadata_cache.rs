@@ -43,7 +43,6 @@ impl MetadataCache {
         told.live = request.live_brokers;
         told.racks = request.racks;
         told.live.sort_unstable_by_key(|(broker, _)| *broker);
-        told.topic_ids.extend(request.topic_ids);
         for state in request.partitions {
             let (topic, number) = (state.partition.topic, state.partition.partition);
             if state.leader != LEADER_DURING_DELETE {
@@ -56,6 +55,8 @@ impl MetadataCache {
                 }
             }
         }
+        told.topic_ids
+            .extend(request.topic_ids.into_iter().filter(|(topic, _)| told.topics.contains_key(topic)));
     }
 
     /// Whether the controller has told of this partition.

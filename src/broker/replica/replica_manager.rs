@@ -383,7 +383,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// This broker follows `state.leader` from now on. The caller has checked epochs, and that it knows the leader. True if
+    /// This broker follows `state.leader` from now on. That may be nobody. The caller has checked epochs. True if
     /// the follower's fetcher must be started anew: the leader has changed, or the rule `same-leader` says so.
     ///
     /// # Errors

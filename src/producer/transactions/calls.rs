@@ -12,6 +12,7 @@ use crate::error::KafkaError;
 use crate::ids::TopicPartition;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
+use crate::producer::closing::Ending;
 use crate::time::Time;
 use std::collections::VecDeque;
 
@@ -26,6 +27,7 @@ pub(super) type Operation = u32;
 enum Next {
     Send(SendId, TopicPartition, Vec<ProducerRecord>),
     Call(TransactionCommand),
+    Close,
 }
 
 /// Where the application is.
@@ -221,6 +223,30 @@ impl Producer {
         }
     }
 
+    /// The application closes its producer, as soon as its last call has returned.
+    pub(in crate::producer) fn on_close_in_turn(&mut self) {
+        match &mut self.transactions {
+            Some(transactions) => transactions.calls.next.push_back(Next::Close),
+            None => self.close(),
+        }
+    }
+
+    /// It is closed, and has no batches any more: sees to its transaction.
+    pub(in crate::producer) fn end_before_closing(&mut self, env: &mut Env<'_>) -> Ending {
+        let Some(transactions) = self.transactions.as_mut().filter(|_| self.has_sender) else {
+            return Ending::Over;
+        };
+        let is_open = matches!(transactions.state, State::InTransaction | State::AbortableError);
+        let is_left = is_open || transactions.is_completing();
+        if !is_left || !env.decide(transactions.rules.closing_producer, |rule| rule.ends_transaction()) {
+            return Ending::Over;
+        }
+        match is_open && transactions.start(TransactionCommand::Abort).is_ok() {
+            true => Ending::Begun,
+            false => Ending::UnderWay,
+        }
+    }
+
     /// Whether the application has something to do and is in no call.
     pub(super) fn application_may_go_on(&self) -> bool {
         let Some(transactions) = self.transactions.as_ref().filter(|_| !self.hangs) else { return false };
@@ -228,7 +254,7 @@ impl Producer {
         calls.inside.is_none()
             && match calls.next.front() {
                 Some(Next::Send(..)) => true,
-                Some(Next::Call(_)) => self.blocked.is_empty(),
+                Some(Next::Call(_) | Next::Close) => self.blocked.is_empty(),
                 None => false,
             }
     }
@@ -241,7 +267,11 @@ impl Producer {
                     self.on_send(send, partition, records, env);
                     self.admit(env);
                 }
+                Some(Next::Call(command)) if self.is_closing => {
+                    tell(command.call(), Err(ClientError::IllegalState), env);
+                }
                 Some(Next::Call(command)) => self.call(command, env),
+                Some(Next::Close) => self.close(),
                 None => {}
             }
         }

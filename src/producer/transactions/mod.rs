@@ -17,7 +17,7 @@
 //! 5. With `transaction.version` 2 (KIP-890) leaders tell the coordinator of their partitions themselves, and every end brings a new
 //!    epoch. The level may rise between two transactions; only new producers notice that it was lowered.
 //!
-//! Left out: closing, which aborts from 2.3 on; two-phase commits (KIP-939). Kafka's producer speaks with a coordinator on the
+//! Left out: two-phase commits (KIP-939). Kafka's producer speaks with a coordinator on the
 //! connection that it also sends batches on; here on one of its own.
 
 mod answers;
@@ -32,6 +32,8 @@ use crate::command::ClientError;
 use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::ids::{CallId, TopicPartition};
+use crate::messages::ApiKey;
+use crate::messages::end_txn::BUMPS_EPOCH;
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use calls::Calls;
@@ -101,6 +103,8 @@ struct Level {
     now: i16,
     /// The highest that a broker has told it.
     told: i16,
+    /// Whether its release knows of levels at all: an older one goes on as with level 0, whatever the cluster has.
+    is_known: bool,
 }
 
 impl Level {
@@ -124,7 +128,10 @@ impl Transactions {
             is_started: false,
             needs_epoch: false,
             raises: false,
-            level: Level::default(),
+            level: Level {
+                is_known: ApiKey::EndTxn.newest_version(era.release) >= Some(BUMPS_EPOCH),
+                ..Level::default()
+            },
             calls: Calls::default(),
             requests: Requests::default(),
         }))
@@ -133,7 +140,9 @@ impl Transactions {
     /// A broker was connected to.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
         // A broker that has just started may not know the level yet. Kafka tells that by the epoch of the features.
-        self.level.told = self.level.told.max(transaction_version);
+        if self.level.is_known {
+            self.level.told = self.level.told.max(transaction_version);
+        }
     }
 
     /// Whether this call asks a coordinator, or for one.

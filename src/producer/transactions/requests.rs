@@ -224,12 +224,6 @@ impl Transactions {
 }
 
 impl Producer {
-    /// Whether a batch is neither acked nor failed.
-    fn has_batches(&self) -> bool {
-        self.accumulator.all().next().is_some()
-            || self.in_flight.iter().any(|request| request.batches().next().is_some())
-    }
-
     /// Asks the next thing, if nothing is in flight. Returns whether batches may be sent, and when to look again if not.
     pub(super) fn ask_next(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         loop {

@@ -2,6 +2,7 @@
 
 pub mod blocking_calls;
 pub mod busy_broker;
+pub mod closing_producer;
 pub mod compacted_topic;
 pub mod default_idempotence;
 pub mod earlier_error;

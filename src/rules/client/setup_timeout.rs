@@ -7,7 +7,7 @@ use crate::era::Release;
 rule! {
     /// When a client gives up an attempt to connect that nobody answers.
     SetupTimeout("setup-timeout", Clients) {
-        /// When the operating system does: here after ten seconds, on Linux after about two minutes.
+        /// When the operating system does, after about two minutes.
         OfSystem("of-system", "before KIP-601", [(Release::FIRST, Release::new(2, 7, 0))]),
         /// After `socket.connection.setup.timeout.ms`. An idle producer notices that only after `request.timeout.ms`.
         Overslept("overslept", "KAFKA-9893", [(Release::new(2, 7, 0), Release::new(3, 0, 1))]),

@@ -1,4 +1,7 @@
 //! When the old process of a broker keeps its new process from registering.
+//!
+//! KAFKA-19047 (a broker that is back during its controlled shutdown need not wait) makes no value: `registerBroker` of 4.1.0, for which
+//! it is listed, refuses as that of 4.0.0 does.
 
 use crate::era::Release;
 

@@ -37,7 +37,8 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
 
 /// All that a step can be held against: the other steps, those of triggers too, and who there is.
 pub struct Whole<'a> {
-    scenario: &'a Scenario,
+    /// The scenario.
+    pub scenario: &'a Scenario,
     /// The names of the scenario.
     pub names: &'a Names,
     /// The eras of the verdicts.

@@ -91,13 +91,33 @@ pub fn check(
             ClientKind::Producer => (ConfigKind::Producer, ProducerConfig::new(&era, &settings).map(drop)),
             ClientKind::Consumer => (ConfigKind::Consumer, ConsumerConfig::new(&era, &settings).map(drop)),
         };
-        result.map_err(|error| {
-            let shared = scenario.cluster.consumers.settings.get(&error.name).is_some();
+        let place = |name: &str| {
+            let shared = scenario.cluster.consumers.settings.get(name).is_some();
             let is_own = scenario.cluster.clients.get(&client.name);
-            let is_own = is_own.is_some_and(|spec| spec.settings.get(&error.name).is_some());
-            check.found(kind, &era, &error, if shared && !is_own { &of_all } else { &own })
-        })?;
+            let is_own = is_own.is_some_and(|spec| spec.settings.get(name).is_some());
+            if shared && !is_own { &of_all } else { &own }
+        };
+        result.map_err(|error| check.found(kind, &era, &error, place(&error.name)))?;
+        left_out(&client.spec.settings).map_err(|(name, problem)| (place(name).key(name), problem))?;
         check.note_unused(kind, &era, client.spec.settings.names());
+    }
+    Ok(())
+}
+
+/// Settings of clients that ask for a protocol which is not built: name, value, the protocol, and the value that runs.
+const LEFT_OUT: [(&str, &str, &str, &str); 2] = [
+    ("group.protocol", "consumer", "the group protocol of KIP-848", "classic"),
+    ("transaction.two.phase.commit.enable", "true", "two-phase commit (KIP-939)", "false"),
+];
+
+/// A run with another protocol than the one that was asked for would say nothing about it.
+fn left_out(settings: &Table<Setting>) -> Result<(), (&'static str, Problem)> {
+    for (name, value, protocol, other) in LEFT_OUT {
+        if settings.get(name).is_some_and(|Setting(given)| given.trim().eq_ignore_ascii_case(value)) {
+            let problem =
+                Problem::new(format!("`{name}={value}` asks for {protocol}, which Trial does not have"));
+            return Err((name, problem.help(format!("expected `{other}`"))));
+        }
     }
     Ok(())
 }

@@ -184,6 +184,7 @@ impl Fork {
             listed: fork.listed,
             orders: fork.orders,
             in_vain: None,
+            may_miss: false,
             not_reached: Vec::new(),
             triggers: fork.triggers,
             quiet,

@@ -10,7 +10,8 @@
 //! Nobody asks in a plan that was drawn, nor in a run that is lenient.
 
 use super::operate::Order;
-use super::{At, Runner, Stop, Trigger, Unmet};
+use super::watch::asks_for_illegal_state;
+use super::{At, Runner, Stop, Trigger, Unmet, any_condition};
 use crate::scenario::file::{Scenario, Ties};
 use crate::scenario::source::Path;
 use crate::scenario::step::Step;
@@ -18,7 +19,7 @@ use crate::scenario::words::Span;
 use crate::trace::recorder::Voice;
 use crate::world::MessageRuleId;
 use crate::world::nodes::Status;
-use kafka::command::Delivery;
+use kafka::command::{ClientError, Delivery, TransactionCall};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 
@@ -27,6 +28,8 @@ use kafka::time::Time;
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
+    /// Calls about transactions that have not returned, oldest first: whose, which, and the step if something has to come of it.
+    calls: Vec<(NodeId, TransactionCall, Option<(Path, &'static str)>)>,
     /// How many times links were watched.
     watches: u32,
 }
@@ -59,6 +62,8 @@ pub(in crate::scenario) enum Needs {
     Links(u32, Vec<(NodeId, NodeId)>),
     /// That one of these applications works on a record.
     Work(Vec<NodeId>),
+    /// That one of these applications is given a record.
+    Input(Vec<NodeId>),
     /// What cannot be any more: this process was gone too soon.
     Gone(NodeId),
 }
@@ -94,6 +99,7 @@ impl Miss {
 impl InVain {
     /// A process stops running; perhaps its memory goes, too.
     pub fn stops(&mut self, node: NodeId, now: Time, with_memory: bool) {
+        self.calls.retain(|(by, ..)| !with_memory || *by != node);
         self.open.retain_mut(|open| {
             let is_disks = matches!(open.needs, Needs::Disk(of, _) if of == node);
             if !is_disks && ![Needs::Process(node), Needs::Machine(node)].contains(&open.needs) {
@@ -123,8 +129,24 @@ impl InVain {
 
     /// Takes what an application was told.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
-        if matches!(delivery, Delivery::Worked(_)) {
-            self.open.retain(|open| !matches!(&open.needs, Needs::Work(nodes) if nodes.contains(&node)));
+        match delivery {
+            Delivery::Worked(_) => {
+                self.open.retain(|open| !matches!(&open.needs, Needs::Work(nodes) if nodes.contains(&node)));
+            }
+            Delivery::Polled { batches, .. } if !batches.is_empty() => {
+                self.open.retain(|open| !matches!(&open.needs, Needs::Input(nodes) if nodes.contains(&node)));
+            }
+            Delivery::Transaction { call, result } => {
+                let made = self.calls.iter().position(|(by, own, _)| (*by, own) == (node, call));
+                if let Some((.., Some((path, verb)))) = made.map(|place| self.calls.remove(place))
+                    && *result == Err(ClientError::IllegalState)
+                {
+                    let why =
+                        "the producer threw IllegalStateException, since the call does not fit its state";
+                    self.missed.push(Miss::new(&path, verb, why));
+                }
+            }
+            _ => {}
         }
     }
 }
@@ -219,7 +241,15 @@ impl Runner<'_> {
                 network.links.is_silent(*watch).then(|| "nobody sent anything there meanwhile".to_owned())
             }
             Needs::Work(_) => Some("nobody worked on a record after it".to_owned()),
+            Needs::Input(_) => Some("no instance was given a record".to_owned()),
         }
+    }
+
+    /// A step makes a call about transactions. It has to fit the state of the producer, unless the file is about what it throws then.
+    pub(in crate::scenario) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
+        let Some(in_vain) = &mut self.in_vain else { return };
+        let is_meant = self.may_miss || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
+        in_vain.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 
     /// Nothing came of a step.
@@ -266,6 +296,9 @@ impl Runner<'_> {
             (Some(_), _) => {
                 let after = when.after.unwrap_or(Span(kafka::time::Micros::ZERO));
                 format!("the run ended before it was {after} after {condition}")
+            }
+            (None, Some(within)) if self.world.now() < trigger.until => {
+                format!("the run ended before {within} were over, and it was never so: {condition}")
             }
             (None, Some(within)) => {
                 let text = format!("This was not so within {within}, and nothing is done: {condition}.");

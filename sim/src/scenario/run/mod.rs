@@ -251,6 +251,8 @@ pub(in crate::scenario) struct Runner<'a> {
     pub orders: VecDeque<Order>,
     /// What has come of the steps, if anybody asks.
     pub in_vain: Option<InVain>,
+    /// Whether the step that is carried out need not come to anything.
+    may_miss: bool,
     /// Every reason for which the run has not reached what its file is about.
     not_reached: Vec<Unmet>,
     triggers: Triggers,
@@ -307,6 +309,7 @@ impl<'a> Runner<'a> {
             listed: Vec::new(),
             orders: VecDeque::new(),
             in_vain: (!may_miss(ready.scenario())).then(InVain::default),
+            may_miss: false,
             not_reached: Vec::new(),
             triggers: Triggers::default(),
             quiet: any_condition(&ready.scenario().steps, &asks_for_quiet).then(Fingerprint::default),
@@ -354,6 +357,7 @@ impl<'a> Runner<'a> {
         if let Step::MayMiss(step) = step {
             return self.attempt_perhaps(step, path, in_trigger);
         }
+        self.may_miss = false;
         let acts = self.look_before(step, &path);
         let at = At::new(step, &path, in_trigger);
         let result = step.act(self, &at);
@@ -373,7 +377,9 @@ impl<'a> Runner<'a> {
 
     /// Carries out a step of which nothing need come. If it cannot be, the story says so and goes on.
     fn attempt_perhaps(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
+        self.may_miss = true;
         let result = step.act(self, &At::new(step, &path, in_trigger));
+        self.may_miss = false;
         self.waits_until = None;
         match (step, self.triggers.waiting.last_mut(), self.orders.back_mut()) {
             (Step::When(_), Some(trigger), _) => trigger.may_miss = true,

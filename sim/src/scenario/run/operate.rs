@@ -23,12 +23,47 @@ pub enum Order {
         verb: &'static str,
         /// Kafka's error with which he must be refused.
         refused: Option<String>,
+        /// What he must be shown, if he lists something.
+        lists: Option<Listing>,
     },
     /// Nobody wants to know any more.
     GivenUp,
 }
 
+/// What a tool has to list.
+#[derive(Clone, Debug)]
+pub struct Listing {
+    /// That, in words.
+    wanted: String,
+    /// What it has listed last, likewise.
+    listed: fn(&Runner<'_>) -> String,
+}
+
+impl Listing {
+    fn difference(&self, runner: &Runner<'_>) -> Option<String> {
+        let (wanted, is) = (&self.wanted, (self.listed)(runner));
+        (is != *wanted).then(|| format!("the tool was to list {wanted}, and listed {is}"))
+    }
+}
+
 impl Runner<'_> {
+    /// An operator has a tool list something, which has to be `wanted`.
+    pub fn order_list(
+        &mut self,
+        (text, command): (&str, Command),
+        wanted: String,
+        listed: fn(&Runner<'_>) -> String,
+        at: &At<'_>,
+    ) -> Result<(), Stop> {
+        self.order(text, command, None, at)?;
+        let listing = Listing { wanted, listed };
+        if let Some(Order::ByTheWay { lists, .. }) = self.orders.back_mut().filter(|_| at.in_trigger) {
+            *lists = Some(listing);
+            return Ok(());
+        }
+        listing.difference(self).map_or(Ok(()), |what| Err(self.unmet(what, &[], at.step)))
+    }
+
     /// An operator uses a tool, which has to do it, or to refuse it with this error.
     pub fn order(
         &mut self,
@@ -40,7 +75,7 @@ impl Runner<'_> {
         self.heading(text);
         if at.in_trigger {
             let (path, refused) = (at.step.clone(), refused.map(str::to_owned));
-            self.orders.push_back(Order::ByTheWay { path, verb: at.verb, refused });
+            self.orders.push_back(Order::ByTheWay { path, verb: at.verb, refused, lists: None });
             self.world.command(self.operator, command);
             return Ok(());
         }
@@ -97,9 +132,12 @@ impl Runner<'_> {
         match self.orders.pop_front() {
             Some(Order::Awaited) | None => self.operator_said = Some(outcome.clone()),
             Some(Order::GivenUp) => {}
-            Some(Order::ByTheWay { path, verb, refused }) => {
+            Some(Order::ByTheWay { path, verb, refused, lists }) => {
                 let why = match (outcome, refused) {
-                    (Ok(()), None) => return,
+                    (Ok(()), None) => match lists.and_then(|listing| listing.difference(self)) {
+                        Some(why) => why,
+                        None => return,
+                    },
                     (Err(is), Some(error)) if is.error.newest_name() == error => return,
                     (Ok(()), Some(error)) => format!("it was to be refused with {error}, and was done"),
                     (Err(is), _) => format!("refused with {}: {}", is.error.newest_name(), is.message),

@@ -80,6 +80,14 @@ pub fn asks_for_reads(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Read(_) | Condition::Results(_) | Condition::Told(_)))
 }
 
+/// Whether a condition asks for a call that came in the wrong state.
+pub fn asks_for_illegal_state(condition: &Condition) -> bool {
+    asks(
+        condition,
+        |one| matches!(one, Condition::Told(told) if told.error.as_deref() == Some("IllegalStateException")),
+    )
+}
+
 /// Whether a condition asks for a metric.
 pub fn asks_for_metrics(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Metric(_)))

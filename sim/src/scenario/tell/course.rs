@@ -232,6 +232,7 @@ const CHAPTERS: &[Chapter] = &[
             "all-or-nothing",
             "done-but-not-yet",
             "clock-decides",
+            "closed-in-the-middle",
             "coordinator-dies",
             "failed-and-committed",
             "one-result-each",
@@ -380,7 +381,14 @@ const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "regressions",
         about: "what random runs have shown, and what once looked like a flaw of Kafka",
-        order: &["deleted-and-back", "last-words", "moved-away-and-back", "move-that-nobody-reads"],
+        order: &[
+            "deleted-and-back",
+            "last-words",
+            "moved-away-and-back",
+            "move-that-nobody-reads",
+            "leader-of-nothing",
+            "producer-of-yesterday",
+        ],
     },
 ];
 

@@ -102,7 +102,7 @@ fn telling(
 
 /// What a run came to: what is lost, what clients did not get, what is violated, and whether its end was reached.
 pub fn in_full(result: &RunResult) -> String {
-    summed_up(result, result.figures.damage())
+    summed_up(result, [result.figures.damage(), result.figures.left_over()].concat())
 }
 
 /// The verdict of a run, and whether its end was reached.

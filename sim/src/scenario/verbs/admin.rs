@@ -17,6 +17,8 @@ use kafka::command::Command;
 use kafka::config::{Reconfiguration, reconfiguration};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
+use kafka::metadata::fields::ConfigResourceType;
+use kafka::metadata::image::MetadataImage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -98,21 +100,23 @@ impl Verb<Vec<Partition>> for verb::ListReassignments {
     fn act(of: &Vec<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let mut wanted: Vec<TopicPartition> = of.iter().map(|partition| partition.0).collect();
         wanted.sort_unstable();
-        run.order("list reassignments", Command::ListReassignments, None, at)?;
-        if at.in_trigger {
-            return Ok(());
-        }
-        let is: Vec<TopicPartition> = run.listed.iter().map(|one| one.partition).collect();
-        if is == wanted {
-            return Ok(());
-        }
-        let list = |all: &[TopicPartition]| match all {
-            [] => "no partition".to_owned(),
-            all => all.iter().map(TopicPartition::to_string).collect::<Vec<_>>().join(", "),
-        };
-        let what = format!("the tool was to list {}, and listed {}", list(&wanted), list(&is));
-        Err(run.unmet(what, &[], at.step))
+        let listed =
+            |run: &Runner<'_>| in_words(&run.listed.iter().map(|one| one.partition).collect::<Vec<_>>());
+        run.order_list(("list reassignments", Command::ListReassignments), in_words(&wanted), listed, at)
     }
+}
+
+fn in_words(all: &[TopicPartition]) -> String {
+    match all {
+        [] => "no partition".to_owned(),
+        all => all.iter().map(TopicPartition::to_string).collect::<Vec<_>>().join(", "),
+    }
+}
+
+/// The metadata that the active controller has committed.
+pub(super) fn committed<'a>(run: &'a Runner<'_>) -> Option<&'a MetadataImage> {
+    let nodes = &run.world.nodes;
+    Some(nodes.quorum_controller(nodes.active_controller()?.0)?.0.committed())
 }
 
 impl Verb<SetBroker> for verb::SetBroker {
@@ -150,6 +154,19 @@ impl Verb<SetBroker> for verb::SetBroker {
         let given =
             given.filter_map(|(name, value)| Some((name.clone(), value.clone()?.0))).collect::<Vec<_>>();
         topics.of_brokers(&given, &path.key("settings"))
+    }
+
+    fn idle(set: &SetBroker, run: &Runner<'_>) -> Option<String> {
+        let whose = match &set.broker {
+            None => String::new(),
+            Some(role) => run.look().broker_id(run.who(role)?)?.to_string(),
+        };
+        let known = committed(run)?.configs.get(&(ConfigResourceType::Broker, whose.as_str().into()));
+        let has = |(name, value): &(String, Option<Setting>)| {
+            let is = known.and_then(|known| known.get(name.as_str()));
+            is.map(|is| &**is) == value.as_ref().map(|Setting(value)| value.as_str())
+        };
+        (set.refused.is_none() && set.settings.0.iter().all(has)).then(|| "that is set already".to_owned())
     }
 
     fn act(set: &SetBroker, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -5,7 +5,7 @@ use crate::scenario::check::effects::{ALLOW, Whole};
 use crate::scenario::check::members::{member, members};
 use crate::scenario::check::mentions::{partition_at, partitions, topic};
 use crate::scenario::groups::{CommitsWord, in_words, processing};
-use crate::scenario::names::Names;
+use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::{Problem, list};
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
 use crate::scenario::source::{Found, Path};
@@ -107,7 +107,10 @@ fn who<'a>(by: &Many<String>, one: &'a str, several: &'a str) -> String {
 
 /// Whether these consumers are in their group at some time.
 fn subscribe_once(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
-    let stranger = by.0.iter().enumerate().find(|(_, name)| !whole.subscribers.contains(name.as_str()));
+    let stranger =
+        by.0.iter()
+            .enumerate()
+            .find(|(_, name)| !is_producer(name) && !whole.subscribers.contains(name.as_str()));
     let Some((index, name)) = stranger else { return Ok(()) };
     let problem = Problem::new(format!("{name} never subscribes, so that it is in no group"));
     let help =
@@ -414,21 +417,32 @@ impl Verb<Many<String>> for verb::Jstack {
     }
 }
 
-/// Members leave their group.
+/// Members leave their group; producers are closed.
 fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
     let nodes = run.running(&by.0, &at.argument)?;
     let verb = if *command == MemberCommand::Close { "close" } else { "unsubscribe" };
     run.heading(&format!("{verb} {}", by.0.join(", ")));
     for node in nodes {
+        if is_producer(run.world.nodes.name(node)) {
+            run.world.command(node, Command::ShutDown);
+            continue;
+        }
         run.applications.subscribed.remove(&node);
         run.tell(node, command.clone());
     }
     Ok(())
 }
 
+fn is_producer(name: &str) -> bool {
+    ClientKind::of(name) == Some(ClientKind::Producer)
+}
+
 impl Verb<Many<String>> for verb::Close {
     fn check(by: &Many<String>, names: &Names, path: &Path) -> Result<(), Found> {
-        members(names, by, path)
+        by.0.iter().enumerate().try_for_each(|(index, name)| match is_producer(name) {
+            true => names.declared(name, ClientKind::Producer, &path.index(index)).map(drop),
+            false => member(names, name, &path.index(index)),
+        })
     }
 
     fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
@@ -436,7 +450,9 @@ impl Verb<Many<String>> for verb::Close {
     }
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
-        let is_out = |node: &NodeId| !run.applications.subscribed.contains_key(node);
+        let is_out = |node: &NodeId| {
+            !is_producer(run.world.nodes.name(*node)) && !run.applications.subscribed.contains_key(node)
+        };
         idle(run, by, is_out, "has subscribed to nothing")
     }
 

@@ -3,6 +3,7 @@
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
 use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::eras::has_quorum;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
@@ -13,6 +14,7 @@ use crate::scenario::words::{Role, Span};
 use crate::world::{MessageFate, MessageMatch, MessageRuleId, Side};
 use kafka::era::RELEASES;
 use kafka::messages::ApiKey;
+use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -104,14 +106,24 @@ impl Messages {
     /// Whether any release of a run knows this request.
     fn effect(&self, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
         let Some(api) = self.api.as_deref().and_then(ApiKey::called) else { return Ok(()) };
+        if api == ApiKey::BrokerHeartbeat && !whole.eras.iter().any(|era| has_quorum(whole.scenario, era)) {
+            let problem = Problem::new(
+                "brokers send heartbeats to a quorum of controllers, and this cluster has ZooKeeper",
+            );
+            let help = "there a broker has a session: `cut` it off from `zookeeper`. `fence` works in both";
+            return Err((path.key("api"), problem.help(help).help(ALLOW)));
+        }
         let has = |era| whole.releases(era).any(|release| api.newest_version(release).is_some());
         // Where eras part, a guard may be for some of them.
         let (false, Some(era)) = (whole.eras.iter().any(has), whole.eras.first()) else { return Ok(()) };
         let problem = Problem::new(format!("Kafka {era} has no {}: there nothing matches", api.name()));
-        let since = RELEASES.iter().find(|release| api.newest_version(**release).is_some());
-        let problem = match since {
-            Some(since) => problem.help(format!("it is there from {since} on")),
-            None => problem,
+        let mut with_it = RELEASES.iter().filter(|release| api.newest_version(**release).is_some());
+        let problem = match (with_it.next(), with_it.next_back()) {
+            (Some(since), Some(last)) if Some(last) != RELEASES.last() => {
+                problem.help(format!("it is there from {since} to {last}"))
+            }
+            (Some(since), _) => problem.help(format!("it is there from {since} on")),
+            (None, _) => problem,
         };
         Err((path.key("api"), problem.help(ALLOW)))
     }
@@ -202,6 +214,9 @@ impl Verb<Delay> for verb::Delay {
     }
 
     fn effect(delay: &Delay, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+        if delay.by.0 == Micros::ZERO {
+            return Err((path.key("by"), Problem::new("a delay of no time changes nothing").help(ALLOW)));
+        }
         delay.messages().effect(whole, path)
     }
 

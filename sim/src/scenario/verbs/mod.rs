@@ -271,7 +271,8 @@ verbs! {
     Seek(Seek) = "seek", Application;
     /// The story shows what the threads of consumers in groups do at this moment, as `jstack` would.
     Jstack(Many<String>) = "jstack", Application;
-    /// Consumers in groups are closed: they leave.
+    /// Clients are closed in order. A consumer leaves its group. A producer sends what it has, and its process ends; from 2.3 on it
+    /// aborts an open transaction.
     Close(Many<String>) = "close", Fault;
     /// Consumers in groups leave without a commit, and read nothing until they subscribe again.
     Unsubscribe(Many<String>) = "unsubscribe", Fault;

@@ -54,6 +54,15 @@ impl Verb<Role> for verb::Pause {
         role(names, whom, Whom::Nodes, path)
     }
 
+    fn exists(whom: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
+        match whom {
+            Role::Node(name) if name == "zookeeper" => {
+                needs_zookeeper(cluster, "pause the controllers of the quorum: {\"pause\": \"controller\"}")
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
         run.who(whom).into_iter().for_each(|node| earlier.stops(node, run.world.now(), false));
     }

@@ -136,6 +136,13 @@ impl Verb<SetFeature> for verb::SetFeature {
         needs_quorum(cluster, "set `inter.broker.protocol.version` and restart: {\"restart\": ...}")
     }
 
+    fn idle(set: &SetFeature, run: &Runner<'_>) -> Option<String> {
+        let is = super::admin::committed(run)?.features.get(set.feature.as_str()).copied();
+        let is_so =
+            set.refused.is_none() && is.is_some() && is == features::parse(&set.feature, &set.level.0);
+        is_so.then(|| format!("{} is {} already", set.feature, set.level.0))
+    }
+
     fn act(set: &SetFeature, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let level = features::parse(&set.feature, &set.level.0).expect("it was checked");
         let (upgrade_type, word) = match set.way {

@@ -35,13 +35,11 @@ impl Verb<Table<TransactionStateWord>> for verb::ListTransactions {
     }
 
     fn act(ids: &Table<TransactionStateWord>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        run.order("list transactions", Command::ListTransactions, None, at)?;
         let wanted = in_words(ids.0.iter().map(|(id, state)| (id.as_str(), state.value())));
-        let is = in_words(run.applications.listed.iter().map(|one| (&*one.transactional_id, one.state)));
-        if at.in_trigger || is == wanted {
-            return Ok(());
-        }
-        Err(run.unmet(format!("the tool was to list {wanted}, and listed {is}"), &[], at.step))
+        let listed = |run: &Runner<'_>| {
+            in_words(run.applications.listed.iter().map(|one| (&*one.transactional_id, one.state)))
+        };
+        run.order_list(("list transactions", Command::ListTransactions), wanted, listed, at)
     }
 }
 

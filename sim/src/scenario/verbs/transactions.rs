@@ -75,14 +75,16 @@ fn all_transactional(names: &Names, by: &Many<String>, path: &Path) -> Result<()
 enum Turn {
     Inits,
     Begins,
-    Ends,
+    Commits,
+    Aborts,
 }
 
 fn turn(step: &Step, name: &str) -> Option<Turn> {
     let (turn, by) = match step.bare() {
         Step::Init(by) => (Turn::Inits, by),
         Step::Begin(by) => (Turn::Begins, by),
-        Step::Commit(by) | Step::Abort(by) => (Turn::Ends, by),
+        Step::Commit(by) => (Turn::Commits, by),
+        Step::Abort(by) => (Turn::Aborts, by),
         _ => return None,
     };
     by.0.iter().any(|one| one == name).then_some(turn)
@@ -97,6 +99,7 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
     let is_here = |of: &Path| path.segments().starts_with(of.segments());
     let here = whole.steps.iter().rposition(|(_, of)| is_here(of)).unwrap_or(whole.steps.len());
     let any_time = in_trigger(&whole.steps[here].1);
+    let ends = matches!(turn(whole.steps[here].0, name), Some(Turn::Commits | Turn::Aborts));
     let before = if any_time { &whole.steps[..] } else { &whole.steps[..here] };
     let (mut is_so, mut perhaps) = (false, false);
     for (step, of) in before {
@@ -105,7 +108,9 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
                 is_so = true;
                 perhaps |= any_time || in_trigger(of);
             }
-            Some(Turn::Ends) if wanted == Turn::Begins && !in_trigger(of) => is_so = false,
+            // A commit may throw: then it is made again, or the transaction is aborted.
+            Some(Turn::Commits) if ends => {}
+            Some(Turn::Commits | Turn::Aborts) if wanted == Turn::Begins && !in_trigger(of) => is_so = false,
             _ => {}
         }
     }
@@ -148,6 +153,7 @@ fn call(
     run.heading(&format!("{} {}", by.0.join(", "), if nodes.len() == 1 { one } else { several }));
     for node in nodes {
         run.sends.calls.made(node, command.call());
+        run.calls(node, command.call(), at);
         run.world.command(node, Command::Transaction(command.clone()));
     }
     Ok(())
@@ -248,6 +254,12 @@ impl Verb<SendOffsets> for verb::SendOffsets {
         in_transaction(whole, &sent.by, path)
     }
 
+    fn idle(sent: &SendOffsets, run: &Runner<'_>) -> Option<String> {
+        let (_, offsets) = sent.offsets(run)?;
+        let consumer = sent.of.as_ref().filter(|_| offsets.is_empty())?;
+        Some(format!("{consumer} has no position in any partition"))
+    }
+
     fn act(sent: &SendOffsets, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let clients: Vec<String> = std::iter::once(&sent.by).chain(&sent.of).cloned().collect();
         run.running(&clients, &at.argument)?;
@@ -332,7 +344,8 @@ impl Verb<Transform> for verb::Transform {
     }
 
     fn needs(transform: &Transform, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        run.world.nodes.find(&transform.by.0.first()?.1).map(Needs::Process)
+        let consumers = transform.by.0.iter().filter_map(|(consumer, _)| run.world.nodes.find(consumer));
+        Some(Needs::Input(consumers.collect()))
     }
 }
 
@@ -366,6 +379,11 @@ mod tests {
             let problem = refused(steps);
             assert!(problem.contains("in no transaction here") && problem.contains("`begin`"), "{problem}");
         }
+        assert_eq!(
+            refused(&[INIT, BEGIN, &m1, COMMIT, r#"{ "abort": "producer-1" }"#]),
+            "",
+            "the commit may throw"
+        );
         assert!(refused(&[BEGIN]).contains("before its `init`"));
         let perhaps = format!(r#"{{ "when": {{ "acked": "m2", "do": [{BEGIN}] }} }}"#);
         let other = m2.replace("\"to\"", "\"by\": \"producer-2\", \"to\"");

@@ -4,7 +4,7 @@
 //! leaders in between are never seen. So a client can hear of a leader that has not heard of it itself.
 
 use super::KRaftControl;
-use crate::broker::data_plane::{ConfigRepository, DataPlane};
+use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
 use crate::broker::metadata_cache::LEADER_DURING_DELETE;
 use crate::config::{Reconfiguration, TopicConfig, reconfiguration};
 use crate::era::Era;
@@ -189,7 +189,8 @@ impl KRaftControl {
         let gains = starts || to_lead.iter().chain(&to_follow).any(is_new);
         if !to_lead.is_empty() || !to_follow.is_empty() {
             data.reload_transactions(&to_lead, env);
-            data.take_roles(&to_lead, &to_follow, &self.configs, env);
+            let registered = |id: BrokerId| self.image.brokers.get(&id).map(|broker| broker.node);
+            data.take_roles(&to_lead, &to_follow, Leaders::Registered(&registered), &self.configs, env);
             for state in to_lead.iter().chain(&to_follow) {
                 data.replicas.assign_topic_id(
                     state.partition,
@@ -249,7 +250,8 @@ impl KRaftControl {
             controller,
             controller_epoch: self.obeyed_controller(),
             broker_epoch: None,
-            partitions: states.iter().cloned().chain(gone).collect(),
+            // A topic may have been deleted and made again since the last time.
+            partitions: gone.chain(states.iter().cloned()).collect(),
             topic_ids: self.topic_ids_of(states),
             live_brokers: live,
             racks: unfenced.filter_map(|(id, broker)| Some((*id, broker.rack.clone()?))).collect(),

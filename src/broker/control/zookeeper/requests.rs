@@ -18,7 +18,7 @@
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
-use crate::broker::data_plane::DataPlane;
+use crate::broker::data_plane::{DataPlane, Leaders};
 use crate::broker::metadata_cache::LEADER_DURING_DELETE;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicPartition};
@@ -248,7 +248,7 @@ impl ZooKeeperControl {
             to_lead.retain(|state| !fails(state));
             to_follow.retain(|state| !fails(state));
         }
-        let failed = data.take_roles(&to_lead, &to_follow, &*self.configs, env);
+        let failed = data.take_roles(&to_lead, &to_follow, Leaders::Alive, &*self.configs, env);
         for (partition, error) in failed {
             if let Some(answer) = answers.iter_mut().find(|(answered, _)| *answered == partition) {
                 answer.1 = Some(error);

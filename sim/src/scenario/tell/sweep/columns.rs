@@ -107,7 +107,7 @@ impl Column {
 }
 
 /// All of them, in their order.
-pub(super) const COLUMNS: [Column; 19] = [
+pub(super) const COLUMNS: [Column; 23] = [
     damage("lost", "records_lost", |came| Some(came.figures.lost)),
     damage("failed", "records_failed", |came| Some(came.figures.failed())),
     damage("unanswered", "records_unanswered", |came| {
@@ -120,11 +120,18 @@ pub(super) const COLUMNS: [Column; 19] = [
     damage("longest no leader", "longest_leaderless_us", |came| Some(came.figures.leaderless().0))
         .time()
         .means("of any partition, without a break"),
-    damage("written/s", "written_per_second", |came| {
-        Some(a_second(came.figures.really_written(), came.lasted))
-    })
-    .rate()
-    .gain(),
+    damage("written", "records_that_count", |came| Some(came.figures.committed()))
+        .gain()
+        .means("records, without those of aborted and open transactions"),
+    trouble("aborted", "records_aborted", |came| Some(came.figures.aborted)),
+    trouble("open", "records_in_open_transactions", |came| Some(came.figures.open))
+        .means("records in transactions that have no end"),
+    trouble("calls threw", "transaction_calls_failed", |came| Some(came.figures.failed_calls.values().sum()))
+        .means("calls about transactions"),
+    detail("written/s", "written_per_second", |came| Some(a_second(came.figures.committed(), came.lasted)))
+        .rate()
+        .gain()
+        .means("over the whole story, however long it has waited"),
     detail("longest below min ISR", "longest_below_min_isr_us", |came| Some(came.figures.below_min_isr().0))
         .time()
         .means("a partition had fewer in-sync replicas than min.insync.replicas"),

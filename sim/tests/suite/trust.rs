@@ -1,0 +1,96 @@
+//! A run that has not done what its file says is not as written, and the line that sums a run up names what went wrong.
+
+use serde_json::{Value, json};
+use std::process::Command;
+
+/// The exit code and all that is printed of these steps in 4.1, where `producer-1` has a transactional id.
+fn run(steps: &Value) -> (Option<i32>, String) {
+    let scenario = json!({
+        "title": "t",
+        "cluster": {
+            "brokers": 3,
+            "topics": { "pay": { "assignment": [[0, 1]] } },
+            "settings": { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1 },
+            "clients": { "producer-1": { "transactional.id": "shop", "transaction.timeout.ms": 20000 } }
+        },
+        "steps": steps,
+        "verdicts": { "4.1": "holds" }
+    });
+    let directory = tempfile::tempdir().expect("a directory");
+    std::fs::write(directory.path().join("x.json"), scenario.to_string()).expect("it is written");
+    let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
+    trial.args(["run", "x.json"]).current_dir(directory.path()).env("NO_COLOR", "1");
+    let output = trial.output().expect("it starts");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.code(), text.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+/// A transaction with two records, and then these steps.
+fn in_transaction(then: &Value) -> Value {
+    let begun = json!([
+        { "init": "producer-1" },
+        { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
+        { "begin": "producer-1" },
+        { "produce": { "to": "pay-0", "values": ["a", "b"], "by": "producer-1" } },
+        { "run_until": { "acked": ["a", "b"] } }
+    ]);
+    [&begun, then].into_iter().flat_map(|steps| steps.as_array().expect("steps").clone()).collect()
+}
+
+#[test]
+fn the_last_line_names_what_a_run_leaves_behind() {
+    let commit = json!({ "commit": "producer-1" });
+    for (steps, expected) in [
+        (in_transaction(&json!([commit, { "run_for": "2s" }])), "4.1.2 no promise was broken"),
+        (in_transaction(&json!([{ "run_for": "2s" }])), "4.1.2 2 records in OPEN transactions;"),
+        (
+            in_transaction(&json!([{ "run_for": "1m" }, commit, { "run_for": "2s" }])),
+            "4.1.2 1 call THREW (commitTransaction: ",
+        ),
+        (
+            json!([{ "kill": "broker-0" }, { "kill": "broker-1" }, { "run_for": "1m" }]),
+            "4.1.2 pay-0 ends WITHOUT A LEADER;",
+        ),
+    ] {
+        let (code, said) = run(&steps);
+        assert!(code == Some(0) && said.contains(expected), "{code:?}, without `{expected}`: {said}");
+    }
+}
+
+#[test]
+fn a_step_that_came_to_nothing_is_not_reached() {
+    let wait = json!({ "run_for": "5s" });
+    for (steps, expected) in [
+        (
+            in_transaction(&json!([
+                { "kill": "producer-1" }, { "restart": "producer-1" }, { "commit": "producer-1" }, wait
+            ])),
+            "the call does not fit its state",
+        ),
+        (
+            in_transaction(&json!([
+                { "when": { "alive": "broker-0", "do": [{ "list_transactions": { "shop": "CompleteAbort" } }] } },
+                wait
+            ])),
+            "listed shop as Ongoing",
+        ),
+        (
+            json!([
+                { "when": { "not": { "alive": "broker-0" }, "within": "1h", "do": [{ "kill": "broker-1" }] } },
+                wait
+            ]),
+            "broker-0 is up",
+        ),
+    ] {
+        let (code, said) = run(&steps);
+        let is_told = said.contains("not reached") && said.contains(expected);
+        assert!(code == Some(1) && is_told, "{code:?}, without `{expected}`: {said}");
+    }
+}
+
+#[test]
+fn what_cannot_happen_is_refused_before_the_run() {
+    let (code, said) = run(&json!([{ "pause": "zookeeper" }, { "run_for": "5s" }]));
+    assert_eq!(code, Some(2), "{said}");
+    assert!(said.starts_with("error:") && said.contains("in era 4.1.2 there is none"), "{said}");
+}
