@@ -47,6 +47,8 @@ pub enum Purpose {
     Metadata = 17,
     /// Producers with transactions, and what they do.
     Transactions = 18,
+    /// An application that consumes, transforms and produces.
+    Transforms = 19,
 }
 
 /// All draws of a seed.

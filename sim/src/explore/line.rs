@@ -189,8 +189,13 @@ impl Asked {
         if is_it(&own) {
             return own;
         }
-        let befallen =
-            [Controllers::BeforeTransactions, Controllers::AllButTheLog, Controllers::Spared].into_iter();
+        let befallen = [
+            Controllers::BeforeTransforms,
+            Controllers::BeforeTransactions,
+            Controllers::AllButTheLog,
+            Controllers::Spared,
+        ]
+        .into_iter();
         let before = befallen.flat_map(|of| [Phases::Drawn, Phases::Fixed].map(|phases| (of, phases)));
         let mut before = before.map(|(of_quorum, phases)| {
             Question { phases, ..self.question.clone() }.plan_as(of_quorum, self.seed)

@@ -29,5 +29,6 @@ pub mod search;
 pub mod settings;
 pub mod settle;
 mod transactions;
+mod transforms;
 pub mod trial;
 pub mod workload;

@@ -53,6 +53,8 @@ pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile,
 pub(super) enum Controllers {
     /// They are touched like any other node, and so is the metadata log.
     Befallen,
+    /// The same, from when no plan had an application that transforms: plans of then are still drawn.
+    BeforeTransforms,
     /// The same, from when only one profile had transactions: plans of then are still drawn.
     BeforeTransactions,
     /// The log was left alone before: plans of then are still drawn.
@@ -72,7 +74,7 @@ pub(super) fn draw_as(
     let draws = Draws::new(seed);
     let (mut cluster, mut shape) = ground.lay(&draws, era, profile);
     // A caller's own cluster and settings are about his own producers.
-    let is_mixed = of_quorum == Controllers::Befallen
+    let is_mixed = matches!(of_quorum, Controllers::Befallen | Controllers::BeforeTransforms)
         && ground.is_drawn()
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
@@ -89,6 +91,9 @@ pub(super) fn draw_as(
     let mut planned = transactions::workload(&draws, &shape, window);
     if is_mixed || shape.transactional.is_empty() {
         planned.extend(workload(&draws, &shape, window, &moments));
+    }
+    if profile == Profile::Transactions && of_quorum == Controllers::Befallen && ground.is_drawn() {
+        planned.extend(super::transforms::add(&draws, era, &mut cluster, &shape, window));
     }
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;

@@ -9,7 +9,9 @@
 //!
 //! One plan in eight of the profiles `clients` and `everything` has one such application beside its other producers.
 //!
-//! Left out: groups whose members commit with transactions; changes of `transaction.version`.
+//! Members of a group that commit with transactions stand in `transforms.rs`.
+//!
+//! Left out: changes of `transaction.version`.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;

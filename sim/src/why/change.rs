@@ -3,8 +3,9 @@
 use super::case::Case;
 use crate::scenario::eras::{self, Override, can_run};
 use kafka::era::{Era, Release};
-use kafka::rules::{RuleValue, Rules, quorum};
+use kafka::rules::{RuleInfo, RuleValue, Rules, Subject, quorum};
 use std::fmt;
+use std::sync::LazyLock;
 
 /// A rule that a later release decides otherwise.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -27,6 +28,11 @@ impl Change {
         (self.rule.to_owned(), self.to.to_owned())
     }
 
+    /// Whether its rule is about transactions, or about what a producer sends.
+    pub(super) fn is_about_writing(&self) -> bool {
+        matches!(info(self.rule).subject, Subject::Transactions | Subject::Producing)
+    }
+
     /// What is known of the later value.
     pub fn value(&self) -> RuleValue {
         value_of(self.rule, self.to)
@@ -43,9 +49,12 @@ impl Change {
 /// # Panics
 /// If there is none.
 pub fn value_of(rule: &str, name: &str) -> RuleValue {
-    let rules = Rules::list();
-    let info = rules.iter().find(|info| info.name == rule).expect("the rule exists");
-    *info.values.iter().find(|value| value.name == name).expect("the value exists")
+    *info(rule).values.iter().find(|value| value.name == name).expect("the value exists")
+}
+
+fn info(rule: &str) -> &'static RuleInfo {
+    static ALL: LazyLock<Vec<RuleInfo>> = LazyLock::new(Rules::list);
+    ALL.iter().find(|info| info.name == rule).expect("the rule exists")
 }
 
 impl fmt::Display for Change {

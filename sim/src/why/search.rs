@@ -19,7 +19,8 @@ use super::failure::NEVER_ENDS;
 use super::known::{KNOWN, Known};
 use crate::scenario::run::{Budget, RunResult};
 use crate::world::World;
-use kafka::rules::Rules;
+use kafka::rules::offsets_of_members::OffsetsOfMembers;
+use kafka::rules::{Rule, Rules};
 use kafka::time::{Micros, Time};
 
 /// So many other seeds that fail alike are enough.
@@ -33,6 +34,10 @@ const FIRST_NEIGHBOURS: u64 = 5;
 /// What a fault breaks it breaks within this time after the case was broken: sessions have ended then, who lags is out of the
 /// ISR, and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
+
+/// The properties that a message breaks which comes too late for its transaction.
+const OF_TRANSACTIONS: [&str; 4] =
+    ["committed-read", "whole-transaction", "exactly-one-result", "stable-offset-arrives"];
 
 /// What a run fails by.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
@@ -142,7 +147,19 @@ impl<'a> Search<'a> {
         let alone = || changes.iter().map(Cure::rule);
         let mends = |cure: &Cure| self.mends(cure);
         let one_known = known.iter().map(|known| Cure { known: vec![*known], ..Cure::default() });
+        if let Some(cure) = self.by_members(&changes) {
+            return Some(cure);
+        }
         let are_rules = self.holds(&newest);
+        // Whatever makes a client quicker or slower lets a late message miss its transaction: that is no cause.
+        if OF_TRANSACTIONS.contains(&self.left[0]) && !has_quorum(self.base) {
+            let own: Vec<Change> =
+                changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
+            let rule = self.alone(&own, 1, &|cure| cure).pop().map(Cure::rule);
+            if let Some(cure) = rule.or_else(|| one_known.clone().find(mends)) {
+                return Some(cure);
+            }
+        }
         if has_quorum(self.base) {
             let rules = if are_rules { self.alone(&changes, usize::MAX, &|cure| cure) } else { Vec::new() };
             let rules = rules.into_iter().map(Cure::rule);
@@ -193,6 +210,17 @@ impl<'a> Search<'a> {
                 self.of_several(&alone().chain(one_known).collect::<Vec<_>>(), &all)
             }
         }
+    }
+
+    /// KIP-447, if a result is committed twice until the release that brought it. No rule mends that by itself, since it takes new
+    /// messages: all others would be tried first, and one of them may mend it by chance.
+    fn by_members(&self, changes: &[Change]) -> Option<Cure> {
+        let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
+        let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
+        let cure = |release| Cure { release: Some(release), ..Cure::default() };
+        let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
+        (!self.holds(&cure(before)) && self.mends(&cure(change.since)))
+            .then(|| self.decided(cure(change.since), std::slice::from_ref(change)))
     }
 
     /// Seeds that fail alike may do so for another reason. Then what mends the trial is enough, if what it leaves broken is

@@ -160,8 +160,8 @@ fn even_where_a_profile_goes_beyond_most_runs_do_not() {
 
 #[test]
 fn plans_are_drawn_alike_everywhere() {
-    // Changes with how plans are drawn, and then every line that was printed before is void: a new version. The first lines
-    // knew nothing of phases.
+    // Changes with how plans are drawn, and then the former way is kept for the lines that were printed: `plan_of_its_time`. The
+    // first lines knew nothing of phases.
     let hash = |profile, seed| {
         let era = Era::parse("2.8.1").expect("a release");
         let drawn = plan::draw(&era, &[], profile, seed).scenario;
@@ -179,8 +179,17 @@ const KNOWN: [&str; 7] = [
     "05221110fc5fae82",
     "7cfeb22628464925",
     "8a03eafcaa592aa3",
-    "35134d4b9de34dff",
+    "52db6c26cd4af77f",
 ];
+
+#[test]
+fn a_line_from_before_plans_had_transforms_names_its_own_plan() {
+    for wanted in ["9d25b281be151209", "d392e0eef4189269"] {
+        let words = format!("era=2.8.1 profile=transactions seed=4 plan={wanted}");
+        let asked = line::read(&words.split(' ').map(str::to_owned).collect::<Vec<_>>()).expect("a line");
+        assert_eq!(format!("{:016x}", plan::hash(&asked.plan_of_its_time().0.scenario)), wanted);
+    }
+}
 
 #[test]
 fn what_was_carried_out_runs_again_to_the_same_hash() {

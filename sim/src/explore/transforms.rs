@@ -1,0 +1,121 @@
+//! An application of a plan that consumes, transforms and produces, in two instances of one group.
+//!
+//! Each instance has a `transactional.id` of its own, so only its group can fence it (KIP-447). Records come to a topic of their own,
+//! and results go to the first partition of the plan. An instance stands still or dies just after a record has come, for longer than
+//! its session or not. Brokers, coordinators and messages have the faults of the plan.
+//!
+//! One plan in four of the profile `transactions` has it.
+
+use super::draw::{Draws, Purpose};
+use super::profile::has_transactions;
+use super::settings::{Shape, millis, set};
+use super::workload::{Planned, produce};
+use crate::scenario::cluster::{ClientSpec, Cluster, TopicSpec};
+use crate::scenario::step::{Produce, Step, Transform};
+use crate::scenario::words::{Destination, Role, Table};
+use kafka::config::{ConfigKind, default_of};
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::time::Micros;
+
+/// The topic that is read.
+const INPUT: &str = "in";
+
+/// Consumer and producer of each instance.
+const INSTANCES: [(&str, &str); 2] = [("consumer-8", "producer-8"), ("consumer-9", "producer-9")];
+
+/// The shortest session that brokers allow.
+const SESSION: u64 = 6_000;
+
+/// So many records are to be worked on.
+const RECORDS: u32 = 8;
+
+/// Gives some plans such an application. Returns what it does and what befalls it: nothing, if this plan has none.
+pub(super) fn add(
+    draws: &Draws,
+    era: &Era,
+    cluster: &mut Cluster,
+    shape: &Shape,
+    window: Micros,
+) -> Vec<Planned> {
+    let draw = draws.about(Purpose::Transforms, 0);
+    if !has_transactions(era) || !draw.one_in(0, 4) {
+        return Vec::new();
+    }
+    let (results, replicas) = &shape.partitions[0];
+    let replicas: Vec<i32> = replicas.iter().map(|id| *id as i32).collect();
+    let mut settings = Table::default();
+    set(&mut settings, "unclean.leader.election.enable", false);
+    let input = TopicSpec { assignment: Some(vec![replicas; 2]), settings, ..TopicSpec::default() };
+    cluster.topics.add(INPUT.to_owned(), input).expect("no plan has a topic of this name");
+    set(&mut cluster.settings, "group.initial.rebalance.delay.ms", 0);
+    for instance in INSTANCES {
+        add_clients(instance, draw.of(1, &[10_000, 20_000]), era, cluster);
+    }
+
+    let by = Table(INSTANCES.map(|(consumer, producer)| (consumer.to_owned(), producer.to_owned())).to_vec());
+    let transform = Transform { by, from: INPUT.to_owned(), to: Destination(*results) };
+    let mut planned = vec![(Micros::ZERO, Step::Transform(transform))];
+    for number in 1..=RECORDS {
+        let draw = draws.about(Purpose::Transforms, number);
+        let at = Micros(window.0 / u64::from(RECORDS) * u64::from(number));
+        let to = Destination(TopicPartition::new(INPUT, draw.up_to(0, 1) as i32));
+        let record = Produce { to, key: None, value: Some(format!("i{number}")), ..produce(shape, 0, 0) };
+        planned.push((at, Step::Produce(record)));
+        if draw.one_in(1, 4) {
+            let (consumer, producer) = draw.of(2, &INSTANCES);
+            let clients = [consumer, producer].map(|name| Role::Node(name.to_owned()));
+            let stops = at + millis(draw.between(3, 3, 30));
+            let goes_on = stops + millis(draw.of(4, &[500, SESSION + 3_000, SESSION + 6_000]));
+            for client in clients {
+                planned.extend(match draw.one_in(5, 4) {
+                    true => [(stops, Step::Kill(client.clone())), (goes_on, Step::Restart(client))],
+                    false => [(stops, Step::Pause(client.clone())), (goes_on, Step::Resume(client))],
+                });
+            }
+        }
+    }
+    planned
+}
+
+fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, cluster: &mut Cluster) {
+    let mut reads = Table::default();
+    set(&mut reads, "group.id", "x");
+    set(&mut reads, "auto.offset.reset", "earliest");
+    set(&mut reads, "enable.auto.commit", false);
+    set(&mut reads, "isolation.level", "read_committed");
+    set(&mut reads, "session.timeout.ms", SESSION);
+    set(&mut reads, "heartbeat.interval.ms", SESSION / 6);
+    set(&mut reads, "max.poll.interval.ms", 2 * SESSION);
+    set(&mut reads, "request.timeout.ms", 3 * SESSION);
+    let mut writes = Table::default();
+    set(&mut writes, "transactional.id", producer.replace("producer", "x"));
+    set(&mut writes, "transaction.timeout.ms", timeout);
+    set(&mut writes, "request.timeout.ms", 5_000);
+    // Two minutes would outlast the run.
+    if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
+        set(&mut writes, "delivery.timeout.ms", 12_000);
+    }
+    for (name, settings) in [(consumer, reads), (producer, writes)] {
+        let spec = ClientSpec { settings, ..ClientSpec::default() };
+        cluster.clients.add(name.to_owned(), spec).expect("no plan has so many clients");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::explore::plan;
+    use crate::explore::profile::Profile;
+
+    #[test]
+    fn only_some_plans_of_transactions_have_it() {
+        let era = Era::parse("2.4").expect("a release");
+        let with = |profile| {
+            let plans = (1..=40).map(|seed| plan::draw(&era, &[], profile, seed).scenario);
+            plans.filter(|plan| plan.steps.iter().any(|step| matches!(step, Step::Transform(_)))).count()
+        };
+        assert!((5..=15).contains(&with(Profile::Transactions)));
+        assert_eq!(with(Profile::Clients), 0);
+    }
+}
