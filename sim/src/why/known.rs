@@ -230,6 +230,22 @@ pub const KNOWN: &[Known] = &[
         end: End::In(Release::new(4, 2, 0)),
         without: |case| instead(case, "large-batch", "split", "halved"),
     },
+    Known {
+        name: "overtaken-parts",
+        source: "KIP-126",
+        about: "A producer sends the parts of a batch that was too large even if it has no retries. Without idempotence a later \
+                batch that was in flight stands before them.",
+        end: End::Never,
+        without: with_one_in_flight,
+    },
+    Known {
+        name: "transaction-clock",
+        source: "KIP-98",
+        about: "The time-out of a transaction counts by wall clocks. A coordinator whose clock is behind the one by which it began \
+                ends it so much later, and readers of committed records wait.",
+        end: End::Never,
+        without: |case| without_steps(with_transactions(case)?, |step| matches!(step, Step::StepClock(_))),
+    },
 ];
 
 impl Known {
@@ -310,15 +326,28 @@ fn quorum_decides(case: &Case, rule: &str, value: &str) -> Option<Case> {
 fn with_old_disks(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
-    let mut count = 0;
-    let steps = each(&case.plan.steps, &mut |step| match step {
-        Step::Disk(disk) if is_replaced(disk) => {
-            count += 1;
-            Vec::new()
+    without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
+}
+
+/// `None` if it has no such step. *What this hides*: whatever else hangs on them.
+fn without_steps(case: &Case, goes: impl Fn(&Step) -> bool) -> Option<Case> {
+    let steps = each(&case.plan.steps, &mut |step| Vec::from_iter((!goes(step)).then(|| step.clone())));
+    (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+}
+
+/// Where a topic is given a limit for batches, producers without retries have one request in flight. *What this hides*: whatever
+/// hangs on the moments at which they send.
+fn with_one_in_flight(case: &Case) -> Option<Case> {
+    let limits =
+        |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
+    without_steps(case, limits)?;
+    let mut plan = case.plan.clone();
+    for (_, client) in &mut plan.cluster.clients.0 {
+        if client.settings.get("retries").is_some_and(|Setting(retries)| retries == "0") {
+            set(&mut client.settings, "max.in.flight.requests.per.connection", "1");
         }
-        step => vec![step.clone()],
-    });
-    (count > 0).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+    }
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
 /// The case, if anybody in it can have transactions.
