@@ -140,7 +140,9 @@ fn why_not<'a>(ready: &'a Ready, demanded: Option<&Verdict>, result: &RunResult)
 pub fn identity(ready: &Ready, era: &Era, seed: u64) -> String {
     let source = &ready.parsed.source;
     let version = env!("CARGO_PKG_VERSION");
-    format!("trial {version}  {} {:016x}  era {era}  seed {seed}", source.name, source.hash())
+    // A plan that was drawn has no file.
+    let hash = if source.text.is_empty() { String::new() } else { format!(" {:016x}", source.hash()) };
+    format!("trial {version}  {}{hash}  era {era}  seed {seed}", source.name)
 }
 
 /// One file: the story of one era, and a line for each verdict.

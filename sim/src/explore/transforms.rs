@@ -43,10 +43,9 @@ pub(super) fn add(
         return Vec::new();
     }
     let (results, replicas) = &shape.partitions[0];
-    let replicas: Vec<i32> = replicas.iter().map(|id| *id as i32).collect();
     let mut settings = Table::default();
     set(&mut settings, "unclean.leader.election.enable", false);
-    let input = TopicSpec { assignment: Some(vec![replicas; 2]), settings, ..TopicSpec::default() };
+    let input = TopicSpec { assignment: Some(vec![replicas.clone(); 2]), settings, ..TopicSpec::default() };
     cluster.topics.add(INPUT.to_owned(), input).expect("no plan has a topic of this name");
     set(&mut cluster.settings, "group.initial.rebalance.delay.ms", 0);
     for instance in INSTANCES {

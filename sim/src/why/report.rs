@@ -37,6 +37,8 @@ const BLOCKS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇',
 const ROWS: usize = 4;
 /// So many steps without which it still breaks are named.
 const NEEDLESS: usize = 6;
+/// So many fixes that do not help are named.
+const OTHER_FIXES: usize = 6;
 
 /// In words.
 pub fn text(why: &Why) -> String {
@@ -90,9 +92,12 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         }
     }
     if !unique.is_empty() {
-        let text =
-            format!("  with any other rule of a later release alone it still breaks: {}", unique.join(", "));
-        lines.extend(indented(&text));
+        let more = unique.split_off(unique.len().min(OTHER_FIXES)).len();
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        let some = unique.join(", ");
+        lines.extend(indented(&format!(
+            "  with any other rule of a later release alone it still breaks: {some}{more}"
+        )));
     }
     if mended.is_empty() {
         let mends = match &why.reason {

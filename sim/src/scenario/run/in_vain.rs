@@ -23,13 +23,16 @@ use kafka::command::{ClientError, Delivery, TransactionCall};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 
+/// Where a step stands in its file, and its verb.
+type Written = (Path, &'static str);
+
 /// What has come of the steps so far.
 #[derive(Default)]
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
     /// Calls about transactions that have not returned, oldest first: whose, which, and the step if something has to come of it.
-    calls: Vec<(NodeId, TransactionCall, Option<(Path, &'static str)>)>,
+    calls: Vec<(NodeId, TransactionCall, Option<Written>)>,
     /// How many times links were watched.
     watches: u32,
 }
