@@ -182,7 +182,8 @@ impl QuorumController {
     }
 
     fn on_committed(&mut self, batch: &RecordBatch, env: &mut Env<'_>) {
-        assert_eq!(batch.header.base_offset, self.committed_to + 1, "each batch is committed once, in order");
+        // Where the quorum has lost what was committed, a batch of the new history need not begin where the last one ended.
+        assert!(batch.header.last_offset() > self.committed_to, "each batch is committed once, in order");
         self.committed_to = batch.header.last_offset();
         for record in decode(batch) {
             let change = self.committed.replay(&record);
@@ -227,7 +228,9 @@ impl QuorumController {
             self.write(first_records(self.era.release, &raft.config().features, min_isr), raft, env);
         }
         self.tasks = Timers::default();
-        self.tasks.set(Task::WriteNoOp, env.now + self.config.metadata_max_idle_interval);
+        if self.config.metadata_max_idle_interval > Micros::ZERO {
+            self.tasks.set(Task::WriteNoOp, env.now + self.config.metadata_max_idle_interval);
+        }
         self.expect_elections(self.are_leaders_elsewhere(), self.are_leaders_missing(), env.now);
         self.look_for_stale_brokers(false, env.now);
     }

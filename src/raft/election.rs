@@ -59,7 +59,10 @@ impl RaftClient {
             Role::Candidate(self.campaign(until)),
             env,
         );
-        self.count_votes(env);
+        // Its vote counts only if it is on disk.
+        if self.election.epoch == epoch {
+            self.count_votes(env);
+        }
     }
 
     /// Its own vote may be enough.

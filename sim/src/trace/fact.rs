@@ -139,7 +139,7 @@ fn life(life: LifeEvent, exit: Option<ExitReason>) -> Option<String> {
             "EXITS: its log directory cannot be used"
         }
         (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => {
-            "HALTS: its metadata log is not what the quorum has agreed on"
+            "HALTS: it cannot go on with its metadata log"
         }
         (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
             "EXITS: no controller has taken it in for a minute"

@@ -179,15 +179,37 @@ const KNOWN: [&str; 7] = [
     "05221110fc5fae82",
     "7cfeb22628464925",
     "8a03eafcaa592aa3",
-    "52db6c26cd4af77f",
+    "035e320d575df1b2",
 ];
 
 #[test]
 fn a_line_from_before_plans_had_transforms_names_its_own_plan() {
-    for wanted in ["9d25b281be151209", "d392e0eef4189269"] {
+    for wanted in ["9d25b281be151209", "7bf78ee92a771a73"] {
         let words = format!("era=2.8.1 profile=transactions seed=4 plan={wanted}");
         let asked = line::read(&words.split(' ').map(str::to_owned).collect::<Vec<_>>()).expect("a line");
         assert_eq!(format!("{:016x}", plan::hash(&asked.plan_of_its_time().0.scenario)), wanted);
+    }
+}
+
+#[test]
+fn the_failure_that_the_manual_follows_is_one() {
+    let page = include_str!("../../../docs/exploring.md");
+    let printed = page.lines().find(|line| line.starts_with("trial replay ")).expect("it shows a line");
+    let asked = line::read(&[printed.to_owned()]).expect("a line");
+    assert_eq!(asked.plan, Some(plan::hash(&asked.plan_of_its_time().0.scenario)));
+    assert!(asked.question.trial(asked.seed).fails(), "write the first four sections anew: {printed}");
+}
+
+#[test]
+fn rare_failures_of_the_newest_release_have_their_causes() {
+    let question = question("4.4.0", Profile::Everything);
+    // Near the last one a controller reads on in a history whose batches end elsewhere.
+    for (seed, cause) in
+        [(5134, "overtaken-parts"), (10616, "transaction-clock"), (10742, "metadata-in-page-cache")]
+    {
+        let failure = question.attributed_trial(seed).failure.expect("it fails");
+        let causes = format!("{:?}", failure.attribution.expect("it was asked for"));
+        assert!(causes.contains(cause), "seed {seed}: {causes}");
     }
 }
 

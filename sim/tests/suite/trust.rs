@@ -16,6 +16,10 @@ fn run(steps: &Value) -> (Option<i32>, String) {
         "steps": steps,
         "verdicts": { "4.1": "holds" }
     });
+    run_file(&scenario)
+}
+
+fn run_file(scenario: &Value) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a directory");
     std::fs::write(directory.path().join("x.json"), scenario.to_string()).expect("it is written");
     let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
@@ -85,6 +89,20 @@ fn a_step_that_came_to_nothing_is_not_reached() {
         let (code, said) = run(&steps);
         let is_told = said.contains("not reached") && said.contains(expected);
         assert!(code == Some(1) && is_told, "{code:?}, without `{expected}`: {said}");
+    }
+}
+
+#[test]
+fn a_period_of_no_time_does_not_stop_the_clock() {
+    for setting in ["metadata.max.idle.interval.ms", "broker.session.timeout.ms"] {
+        let scenario = json!({
+            "title": "t",
+            "cluster": { "brokers": 1, "settings": { setting: 0 } },
+            "steps": [{ "run_for": "1s" }],
+            "verdicts": { "4.4": "holds" }
+        });
+        let (code, said) = run_file(&scenario);
+        assert!(code.is_some_and(|code| code <= 2) && said.contains("era 4.4.0"), "{setting}: {said}");
     }
 }
 

@@ -25,7 +25,7 @@ impl StaleBrokers {
         match self {
             StaleBrokers::WhenDue => None,
             StaleBrokers::Periodically if found => Some(Micros::from_millis(10)),
-            StaleBrokers::Periodically => Some(Micros(session.0 / 8)),
+            StaleBrokers::Periodically => Some(Micros(session.0 / 8).max(Micros::from_millis(1))),
         }
     }
 }

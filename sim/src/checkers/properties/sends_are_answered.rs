@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write",
+    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -33,8 +33,10 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if send.acks == Acks::All && is_below_minimum(ghost, nodes) {
             continue;
         }
-        // Its coordinator would have to know of it first.
-        if ledger.transactions.of(send.id).is_some() && !coordinators_can_write(history, nodes) {
+        // Its coordinator would have to know of it first, and to have ended the transaction before.
+        let can_end = || history.ghosts().all(|ghost| ghost.current_leader().is_some());
+        if ledger.transactions.of(send.id).is_some() && !(coordinators_can_write(history, nodes) && can_end())
+        {
             continue;
         }
         let waits = Micros(context.at.0 - send.at.0).millis();

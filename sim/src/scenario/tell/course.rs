@@ -388,6 +388,8 @@ const CHAPTERS: &[Chapter] = &[
             "move-that-nobody-reads",
             "leader-of-nothing",
             "producer-of-yesterday",
+            "marker-without-a-leader",
+            "vote-without-room",
         ],
     },
 ];
