@@ -138,9 +138,7 @@ fn life(life: LifeEvent, exit: Option<ExitReason>) -> Option<String> {
         (LifeEvent::Ended, Some(ExitReason::InconsistentBrokerId)) => {
             "EXITS: its log directory cannot be used"
         }
-        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => {
-            "HALTS: it cannot go on with its metadata log"
-        }
+        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: it cannot go on with its metadata log",
         (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
             "EXITS: no controller has taken it in for a minute"
         }
