@@ -365,6 +365,10 @@ impl ReplicaManager {
         let (tp, own) = (state.partition, self.config.id);
         let rule = self.era.rules.isr_from_log;
         let Some(partition) = self.partition_mut(tp) else { return };
+        // The answers to its own changes have overtaken the metadata log (`Partition.makeLeader`).
+        if state.zk_version < partition.zk_version {
+            return;
+        }
         let keeps_change = rule.keeps_change(state.zk_version, partition.zk_version);
         take_over(partition, state, topic);
         let Some(leader) = partition.leader_mut() else { return };

@@ -203,6 +203,20 @@ fn from_2_7_on_the_controller_is_asked_and_the_partition_goes_on() {
 }
 
 #[test]
+fn a_state_that_is_older_than_the_answer_to_a_change_is_skipped() {
+    for (version, isr) in [(10, &[1][..]), (12, &[1, 2])] {
+        let (mut broker, _) = waiting("3.3.2");
+        broker.pass(45_000);
+        assert_eq!(broker.requested(), Some(ids(&[1])));
+        broker.controller_answers(Ok((&[1], 1, 11)));
+        let mut state = broker.state(t(0), 1, 1, &[1, 2]);
+        state.zk_version = ZkVersion(version);
+        broker.manager.make_leader(&state, &broker.topic, &mut broker.test.env()).unwrap();
+        assert_eq!(broker.isr(t(0)), ids(isr), "version {version}");
+    }
+}
+
+#[test]
 fn a_member_that_is_about_to_enter_is_waited_for() {
     for (rule, committed) in [("maximal-isr", 0), ("committed-isr", 1)] {
         let mut broker = Bench::new("2.8.2");
