@@ -2,7 +2,7 @@
 //!
 //! A piece is what one append wrote. The *live* file, which processes see, is a list of pieces; most of it stands in
 //! chunks that are shared between clones of a disk, so that a clone that is written to copies the last few pieces only.
-//! All but the last chunk are packed if their pieces are small ([`super::packed`]).
+//! All but the last chunk are packed if their pieces are small, or the file is long ([`super::packed`]).
 //!
 //! The *durable* file is told by two marks on the same pieces: it is the first `common` bytes of the live file, followed
 //! by `tail`, which is there only while a truncation or an overwrite has not been flushed. So an append changes neither

@@ -18,8 +18,10 @@
 //!
 //! Left out: reordering within a file but by [`Survives::AnySubset`]; a bad sector spoils a whole file.
 
+mod entries;
 mod file;
 mod packed;
+mod shrunk;
 mod tree;
 pub mod write_back;
 
@@ -28,12 +30,13 @@ pub use crate::world::spec::Journal;
 use crate::world::facts::{DiskFault, Survives};
 use crate::world::spec::DiskSpec;
 use bytes::Bytes;
+use entries::Entry;
 use file::File;
 use kafka::disk::{Disk, DiskError, Extent, FileId};
 use kafka::log::log_manager::LOG_DIRECTORY;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
-use tree::{Entry, Tree};
+use tree::Tree;
 use write_back::WriteBack;
 
 /// How many closed files without a name are kept before they are cleared away, and the part of all files that they must
@@ -352,6 +355,7 @@ impl SimDisk {
     }
 
     /// A file that is about to be changed, or flushed.
+    #[inline]
     fn open_file_mut(&mut self, file: FileId) -> Result<&mut File, DiskError> {
         let slot = self.slot(file).ok_or(DiskError::Io)?;
         let Slot { file, dirty_since, .. } = &*self.slots[slot as usize];
@@ -407,6 +411,7 @@ impl SimDisk {
         }
     }
 
+    #[inline]
     fn slot_mut(&mut self, slot: u32) -> &mut Slot {
         Arc::make_mut(&mut Arc::make_mut(&mut self.slots)[slot as usize])
     }

@@ -6,6 +6,7 @@
 //! ([`Pool`]). Whoever needs a piece gets it as it was; only that its CRC fits has to be found out again.
 
 use super::file::Piece;
+use super::shrunk::Shrunk;
 use bytes::Bytes;
 use kafka::disk::{Extent, HEADER_LENGTH};
 use kafka::log::batch::KnownCrc;
@@ -26,8 +27,11 @@ pub(super) const LOOSE: u64 = 128;
 /// The same of a packed one.
 pub(super) const PACKED: u64 = 8;
 
-/// Longer pieces than this on average are not packed: there are few of them, and copying takes time.
+/// Longer pieces than this on average are not packed together: to read one, all would have to be unpacked.
 const SMALL: u64 = 512;
+
+/// Such pieces are compressed one by one ([`super::shrunk`]), from this position of a file on. Most files never come so far.
+const LONG: u64 = 512 * 1024;
 
 /// The fastest: what is packed is seldom read again, and batches of one producer are much alike.
 const COMPRESSION: CompressionType = CompressionType::Snappy;
@@ -37,6 +41,7 @@ const COMPRESSION: CompressionType = CompressionType::Snappy;
 pub(super) enum Chunk {
     Loose(Arc<Vec<Piece>>),
     Packed(Arc<Packed>),
+    Shrunk(Arc<Shrunk>),
 }
 
 #[derive(Debug)]
@@ -66,6 +71,7 @@ impl Chunk {
         match self {
             Chunk::Loose(pieces) => pieces[0].start,
             Chunk::Packed(packed) => packed.start,
+            Chunk::Shrunk(shrunk) => shrunk.start(),
         }
     }
 
@@ -74,6 +80,7 @@ impl Chunk {
         match self {
             Chunk::Loose(pieces) => pieces[pieces.len() - 1].end(),
             Chunk::Packed(packed) => packed.start + u64::from(packed.length),
+            Chunk::Shrunk(shrunk) => shrunk.end(),
         }
     }
 
@@ -89,6 +96,7 @@ impl Chunk {
                 piece.extent.body = Bytes::copy_from_slice(&piece.extent.body);
                 Cow::Owned(piece)
             }
+            Chunk::Shrunk(shrunk) => Cow::Owned(shrunk.find(position)),
         }
     }
 
@@ -97,17 +105,18 @@ impl Chunk {
         match self {
             Chunk::Loose(pieces) => Cow::Borrowed(pieces),
             Chunk::Packed(packed) => Cow::Owned(packed.pieces()),
+            Chunk::Shrunk(shrunk) => Cow::Owned(shrunk.pieces()),
         }
     }
 
     /// All pieces, to be changed.
     pub fn loosen(&mut self) -> &mut Vec<Piece> {
-        if let Chunk::Packed(packed) = self {
-            *self = Chunk::new(packed.pieces());
+        if let Cow::Owned(pieces) = self.pieces() {
+            *self = Chunk::new(pieces);
         }
         match self {
             Chunk::Loose(pieces) => Arc::make_mut(pieces),
-            Chunk::Packed(_) => unreachable!("it was just loosened"),
+            Chunk::Packed(_) | Chunk::Shrunk(_) => unreachable!("it was just loosened"),
         }
     }
 
@@ -117,6 +126,9 @@ impl Chunk {
         let (start, length) =
             (pieces[0].start, pieces.iter().map(|piece| piece.extent.length()).sum::<u64>());
         if length > SMALL * pieces.len() as u64 {
+            if start >= LONG {
+                *self = Chunk::Shrunk(Shrunk::of(Arc::clone(pieces)));
+            }
             return;
         }
         let mut bytes = Vec::with_capacity(length as usize);

@@ -4,19 +4,11 @@
 //! in order. A rename within a directory is one operation: after a power failure it has happened or it has not.
 //! (Between directories it is two, as nothing here ever does.) Flushing makes the live entries the durable ones.
 
+use super::entries::{Entries, Entry};
 use kafka::disk::DiskError;
 use kafka::time::Time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// What a name stands for.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Entry {
-    /// A file, by its slot.
-    File(u32),
-    /// A directory, by its number.
-    Directory(u32),
-}
 
 #[derive(Clone, Debug)]
 enum Operation {
@@ -24,8 +16,6 @@ enum Operation {
     Unlink(Arc<str>),
     Rename(Arc<str>, Arc<str>),
 }
-
-type Entries = BTreeMap<Arc<str>, Entry>;
 
 #[derive(Clone, Debug, Default)]
 struct Directory {
@@ -54,17 +44,16 @@ impl Default for Tree {
 }
 
 impl Operation {
+    #[inline]
     fn apply(&self, entries: &mut Entries) {
         match self {
-            Operation::Link(name, entry) => {
-                entries.insert(name.clone(), *entry);
-            }
+            Operation::Link(name, entry) => entries.insert(name, *entry),
             Operation::Unlink(name) => {
                 entries.remove(name);
             }
             Operation::Rename(from, to) => {
                 if let Some(entry) = entries.remove(from) {
-                    entries.insert(to.clone(), entry);
+                    entries.insert(to, entry);
                 }
             }
         }
@@ -73,8 +62,8 @@ impl Operation {
 
 /// A path without its last name, and that name.
 fn split(path: &str) -> Option<(&str, &str)> {
-    let path = &path[..=path.bytes().rposition(|byte| byte != b'/')?];
-    let slash = path.bytes().rposition(|byte| byte == b'/')?;
+    let path = &path[..=path.as_bytes().iter().rposition(|byte| *byte != b'/')?];
+    let slash = path.as_bytes().iter().rposition(|byte| *byte == b'/')?;
     Some((&path[..slash], &path[slash + 1..]))
 }
 
@@ -87,7 +76,7 @@ impl Tree {
             let length = rest.bytes().position(|byte| byte == b'/').unwrap_or(rest.len());
             if length > 0 {
                 let Entry::Directory(number) = entry else { return None };
-                entry = *self.directories[number as usize].live.get(&rest[..length])?;
+                entry = self.directories[number as usize].live.get(&rest[..length])?;
             }
             rest = rest.get(length + 1..).unwrap_or_default();
         }
@@ -147,7 +136,7 @@ impl Tree {
         let stays = old_parent == new_parent;
         let old_parent = self.directory(old_parent)?;
         let new_parent = if stays { old_parent } else { self.directory(new_parent)? };
-        let entry = *self.directories[old_parent as usize].live.get(old_name).ok_or(DiskError::NotFound)?;
+        let entry = self.directories[old_parent as usize].live.get(old_name).ok_or(DiskError::NotFound)?;
         if old_parent == new_parent {
             self.change(old_parent, Operation::Rename(old_name.into(), new_name.into()), now);
         } else {
@@ -160,7 +149,10 @@ impl Tree {
     /// The names in a directory, sorted.
     pub fn list(&self, path: &str) -> Result<Vec<String>, DiskError> {
         let number = self.directory(path)?;
-        Ok(self.directories[number as usize].live.keys().map(|name| name.to_string()).collect())
+        let entries = self.directories[number as usize].live.iter();
+        let mut names: Vec<String> = entries.map(|(name, _)| name.to_owned()).collect();
+        names.sort_unstable();
+        Ok(names)
     }
 
     /// Makes a directory's entries durable.
@@ -262,7 +254,7 @@ impl Tree {
                 Operation::Link(_, entry) => Some(*entry),
                 Operation::Unlink(_) | Operation::Rename(..) => None,
             });
-            let named = directory.live.values().chain(directory.durable.values()).copied();
+            let named = directory.live.iter().chain(directory.durable.iter()).map(|(_, entry)| entry);
             for entry in named.chain(linked) {
                 match entry {
                     Entry::File(slot) => files[slot as usize] = true,
@@ -294,8 +286,8 @@ impl Tree {
         for (name, entry) in self.directories[number as usize].live.iter() {
             let path = format!("{path}/{name}");
             match entry {
-                Entry::File(slot) => found.push((path, *slot)),
-                Entry::Directory(number) => self.collect(&path, *number, found),
+                Entry::File(slot) => found.push((path, slot)),
+                Entry::Directory(number) => self.collect(&path, number, found),
             }
         }
     }

@@ -31,6 +31,7 @@ pub struct WriteBack {
 
 impl WriteBack {
     /// Whether what is dirty since then has been written back.
+    #[inline]
     pub fn is_over(&self, since: Time) -> bool {
         // The first look at which it is old enough.
         let written = |old: Time| (old - Micros(1)).next_in_step(self.a_look, LOOKS_EVERY);

@@ -1,0 +1,178 @@
+//! Chunks of large pieces in a long file: each body is compressed by itself, so that one can be read without the others.
+//!
+//! Memory that a process touches for the first time is slow, above all in a virtual machine: to compress what a workload has sent
+//! takes less time than to keep it. Replicas share their bodies, and fill the same chunk one soon after the other. So the first one
+//! compresses, and the others recognize the bodies by their addresses.
+
+use super::file::Piece;
+use bytes::Bytes;
+use kafka::disk::Extent;
+use snap::raw::{Decoder, Encoder, max_compress_len};
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// So many chunks wait for other replicas at most.
+const WAITING: usize = 64;
+
+/// Pieces with compressed bodies.
+#[derive(Debug)]
+pub(super) struct Shrunk {
+    pieces: Vec<Piece>,
+    end: u64,
+}
+
+/// A chunk as it was, and as it is. Since its bodies are held here, no others can have their addresses.
+struct Recent {
+    loose: Arc<Vec<Piece>>,
+    shrunk: Arc<Shrunk>,
+}
+
+thread_local! {
+    /// Of all disks of this thread's worlds: nobody can tell whether two disks share a chunk.
+    static RECENT: RefCell<VecDeque<Recent>> = RefCell::default();
+}
+
+impl Shrunk {
+    /// Of these pieces, which follow each other.
+    pub fn of(loose: Arc<Vec<Piece>>) -> Arc<Shrunk> {
+        RECENT.with_borrow_mut(|recent| {
+            // Bodies that nobody else holds are asked for by nobody.
+            recent.retain(|known| {
+                Arc::strong_count(&known.loose) > 1 || !known.loose[0].extent.body.is_unique()
+            });
+            if let Some(known) = recent.iter().find(|known| are_same(&known.loose, &loose)) {
+                return Arc::clone(&known.shrunk);
+            }
+            let shrunk = Arc::new(Shrunk::compress(&loose));
+            if recent.len() == WAITING {
+                recent.pop_front();
+            }
+            recent.push_back(Recent { loose, shrunk: Arc::clone(&shrunk) });
+            shrunk
+        })
+    }
+
+    fn compress(loose: &[Piece]) -> Shrunk {
+        let (mut encoder, mut room) = (Encoder::new(), Vec::new());
+        let mut compress = |body: &[u8]| {
+            room.resize(room.len().max(max_compress_len(body.len())), 0);
+            let length = encoder.compress(body, &mut room).expect("a batch is smaller than 4 GB");
+            Bytes::copy_from_slice(&room[..length])
+        };
+        let pieces = loose.iter().map(|piece| with_body(piece, &mut compress)).collect();
+        Shrunk { pieces, end: loose[loose.len() - 1].end() }
+    }
+
+    /// Where it begins in the file.
+    pub fn start(&self) -> u64 {
+        self.pieces[0].start
+    }
+
+    /// Where it ends.
+    pub fn end(&self) -> u64 {
+        self.end
+    }
+
+    /// The piece that holds a position of the file, which lies in this chunk.
+    pub fn find(&self, position: u64) -> Piece {
+        restored(super::packed::find(&self.pieces, position))
+    }
+
+    /// All pieces, as they were.
+    pub fn pieces(&self) -> Vec<Piece> {
+        self.pieces.iter().map(restored).collect()
+    }
+}
+
+fn restored(piece: &Piece) -> Piece {
+    with_body(piece, |body| Decoder::new().decompress_vec(body).expect("it was compressed here").into())
+}
+
+fn with_body(piece: &Piece, change: impl FnOnce(&[u8]) -> Bytes) -> Piece {
+    Piece { extent: Extent { body: change(&piece.extent.body), ..piece.extent }, ..*piece }
+}
+
+/// Whether they are the very same bodies, under equal headers and in the same places.
+fn are_same(some: &[Piece], others: &[Piece]) -> bool {
+    let is_same = |(one, other): (&Piece, &Piece)| {
+        std::ptr::eq::<[u8]>(&*one.extent.body, &*other.extent.body)
+            && (one.start, one.whole) == (other.start, other.whole)
+            && one.extent.header_length == other.extent.header_length
+            && one.extent.header == other.extent.header
+    };
+    some.len() == others.len() && some.iter().zip(others).all(is_same)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::file::File;
+    use super::super::packed::CHUNK;
+    use super::*;
+
+    /// Batches of about 10 KB, no two alike.
+    fn batches(count: usize) -> Vec<Extent> {
+        let body =
+            |number: usize| (0..10_000 + number).map(|at| (at / 100 + number) as u8).collect::<Bytes>();
+        (0..count).map(|number| Extent::batch([number as u8; 61], body(number))).collect()
+    }
+
+    fn pieces(extents: &[Extent]) -> Arc<Vec<Piece>> {
+        let mut start = 0;
+        let piece = |extent: &Extent| {
+            let piece = Piece { start, extent: extent.clone(), whole: true };
+            start = piece.end();
+            piece
+        };
+        Arc::new(extents.iter().map(piece).collect())
+    }
+
+    #[test]
+    fn a_long_file_lets_go_of_its_bodies_and_reads_as_it_was_written() {
+        let batches = batches(10 * CHUNK);
+        let mut file = File::default();
+        batches.iter().for_each(|batch| file.append(batch.clone()));
+        RECENT.take();
+        let are_gone = |chunk: usize| batches[chunk * CHUNK].body.is_unique();
+        assert_eq!([0, 4, 8, 9].map(are_gone), [false, true, true, false], "not the first, nor the last");
+
+        let mut bytes = Vec::new();
+        for batch in &batches {
+            assert_eq!(file.extent(bytes.len() as u64).as_ref(), Some(batch));
+            bytes.extend(batch.header.iter().chain(&batch.body));
+        }
+        assert_eq!(file.read(0, usize::MAX), bytes);
+        assert_eq!(file.read(900_001, 25_000), bytes[900_001..925_001]);
+
+        let copy = file.clone();
+        assert!(file.rot(800_000));
+        file.truncate(1_000_003, 1);
+        assert_eq!(copy.read(0, usize::MAX), bytes, "a copy is not touched");
+        bytes[800_000] ^= 1;
+        assert_eq!(file.read(0, usize::MAX), bytes[..1_000_003]);
+    }
+
+    #[test]
+    fn replicas_share_a_chunk_only_if_all_of_it_is_the_same() {
+        let batches = batches(3);
+        let first = Shrunk::of(pieces(&batches));
+        assert!(Arc::ptr_eq(&first, &Shrunk::of(pieces(&batches))));
+
+        let mut stamped = batches.clone();
+        stamped[2].header[12] ^= 1;
+        let mut rotten = batches.clone();
+        rotten[1].body = vec![0; batches[1].body.len()].into();
+        for other in [stamped, rotten] {
+            let read = Shrunk::of(pieces(&other)).pieces().into_iter().map(|piece| piece.extent);
+            assert_eq!(read.collect::<Vec<_>>(), other);
+        }
+    }
+
+    #[test]
+    fn bodies_that_no_replica_holds_are_not_kept() {
+        for _ in 0..5 {
+            Shrunk::of(pieces(&batches(2)));
+        }
+        assert_eq!(RECENT.with_borrow(VecDeque::len), 1);
+    }
+}
