@@ -9,15 +9,32 @@
 //! `transaction.version`).
 
 use crate::rules::Rules;
+use std::cmp::Ordering;
 use std::fmt;
 
 /// A release of Apache Kafka. `0.10.2.1` has four numbers, `2.8.1` three; they compare in order of version.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, PartialEq, Eq, Hash)]
 pub struct Release {
     major: u8,
     minor: u8,
     patch: u8,
     fix: u8,
+}
+
+// As one number: a version is looked up for every request.
+impl Ord for Release {
+    #[inline]
+    fn cmp(&self, other: &Release) -> Ordering {
+        let number = |of: &Release| u32::from_be_bytes([of.major, of.minor, of.patch, of.fix]);
+        number(self).cmp(&number(other))
+    }
+}
+
+impl PartialOrd for Release {
+    #[inline]
+    fn partial_cmp(&self, other: &Release) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// A half-open range of releases: from the first, up to but not including the second.
@@ -40,11 +57,13 @@ impl Release {
     }
 
     /// Whether this release lies in one of the ranges.
+    #[inline]
     pub fn is_in(self, ranges: &[ReleaseRange]) -> bool {
         ranges.iter().any(|(from, until)| *from <= self && self < *until)
     }
 
     /// The value of a table of (first release, value), ascending: the newest entry not after this release.
+    #[inline]
     pub fn look_up<T>(self, rungs: &[(Release, T)]) -> Option<&T> {
         rungs.iter().rev().find(|(since, _)| *since <= self).map(|(_, value)| value)
     }
@@ -80,6 +99,14 @@ impl Release {
             Some((release, Release { fix: release.fix.checked_add(1)?, ..release }))
         };
         Release::line_range(text).or_else(one)
+    }
+
+    /// The release so called: `2.8.1`, or the last one of a line such as `2.8`.
+    pub fn parse(text: &str) -> Option<Release> {
+        let minor = text.split('.').nth(1).and_then(|minor| minor.parse().ok());
+        RELEASES.iter().copied().filter(|release| Some(release.minor) == minor).find(|release| {
+            release.to_string() == text || (release.line() == text && release.is_last_of_its_line())
+        })
     }
 
     /// A version by its numbers, whether or not Kafka has made it.
@@ -284,14 +311,8 @@ impl Era {
     /// # Errors
     /// If Kafka never made such a release.
     pub fn parse(text: &str) -> Result<Era, UnknownRelease> {
-        let minor = text.split('.').nth(1).and_then(|minor| minor.parse().ok());
-        RELEASES
-            .iter()
-            .filter(|release| Some(release.minor) == minor)
-            .find(|release| {
-                release.to_string() == text || (release.line() == text && release.is_last_of_its_line())
-            })
-            .map(|release| Era::of(*release))
+        Release::parse(text)
+            .map(Era::of)
             .ok_or_else(|| UnknownRelease { given: text.to_owned(), why: WhyUnknown::of(text) })
     }
 

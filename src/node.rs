@@ -289,17 +289,16 @@ pub struct Env<'a> {
 
 impl Env<'_> {
     /// Pushes an effect. A request loses what its version does not carry.
+    #[inline]
     pub fn push(&mut self, effect: Effect) {
-        self.effects.push(match effect {
-            Effect::Send { to, channel, call, version, expects_answer, request } => {
-                let request = request.for_version(version);
-                Effect::Send { to, channel, call, version, expects_answer, request }
-            }
-            other => other,
-        });
+        self.effects.push(effect);
+        if let Some(Effect::Send { version, request, .. }) = self.effects.last_mut() {
+            request.keep_to(*version);
+        }
     }
 
     /// Answers a request.
+    #[inline]
     pub fn reply(&mut self, to: ReplyTo, response: Response) {
         self.effects.push(Effect::Reply { to, response });
     }
@@ -334,6 +333,7 @@ impl Env<'_> {
     }
 
     /// Marks a replica of this node as changed.
+    #[inline]
     pub fn mark(&mut self, partition: TopicPartition) {
         if self.marks.last() != Some(&partition) {
             self.marks.push(partition);

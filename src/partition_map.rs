@@ -124,6 +124,12 @@ impl<V> PartitionMap<V> {
         self.iter().map(|(partition, _)| partition)
     }
 
+    /// Those of one topic, in order.
+    pub(crate) fn keys_of(&self, topic: Topic) -> impl Iterator<Item = TopicPartition> {
+        let values = self.find(topic).map_or(&[][..], |index| &self.topics[index].1);
+        values.iter().enumerate().filter_map(move |(number, value)| value.as_ref().map(|_| at(topic, number)))
+    }
+
     /// The values, in order.
     pub fn values(&self) -> impl Iterator<Item = &V> {
         self.iter().map(|(_, value)| value)

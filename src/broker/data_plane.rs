@@ -176,6 +176,7 @@ impl DataPlane {
 
     /// The next thing that the control plane is asked for. ISR changes since 2.7 wait in the replica manager
     /// ([`ReplicaManager::take_alter_partition_request`]) until the last request has been answered.
+    #[inline]
     pub(in crate::broker) fn next_wish(&mut self) -> Option<Wish> {
         if let Some(write) = self.replicas.take_isr_write() {
             return Some(Wish::WriteIsr(write));
@@ -331,6 +332,7 @@ impl DataPlane {
     }
 
     /// Time has passed, for replicas and fetchers.
+    #[inline]
     pub(in crate::broker) fn on_wake(&mut self, env: &mut Env<'_>) {
         let now = env.now;
         let is_due = |deadline: Option<Time>| deadline.is_some_and(|deadline| deadline <= now);
@@ -346,6 +348,7 @@ impl DataPlane {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let gives_none = self.era.rules.missing_producer_ids.error().is_some();
         let ids = self.producer_ids.gives_up_at(self.config.request_timeout).filter(|_| gives_none);

@@ -61,6 +61,7 @@ impl Groups {
     }
 
     /// A step is over.
+    #[inline]
     pub(super) fn settle(&mut self) {
         if !self.is_known {
             (self.deadline, self.is_known) = (self.coordinator.deadline(), true);
@@ -211,6 +212,7 @@ impl DataPlane {
     }
 
     /// When the coordinator has something to do without being asked.
+    #[inline]
     pub(super) fn groups_deadline(&self) -> Option<Time> {
         if self.groups.is_known { self.groups.deadline } else { self.groups.coordinator.deadline() }
     }
@@ -271,7 +273,14 @@ impl DataPlane {
     }
 
     /// Writes what the coordinator wants written, and tells it what became of it.
+    #[inline]
     pub(super) fn serve_groups(&mut self, env: &mut Env<'_>) {
+        if self.groups.wants_to_store() || !self.replicas.stored.is_empty() {
+            self.store_for_groups(env);
+        }
+    }
+
+    fn store_for_groups(&mut self, env: &mut Env<'_>) {
         loop {
             let stores = match self.groups.wants_to_store() {
                 true => self.groups.make_mut().take_stores(),

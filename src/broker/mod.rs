@@ -256,6 +256,7 @@ impl Broker {
         }
     }
 
+    #[inline]
     fn end_step(&mut self, env: &mut Env<'_>) {
         self.serve_parked(env);
         self.data.serve_groups(env);

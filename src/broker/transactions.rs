@@ -185,6 +185,7 @@ impl DataPlane {
     }
 
     /// When something happens for transactions without being asked.
+    #[inline]
     pub(super) fn transactions_deadline(&self) -> Option<Time> {
         let deadline = self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
         (deadline != Time::NEVER).then_some(deadline)

@@ -133,6 +133,7 @@ impl Connection {
 
     /// When something about it must be looked at without an event: the oldest request, or the attempt, has had its
     /// time.
+    #[inline]
     pub fn gives_up_at(&self) -> Time {
         match self.state {
             ConnectionState::Connecting { give_up_at }

@@ -109,6 +109,7 @@ impl FetchSessionHandler {
 }
 
 /// A partition's entry, looked for from `place` on, which then stands behind it.
+#[inline]
 fn find<'a>(
     wanted: &'a [FetchPartition],
     partition: TopicPartition,

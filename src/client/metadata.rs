@@ -309,6 +309,7 @@ impl Metadata {
     }
 
     /// When the next update is due (`timeToNextUpdate`); never while nothing is wanted.
+    #[inline]
     pub fn due_at(&self) -> Time {
         if self.topics.is_empty() && self.pattern.is_none() {
             Time::NEVER

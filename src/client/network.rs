@@ -166,6 +166,7 @@ impl NetworkClient {
     }
 
     /// The next of the owner's calls whose connection was lost, in the order that rule `lost-requests` says.
+    #[inline]
     pub fn next_lost(&mut self) -> Option<CallId> {
         self.next_loss().map(|(call, _)| call)
     }
@@ -232,6 +233,7 @@ impl NetworkClient {
     }
 
     /// Whether a request can be sent to a broker; opens its connection if there is none.
+    #[inline]
     pub fn ready(&mut self, to: impl Into<Route>, env: &mut Env<'_>) -> Readiness {
         if self.metadata_call.is_none() && self.metadata.due_at() <= env.now {
             return Readiness::Waiting;
@@ -486,6 +488,7 @@ impl NetworkClient {
     }
 
     /// Asks for metadata if that is due and somebody can be asked (`DefaultMetadataUpdater.maybeUpdate`).
+    #[inline]
     pub fn maybe_update_metadata(&mut self, env: &mut Env<'_>) {
         if self.metadata_call.is_some() || self.metadata.due_at() > env.now {
             return;
@@ -570,6 +573,7 @@ impl NetworkClient {
     }
 
     /// When metadata must be looked at without an event.
+    #[inline]
     fn next_metadata(&self, now: Time) -> Time {
         let due_at = self.metadata.due_at();
         if self.metadata_call.is_some() {

@@ -199,16 +199,18 @@ impl Definition {
 
     /// The setting of this name, in whatever release.
     pub fn find(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        // Names begin alike, and every broker of every trial asks for a hundred of them: lengths tell them apart sooner.
-        static BY_LENGTH: [OnceLock<Vec<&Definition>>; 4] = [const { OnceLock::new() }; 4];
-        let all = BY_LENGTH[kind as usize].get_or_init(|| {
-            let mut all: Vec<&Definition> = Self::all(kind).iter().collect();
-            all.sort_by_key(|definition| definition.name.len());
+        // Names begin alike, and every trial asks for hundreds of them: checksums lie side by side, and only one name is read.
+        static BY_CHECKSUM: [OnceLock<Vec<(u32, &Definition)>>; 4] = [const { OnceLock::new() }; 4];
+        let checksum = |name: &str| crc32c::crc32c(name.as_bytes());
+        let all = BY_CHECKSUM[kind as usize].get_or_init(|| {
+            let mut all: Vec<_> = Self::all(kind).iter().map(|one| (checksum(one.name), one)).collect();
+            all.sort_by_key(|(checksum, _)| *checksum);
             all
         });
-        let order =
-            |known: &&Definition| known.name.len().cmp(&name.len()).then_with(|| known.name.cmp(name));
-        all.binary_search_by(order).ok().map(|index| all[index])
+        let wanted = checksum(name);
+        let from = all.partition_point(|(known, _)| *known < wanted);
+        let alike = all[from..].iter().take_while(|(known, _)| *known == wanted);
+        alike.map(|(_, one)| *one).find(|one| one.name == name)
     }
 
     fn parse(line: &'static str) -> Definition {

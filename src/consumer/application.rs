@@ -183,6 +183,7 @@ impl Application {
     }
 
     /// What it has done since this was asked last.
+    #[inline]
     pub fn done(&mut self, now: Time) -> Vec<Portion> {
         let threads = self.processing.threads.max(1) as usize;
         let done = self.work.done(now, self.processing.per_record, threads);
@@ -191,6 +192,7 @@ impl Application {
     }
 
     /// When it is done with the next record.
+    #[inline]
     pub fn next_done_at(&self) -> Time {
         self.work.next_done_at()
     }

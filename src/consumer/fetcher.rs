@@ -306,6 +306,7 @@ fn after(batch: &BatchHeader, position: Position) -> Position {
 }
 
 /// From whom a partition is read now (`selectReadReplica`).
+#[inline]
 fn reader(assigned: &mut AssignedPartition, tracks_epochs: bool, metadata: &Metadata, now: Time) -> Reader {
     let FetchState::Fetching(position) = &mut assigned.state else { return Reader::Nobody };
     if assigned.is_held || assigned.is_paused {

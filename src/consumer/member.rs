@@ -231,6 +231,7 @@ impl Member {
     }
 
     /// Something about its membership is to be asked.
+    #[inline]
     pub(super) fn ask_as_member(&mut self, request: Option<Request>) {
         if let Some(request) = request {
             let about = About::Membership(request.api());
@@ -370,6 +371,7 @@ impl Consumer {
     }
 
     /// What the group gives is read from now on, and what it takes is not.
+    #[inline]
     pub(super) fn follow_group(&mut self, env: &mut Env<'_>) {
         let member = self.member.as_deref_mut().expect("only who subscribes comes here");
         let events = member.membership.take_events();

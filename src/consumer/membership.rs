@@ -212,6 +212,7 @@ impl Membership {
     }
 
     /// Whether it has its part of the newest generation that it knows of, so that `poll` has nothing else to do.
+    #[inline]
     pub fn is_settled(&self) -> bool {
         if self.is_alone {
             return self.coordinator.is_some() || !self.era.rules.lone_coordinator.is_awaited();
@@ -338,6 +339,7 @@ impl Membership {
     }
 
     /// The heartbeat thread has a look: the request that is due in the background.
+    #[inline]
     pub fn background(&mut self, now: Time) -> Option<Request> {
         if !self.era.rules.member_heartbeat.is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable)
         {
@@ -372,6 +374,7 @@ impl Membership {
     }
 
     /// When [`Self::background`] may have something to do.
+    #[inline]
     pub fn deadline(&self) -> Time {
         let beats = self
             .era

@@ -64,6 +64,7 @@ impl Consumer {
     }
 
     /// What was asked on connections that are gone is lost.
+    #[inline]
     pub(super) fn take_losses(&mut self, env: &mut Env<'_>) {
         while let Some(call) = self.client.next_lost() {
             self.on_member_lost_call(call, env);
@@ -210,6 +211,7 @@ impl Consumer {
     }
 
     /// The application has done something.
+    #[inline]
     fn tell_of_work(&mut self, env: &mut Env<'_>) {
         for portion in self.member_mut().application.done(env.now) {
             env.push(Effect::Deliver(Delivery::Worked(portion)));

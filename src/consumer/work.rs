@@ -52,6 +52,7 @@ impl Work {
     }
 
     /// What is done by now, in the order in which it was. The others go on.
+    #[inline]
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<Portion> {
         let mut done: Vec<Portion> = Vec::new();
         let mut add = |portion: Portion| match done.last_mut() {
@@ -79,6 +80,7 @@ impl Work {
     }
 
     /// When the next record is done.
+    #[inline]
     pub fn next_done_at(&self) -> Time {
         self.first_done().map_or(Time::NEVER, |index| self.busy[index].until)
     }

@@ -361,6 +361,7 @@ impl RecordSet {
     }
 
     /// How many records it has.
+    #[inline]
     pub fn count(&self) -> u64 {
         self.entries().iter().map(|entry| u64::from(entry.header.records_count.unsigned_abs())).sum()
     }

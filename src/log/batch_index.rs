@@ -36,6 +36,7 @@ impl BatchIndex {
     }
 
     /// The number of the first batch whose last offset is at or after `offset`: the one that holds it, if any does.
+    #[inline]
     pub fn find(&self, offset: Offset) -> usize {
         // Who reads is nearly always at the end; a search through all would touch memory that nothing else needs.
         let infos = self.infos();

@@ -78,6 +78,7 @@ impl OpenTransactions {
     }
 
     /// The first offset that committed readers have to wait for, whatever else is below the high watermark.
+    #[inline]
     pub fn first_unstable(&self, high_watermark: Offset) -> Option<Offset> {
         let transactions = self.0.as_ref()?;
         let uncertain = &transactions.ended[transactions.certain(high_watermark)..];
@@ -86,6 +87,7 @@ impl OpenTransactions {
     }
 
     /// Whether there are any whose end counts, so that [`OpenTransactions::forget_ended`] has something to do.
+    #[inline]
     pub fn has_ended(&self, high_watermark: Offset) -> bool {
         self.0.as_ref().is_some_and(|transactions| transactions.certain(high_watermark) > 0)
     }

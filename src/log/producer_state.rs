@@ -130,7 +130,7 @@ impl ProducerEntry {
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ProducerStates {
     producers: Arc<BTreeMap<i64, ProducerEntry>>,
-    /// Their ids, in the order in which they became known; some may be forgotten since.
+    /// Their ids, in the order in which they became known.
     arrivals: Arc<Vec<i64>>,
     transactions: OpenTransactions,
     /// The snapshots in its directory, oldest first.
@@ -241,11 +241,14 @@ impl ProducerStates {
     /// The producer of a batch, who is known from now on.
     fn entry(&mut self, header: &BatchHeader) -> &mut ProducerEntry {
         Arc::make_mut(&mut self.producers).entry(header.producer_id).or_insert_with(|| {
-            let arrivals = Arc::make_mut(&mut self.arrivals);
-            arrivals.retain(|id| *id != header.producer_id);
-            arrivals.push(header.producer_id);
+            Arc::make_mut(&mut self.arrivals).push(header.producer_id);
             ProducerEntry::new(header.producer_epoch)
         })
+    }
+
+    fn forget_producers(&mut self, goes: impl Fn(&ProducerEntry) -> bool) {
+        Arc::make_mut(&mut self.producers).retain(|_, entry| !goes(entry));
+        Arc::make_mut(&mut self.arrivals).retain(|id| self.producers.contains_key(id));
     }
 
     fn learn_marker(&mut self, batch: &RecordBatch, rules: &LogRules) -> Option<Ended> {
@@ -261,6 +264,7 @@ impl ProducerStates {
     }
 
     /// The first offset that committed readers have to wait for, whatever else is below the high watermark.
+    #[inline]
     pub(super) fn first_unstable(&self, high_watermark: Offset) -> Option<Offset> {
         self.transactions.first_unstable(high_watermark)
     }
@@ -271,6 +275,7 @@ impl ProducerStates {
     }
 
     /// Whether [`ProducerStates::forget`] has something to do.
+    #[inline]
     pub(super) fn has_forgettable(&self, high_watermark: Offset, silent_since: Option<Timestamp>) -> bool {
         self.transactions.has_ended(high_watermark)
             || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.is_silent(since)))
@@ -282,7 +287,7 @@ impl ProducerStates {
         if let Some(since) = silent_since
             && self.producers.values().any(|entry| entry.is_silent(since))
         {
-            Arc::make_mut(&mut self.producers).retain(|_, entry| !entry.is_silent(since));
+            self.forget_producers(|entry| entry.is_silent(since));
         }
     }
 
@@ -295,7 +300,7 @@ impl ProducerStates {
             for first in gone.filter_map(|entry| entry.transaction) {
                 self.transactions.forget_open(first);
             }
-            Arc::make_mut(&mut self.producers).retain(|_, entry| !is_deleted(entry));
+            self.forget_producers(is_deleted);
         }
     }
 
@@ -346,8 +351,7 @@ impl ProducerStates {
         }
         let file = disk.open(&segment::path(directory, end, SUFFIX), true)?;
         disk.truncate(file, 0)?;
-        let known = self.arrivals.iter().copied().filter(|id| self.producers.contains_key(id));
-        let ids = rules.snapshot_order.keys(known);
+        let ids = rules.snapshot_order.keys(self.arrivals.iter().copied());
         disk.append(file, Extent::plain(encode_in_order(ids.iter().map(|id| (id, &self.producers[id])))))?;
         if rules.producer_snapshot.is_flushed() {
             disk.flush(file)?;

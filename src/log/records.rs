@@ -25,7 +25,7 @@
 use super::batch::{BatchHeader, RecordBatch};
 use super::compression::CompressionType;
 use super::message_set;
-use super::varint::{self, Gathered};
+use super::varint;
 use crate::command::ProducerRecord;
 use crate::ids::{Offset, ProducerIdAndEpoch};
 use crate::time::Timestamp;
@@ -173,34 +173,32 @@ pub fn encode(
         + sized(value)
         + varint::size(headers.len() as i64)
         + headers_size;
-    let mut numbers = Gathered::default();
-    numbers.number(length as i64);
-    numbers.byte(0);
-    numbers.number(timestamp_delta);
-    numbers.number(i64::from(offset_delta));
-    write_sized(out, &mut numbers, key);
-    write_sized(out, &mut numbers, value);
-    numbers.number(headers.len() as i64);
+    varint::write(out, length as i64);
+    out.push(0);
+    varint::write(out, timestamp_delta);
+    varint::write(out, i64::from(offset_delta));
+    write_sized(out, key);
+    write_sized(out, value);
+    varint::write(out, headers.len() as i64);
     for (name, value) in headers {
-        write_sized(out, &mut numbers, Some(name.as_bytes()));
-        write_sized(out, &mut numbers, value.as_deref());
+        write_sized(out, Some(name.as_bytes()));
+        write_sized(out, value.as_deref());
     }
-    numbers.flush(out);
 }
 
-/// Bytes after their length, with the numbers before them; "no bytes" is one more number.
+/// Bytes after their length, which is -1 for "no bytes".
 #[inline(always)]
-fn write_sized(out: &mut Vec<u8>, numbers: &mut Gathered, bytes: Option<&[u8]>) {
+fn write_sized(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     match bytes {
         Some(bytes) => {
-            numbers.number(bytes.len() as i64);
-            numbers.flush(out);
+            varint::write(out, bytes.len() as i64);
             out.extend_from_slice(bytes);
         }
-        None => numbers.number(-1),
+        None => varint::write(out, -1),
     }
 }
 
+#[inline]
 fn roughly(record: &ProducerRecord) -> usize {
     let of = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
     let headers: usize = record.headers.iter().map(|(name, value)| name.len() + of(value) + 4).sum();

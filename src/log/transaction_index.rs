@@ -198,6 +198,7 @@ impl TransactionIndex {
 
 impl PartitionLog {
     /// Up to where committed readers are served: nothing below can be aborted any more.
+    #[inline]
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         match self.producers.first_unstable(high_watermark) {
             // What was deleted from the front holds nobody back.

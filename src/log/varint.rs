@@ -9,62 +9,39 @@ fn zigzag(value: i64) -> u64 {
 }
 
 /// Writes an unsigned number.
-pub fn write_unsigned(out: &mut Vec<u8>, value: u64) {
-    let mut bytes = Gathered::default();
-    bytes.unsigned(value);
-    bytes.flush(out);
+#[inline(always)]
+pub fn write_unsigned(out: &mut Vec<u8>, mut value: u64) {
+    while value >= 0x80 {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.push(value as u8);
 }
 
 /// Writes a signed number. A varint and a varlong of one number are the same bytes.
+#[inline(always)]
 pub fn write(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag(value));
 }
 
-/// A few numbers on their way into a longer piece of bytes. They are gathered here, where there is room for sure, and
-/// copied at once: the longer piece need not look for room byte by byte.
-pub struct Gathered {
-    bytes: [u8; GATHERED],
-    length: usize,
-}
-
-/// Room for four numbers and some single bytes.
-const GATHERED: usize = 48;
+/// A few numbers on their way into a longer piece of bytes. To [`write()`] them there is quicker.
+#[derive(Default)]
+pub struct Gathered(Vec<u8>);
 
 impl Gathered {
     /// One byte.
-    #[inline(always)]
     pub fn byte(&mut self, byte: u8) {
-        self.bytes[self.length] = byte;
-        self.length += 1;
+        self.0.push(byte);
     }
 
     /// A signed number.
-    #[inline]
     pub fn number(&mut self, value: i64) {
-        self.unsigned(zigzag(value));
-    }
-
-    /// An unsigned number.
-    #[inline(always)]
-    fn unsigned(&mut self, mut value: u64) {
-        while value >= 0x80 {
-            self.byte(value as u8 | 0x80);
-            value >>= 7;
-        }
-        self.byte(value as u8);
+        write(&mut self.0, value);
     }
 
     /// Appends all of it to `out`, and begins anew.
-    #[inline]
     pub fn flush(&mut self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.bytes[..self.length]);
-        self.length = 0;
-    }
-}
-
-impl Default for Gathered {
-    fn default() -> Self {
-        Gathered { bytes: [0; GATHERED], length: 0 }
+        out.append(&mut self.0);
     }
 }
 
@@ -97,6 +74,7 @@ fn read_bytes(input: &mut &[u8], bytes: usize) -> Option<u64> {
 }
 
 /// Reads an unsigned number of 32 bits.
+#[inline]
 pub fn read_unsigned(input: &mut &[u8]) -> Option<u32> {
     u32::try_from(read_bytes(input, 5)?).ok()
 }

@@ -212,6 +212,12 @@ impl FetchMetadata {
 impl FetchRequest {
     /// Drops what `version` does not carry.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
+        self.keep_to(version);
+        self
+    }
+
+    /// The same in its place.
+    pub(super) fn keep_to(&mut self, version: i16) {
         if version < CARRIES_V2 {
             self.isolation = IsolationLevel::ReadUncommitted;
         }
@@ -238,7 +244,6 @@ impl FetchRequest {
                 partition.last_fetched_epoch = None;
             }
         }
-        self
     }
 
     /// Whether it belongs to a session and reads on whatever that session reads, or more.

@@ -99,6 +99,7 @@ macro_rules! apis {
             }
 
             /// The newest version that a release speaks, or `None` if it does not know the API.
+            #[inline]
             pub fn newest_version(self, release: Release) -> Option<i16> {
                 if self.is_of_zookeeper() && !release.has_zookeeper() {
                     return None;
@@ -115,7 +116,7 @@ macro_rules! apis {
             }
 
             /// Without what this version does not carry.
-            pub(crate) fn for_version(self, version: i16) -> Request {
+            fn for_version(self, version: i16) -> Request {
                 // The method of the message's own file is taken; of one that all versions carry alike, that of the trait.
                 match self { $(Request::$name(request) => request.for_version(version).into(),)* }
             }
@@ -256,6 +257,19 @@ apis! {
     zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1;
 }
 
+impl Request {
+    /// Drops what this version does not carry. Most requests are fetches, and they are the largest: they stay in their place.
+    pub(crate) fn keep_to(&mut self, version: i16) {
+        match self {
+            Request::Fetch(fetch) => fetch.keep_to(version),
+            other => {
+                let meanwhile = Request::ListTransactions(list_transactions::ListTransactionsRequest);
+                *other = std::mem::replace(other, meanwhile).for_version(version);
+            }
+        }
+    }
+}
+
 impl Response {
     /// Why an operator's request was refused, if this says so.
     pub fn refusal(&self) -> Option<&OperatorError> {
@@ -316,6 +330,7 @@ impl ApiKey {
 
     /// The oldest version that a release speaks, if it knows the API at all. From 4.0 on much of what only releases before 2.1
     /// need is gone (KIP-896).
+    #[inline]
     pub fn oldest_version(self, release: Release) -> i16 {
         const V4: Release = Release::new(4, 0, 0);
         let versions: &[(Release, i16)] = match self {

@@ -67,6 +67,7 @@ pub enum Note {
 
 impl Note {
     /// A stable name, such as `Truncated`.
+    #[inline]
     pub fn name(&self) -> &'static str {
         match self {
             Note::Replica(_, note) => note.name(),

@@ -143,6 +143,7 @@ impl ProducerBatch {
 }
 
 /// Whether a record makes a batch larger than `most` bytes all by itself.
+#[inline]
 pub fn is_larger_than(most: u64, record: &ProducerRecord, format: MessageFormat) -> bool {
     let header = HEADER_LENGTH as u64;
     match format {
@@ -155,6 +156,7 @@ pub fn is_larger_than(most: u64, record: &ProducerRecord, format: MessageFormat)
 }
 
 /// No record takes more bytes than this, wherever it stands in its batch.
+#[inline]
 pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
     let length = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len() as u64);
     let headers = record.headers.iter().map(|(name, value)| 10 + name.len() as u64 + length(value));
@@ -162,6 +164,7 @@ pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
 }
 
 /// A record's bytes in a batch: so many milliseconds and so many records after its first (`DefaultRecord.sizeInBytes`).
+#[inline]
 pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_delta: i64) -> u64 {
     let bytes = |bytes: Option<usize>| match bytes {
         None => varint_size(-1),
@@ -181,6 +184,7 @@ pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_
 }
 
 /// The length of a number as a zigzag varint.
+#[inline]
 fn varint_size(number: i64) -> u64 {
     varint::size(number) as u64
 }

@@ -94,12 +94,14 @@ impl OpenBatch {
     }
 
     /// Whether it takes this record.
+    #[inline]
     pub fn has_room(&self, record: &ProducerRecord, wall: Timestamp) -> bool {
         let room = self.shape.batch_size.saturating_sub(self.size());
         self.records.is_empty() || record_size_at_most(record) <= room || self.added_by(record, wall) <= room
     }
 
     /// Up to so many records are about to come.
+    #[inline]
     pub(super) fn expect(&mut self, records: usize) {
         /// More may well go into other batches.
         const LIKELY: usize = 128;
@@ -109,6 +111,7 @@ impl OpenBatch {
     }
 
     /// Takes a record.
+    #[inline]
     pub fn push(&mut self, record: ProducerRecord, wall: Timestamp) {
         self.uncompressed += self.added_by(&record, wall);
         self.records.push((wall, record));

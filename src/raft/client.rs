@@ -15,6 +15,7 @@
 
 use super::errands::Errands;
 use super::metadata_log::MetadataLog;
+use super::peers::{Peer, Peers};
 use super::quorum_state::{Campaign, Election, Role, Start};
 use super::voter_change::VoterChange;
 use super::voters::{self, Voters};
@@ -36,7 +37,7 @@ use crate::note::{Note, QuorumNote};
 use crate::rules::Rules;
 use crate::time::{Micros, Time, Timestamp};
 use bytes::Bytes;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// How long a leader that stops waits for another one.
@@ -89,17 +90,6 @@ pub(super) struct ParkedFetch {
     pub until: Time,
 }
 
-/// What is known of a connection to somebody (`RequestManager.ConnectionState`).
-#[derive(Copy, Clone, Default, Debug)]
-pub(super) struct Peer {
-    /// The request that is not answered.
-    pub in_flight: Option<CallId>,
-    /// Whether it was asked in another role, so that its answer is of no interest.
-    pub is_forgotten: bool,
-    /// Nothing is asked before.
-    pub backs_off_until: Time,
-}
-
 /// One node's part in a quorum.
 #[derive(Clone, Debug)]
 pub struct RaftClient {
@@ -109,7 +99,7 @@ pub struct RaftClient {
     log_rules: LogRules,
     log_defaults: TopicConfig,
     pub(super) network: NetworkClient,
-    pub(super) peers: BTreeMap<NodeId, Peer>,
+    pub(super) peers: Peers,
     /// None before the start.
     pub(super) log: Option<MetadataLog>,
     pub(super) election: Election,
@@ -171,7 +161,7 @@ impl RaftClient {
             log_rules: LogRules::of(era),
             log_defaults,
             network: NetworkClient::new(era.clone(), settings, Vec::new()).of_part(PART),
-            peers: BTreeMap::new(),
+            peers: Peers::default(),
             log: None,
             election: Election::default(),
             role: Role::Unattached { until: Time::NEVER },
@@ -442,15 +432,8 @@ impl RaftClient {
             let (role, Election { epoch, leader, .. }) = (self.role.name(), self.election);
             Note::Quorum(QuorumNote::BecameMember { role, epoch, leader })
         });
-        self.forget_requests();
+        self.peers.forget_requests();
         self.refuse_waiting(env);
-    }
-
-    /// What was asked in another role is of no interest (`resetConnections`).
-    pub(super) fn forget_requests(&mut self) {
-        for peer in self.peers.values_mut() {
-            (peer.backs_off_until, peer.is_forgotten) = (Time::ZERO, true);
-        }
     }
 
     /// Appends what waits, and makes itself known.
@@ -547,7 +530,7 @@ impl RaftClient {
         request: impl FnOnce(&RaftClient) -> Request,
         env: &mut Env<'_>,
     ) {
-        let peer = self.peers.entry(to).or_default();
+        let peer = self.peers.entry(to);
         if peer.in_flight.is_some() || peer.backs_off_until > env.now {
             return;
         }
@@ -559,7 +542,7 @@ impl RaftClient {
                     self.network.version(route, request.api()).expect("all voters know the quorum's APIs");
                 let call = self.network.send(route, version, request, true, env);
                 let backs_off_until = Time::ZERO;
-                self.peers.insert(to, Peer { in_flight: Some(call), is_forgotten: false, backs_off_until });
+                *self.peers.entry(to) = Peer { in_flight: Some(call), is_forgotten: false, backs_off_until };
             }
             Readiness::NotBefore(at) => peer.backs_off_until = at,
             Readiness::Waiting => {}

@@ -45,7 +45,7 @@ impl RaftClient {
         if self.voters.now().len() > 1 && env.decide(self.rules.pre_vote, PreVote::asks_first) {
             let until = self.election_timeout(env);
             self.role = Role::Prospective(self.campaign(until));
-            self.forget_requests();
+            self.peers.forget_requests();
         } else {
             self.become_candidate(env);
         }
@@ -86,7 +86,7 @@ impl RaftClient {
             Some(_) => Role::Follower { until: env.now + self.config.fetch_timeout, has_fetched: false },
             None => Role::Unattached { until: self.election_timeout(env) },
         };
-        self.forget_requests();
+        self.peers.forget_requests();
     }
 
     /// It was not elected. True if its role is another one now.

@@ -59,7 +59,7 @@ impl RaftClient {
     }
 
     fn is_free(&self, peer: NodeId, now: Time) -> bool {
-        let known = self.peers.get(&peer);
+        let known = self.peers.get(peer);
         known.is_none_or(|peer| peer.in_flight.is_none() && peer.backs_off_until <= now)
     }
 

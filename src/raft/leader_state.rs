@@ -205,12 +205,11 @@ impl LeaderState {
 
     /// What a majority has, if that is something of this epoch.
     pub fn committed(&self, planted: PlantedInQuorum) -> Option<Offset> {
-        let mut ends: Vec<Offset> =
-            self.voters.iter().map(|voter| voter.end.unwrap_or(Offset::NONE)).collect();
-        ends.sort_unstable_by(|one, other| other.cmp(one));
+        let ends = self.voters.iter().map(|voter| voter.end.unwrap_or(Offset::NONE));
         let least = if planted.commits_old_epochs() { Offset::ZERO } else { self.epoch_start };
-        let enough = if planted.commits_alone() { 0 } else { ends.len() / 2 };
-        ends.get(enough).copied().filter(|end| *end > least)
+        let enough = if planted.commits_alone() { 1 } else { ends.len() / 2 + 1 };
+        let is_held = |end: &Offset| ends.clone().filter(|other| other >= end).count() >= enough;
+        ends.clone().filter(is_held).max().filter(|end| *end > least)
     }
 
     /// Gathers the voters that are to be told once more who leads.

@@ -30,6 +30,7 @@ mod election;
 mod errands;
 pub mod leader_state;
 pub mod metadata_log;
+mod peers;
 pub mod quorum_state;
 mod requests;
 pub mod snapshot;

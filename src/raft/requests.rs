@@ -60,7 +60,7 @@ impl RaftClient {
     pub fn on_answer(&mut self, call: CallId, answer: Result<Response, Disconnected>, env: &mut Env<'_>) {
         let answered = self.network.handle(Input::Answer { call, answer }, env);
         if let Some((call, response)) = answered
-            && let Some((from, peer)) = self.peers.iter_mut().find(|(_, peer)| peer.in_flight == Some(call))
+            && let Some((from, peer)) = self.peers.asked_by(call)
         {
             peer.in_flight = None;
             let (from, counts) = (*from, !peer.is_forgotten);
@@ -81,7 +81,7 @@ impl RaftClient {
 
     fn take_lost(&mut self, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
-            let lost = self.peers.iter_mut().find(|(_, peer)| peer.in_flight == Some(call));
+            let lost = self.peers.asked_by(call);
             if let Some((node, peer)) = lost {
                 peer.in_flight = None;
                 let node = *node;
@@ -91,7 +91,7 @@ impl RaftClient {
     }
 
     fn back_off(&mut self, from: NodeId, now: Time) {
-        self.peers.entry(from).or_default().backs_off_until = now + self.config.retry_backoff;
+        self.peers.entry(from).backs_off_until = now + self.config.retry_backoff;
     }
 
     /// A request from whoever leads, or wants to, in this epoch: refused if that is over.
@@ -336,7 +336,7 @@ impl RaftClient {
         };
         let backs_off = |node: &NodeId| {
             self.peers
-                .get(node)
+                .get(*node)
                 .is_some_and(|peer| peer.in_flight.is_none() && peer.backs_off_until > env.now)
         };
         let to = match known {

@@ -71,12 +71,14 @@ impl ProducerIds {
     }
 
     /// When those who wait are told that there is none; whoever asks later waits for the next time.
+    #[inline]
     pub(crate) fn gives_up_at(&self, patience: Micros) -> Option<Time> {
         let since = self.asked.filter(|_| !self.waiting.is_empty() && patience > Micros::ZERO)?;
         Some(since + patience)
     }
 
     /// Time has passed.
+    #[inline]
     pub(crate) fn on_wake(&mut self, patience: Micros, error: KafkaError, env: &mut Env<'_>) {
         if self.gives_up_at(patience).is_none_or(|at| at > env.now) {
             return;

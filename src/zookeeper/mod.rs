@@ -87,6 +87,7 @@ impl ZooKeeper {
     }
 
     /// A partition's state. Fast: checkers ask after many events.
+    #[inline]
     pub fn partition_state(&self, partition: TopicPartition) -> Option<(&PartitionState, ZkVersion)> {
         self.tree.partition_state(partition)
     }

@@ -357,6 +357,7 @@ impl Session {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub fn deadline(&self) -> Option<Time> {
         if self.submissions.front().is_some_and(|first| first.unanswered == 0) {
             return Some(Time::ZERO);

@@ -21,7 +21,7 @@ pub(super) struct ServerSession {
     /// The time-out granted.
     pub timeout: Micros,
     /// The bucket it expires in.
-    pub expires_at: Time,
+    expires_at: Time,
     /// The connection it is on, if it is on one.
     pub connection: Option<ConnectionId>,
     /// Its ephemeral znodes.
@@ -36,6 +36,8 @@ pub(super) struct Sessions {
     opened: i64,
     /// When one of the ticks is.
     a_tick: Time,
+    /// The first bucket: asked for at every step, and another only once a tick.
+    next_expiry: Option<Time>,
 }
 
 /// The time-out granted to who asks for this one (`minSessionTimeout`, `maxSessionTimeout`).
@@ -57,6 +59,7 @@ impl Sessions {
             let left = session.timeout.0.saturating_sub(silent_for(session.node, session.timeout).0);
             session.expires_at = (now + Micros(left)).next_in_step(a_tick, TICK);
         }
+        self.find_next_expiry();
     }
 
     /// Begins a session on a connection.
@@ -81,6 +84,7 @@ impl Sessions {
             },
         );
         self.by_connection.insert(connection, session);
+        self.find_next_expiry();
         (session, timeout)
     }
 
@@ -128,7 +132,12 @@ impl Sessions {
     pub fn touch(&mut self, session: SessionId, now: Time) {
         let expires_at = self.bucket(now + self.get(session).timeout);
         let session = self.get_mut(session);
-        session.expires_at = session.expires_at.max(expires_at);
+        if session.expires_at < expires_at {
+            let was = std::mem::replace(&mut session.expires_at, expires_at);
+            if self.next_expiry == Some(was) {
+                self.find_next_expiry();
+            }
+        }
     }
 
     /// A connection is gone; its session lives on without one.
@@ -144,6 +153,7 @@ impl Sessions {
         if let Some(connection) = ended.connection {
             self.by_connection.remove(&connection);
         }
+        self.find_next_expiry();
         ended
     }
 
@@ -154,15 +164,16 @@ impl Sessions {
 
     /// When the next bucket is due.
     pub fn next_expiry(&self) -> Option<Time> {
-        self.alive.values().map(|session| session.expires_at).min()
+        self.next_expiry
+    }
+
+    fn find_next_expiry(&mut self) {
+        self.next_expiry = self.alive.values().map(|session| session.expires_at).min();
     }
 
     /// A session whose time has come: the earliest bucket first, in it the smallest id.
     pub fn expired(&self, now: Time) -> Option<SessionId> {
-        self.alive
-            .iter()
-            .filter(|(_, session)| session.expires_at <= now)
-            .min_by_key(|(id, session)| (session.expires_at, **id))
-            .map(|(id, _)| *id)
+        let due = self.next_expiry.filter(|due| *due <= now)?;
+        self.alive.iter().find(|(_, session)| session.expires_at == due).map(|(id, _)| *id)
     }
 }

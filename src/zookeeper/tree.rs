@@ -8,6 +8,7 @@
 use super::znode::{PartitionState, TOPICS, ZnodeData};
 use crate::ids::{Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, Path, SessionId, Stat, ZkError};
+use crate::partition_map::PartitionMap;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -58,7 +59,7 @@ pub(super) enum Change {
 pub(super) struct Tree {
     znodes: BTreeMap<Path, Arc<Znode>>,
     /// The partition states among them.
-    states: BTreeMap<TopicPartition, Arc<Znode>>,
+    states: PartitionMap<Arc<Znode>>,
     states_version: u64,
     assignments_version: u64,
     /// What `states_version` counted last.
@@ -88,7 +89,7 @@ pub(super) fn parent(path: &str) -> Option<&str> {
 /// The partition whose state stands at this path.
 fn partition_of(path: &str) -> Option<TopicPartition> {
     let (topic, rest) = path.strip_prefix(TOPICS)?.strip_prefix('/')?.split_once("/partitions/")?;
-    let number = rest.strip_suffix("/state")?.parse().ok()?;
+    let number = rest.strip_suffix("/state")?.parse().ok().filter(|number| *number >= 0)?;
     Some(TopicPartition::new(topic, number))
 }
 
@@ -98,7 +99,7 @@ impl Tree {
         let root = Arc::new(Znode::new(ZnodeData::Empty, 0, None));
         Tree {
             znodes: BTreeMap::from([(ROOT.into(), root)]),
-            states: BTreeMap::new(),
+            states: PartitionMap::default(),
             states_version: 0,
             assignments_version: 0,
             recent: VecDeque::new(),
@@ -108,13 +109,15 @@ impl Tree {
     }
 
     /// The znode at a path.
+    #[inline]
     pub fn get(&self, path: &str) -> Option<&Znode> {
         self.znodes.get(path).map(Arc::as_ref)
     }
 
     /// A partition's state and its version.
+    #[inline]
     pub fn partition_state(&self, partition: TopicPartition) -> Option<(&PartitionState, ZkVersion)> {
-        let znode = self.states.get(&partition)?;
+        let znode = self.states.get(partition)?;
         match &znode.data {
             ZnodeData::PartitionState(state) => Some((state, znode.stat.version)),
             _ => unreachable!("the index holds partition states only"),
@@ -141,10 +144,7 @@ impl Tree {
             match *recent {
                 Recent::State(partition) => changed.push(partition),
                 Recent::Assignment(_) if self.is_reassigned_aside => return None,
-                Recent::Assignment(topic) => {
-                    let at = |partition| TopicPartition { topic, partition };
-                    changed.extend(self.states.range(at(i32::MIN)..=at(i32::MAX)).map(|(of, _)| *of));
-                }
+                Recent::Assignment(topic) => changed.extend(self.states.keys_of(topic)),
             }
         }
         changed.sort_unstable();
@@ -162,7 +162,7 @@ impl Tree {
 
     /// Every partition that has a state.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
-        self.states.keys().copied()
+        self.states.keys()
     }
 
     /// Carries out a write: one operation of its own, or one of a multi.
@@ -315,7 +315,7 @@ impl Tree {
             self.count_change(Recent::State(partition));
             match znode {
                 Some(znode) if is_state => self.states.insert(partition, znode),
-                _ => self.states.remove(&partition),
+                _ => self.states.remove(partition),
             };
         }
         if let Some(journal) = &mut self.journal {

@@ -89,6 +89,7 @@ impl AlterPartitionQueue {
     }
 
     /// The request to send now, if there is one. `lives`: those in which the members of an ISR were in sync.
+    #[inline]
     pub fn take_request(
         &mut self,
         broker: BrokerId,

@@ -72,6 +72,7 @@ impl ControlPlane {
     }
 
     /// Takes a request to a controller of a quorum that runs in the same process. Returns any other.
+    #[inline]
     pub fn take_for_controller(
         &mut self,
         reply_to: ReplyTo,
@@ -144,6 +145,7 @@ impl ControlPlane {
     }
 
     /// Time has passed.
+    #[inline]
     pub fn on_wake(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.on_wake(data, env),
@@ -152,6 +154,7 @@ impl ControlPlane {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub fn deadline(&self) -> Option<Time> {
         match self {
             ControlPlane::ZooKeeper(control) => control.deadline(),
@@ -168,6 +171,7 @@ impl ControlPlane {
     }
 
     /// Takes up what the data plane wants: asked after every step.
+    #[inline]
     pub fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.serve(data, env),

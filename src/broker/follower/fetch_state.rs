@@ -73,6 +73,7 @@ impl FetchStates {
     }
 
     /// One of them.
+    #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&FetchState> {
         self.states.iter().find(|state| state.partition == partition)
     }

@@ -175,6 +175,7 @@ impl FetcherManager {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub fn deadline(&self) -> Option<Time> {
         earliest(self.fetchers.iter().map(ReplicaFetcher::deadline))
     }

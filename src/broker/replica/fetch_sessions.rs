@@ -264,6 +264,7 @@ impl FetchSessions {
     }
 
     /// The session of this request, unless it has gone, or has gone on to another request.
+    #[inline]
     pub(super) fn at_request(&self, context: FetchContext) -> Option<&FetchSession> {
         let FetchContext::Incremental(metadata) = context else { return None };
         let session = self.sessions.get(&metadata.session);
@@ -303,6 +304,7 @@ impl FetchSessions {
     }
 
     /// When the follower of this request was last there, if the replica in this place has not been told.
+    #[inline]
     pub fn heard_before(&self, context: FetchContext, place: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
         (session.partitions[place].heard != session.requests).then_some(session.heard_at)

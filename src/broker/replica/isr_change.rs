@@ -63,6 +63,7 @@ fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, error: KafkaError, en
 
 impl ReplicaManager {
     /// Whether the partition's write lock is held for an ISR change.
+    #[inline]
     pub(in crate::broker) fn is_locked(&self, tp: TopicPartition) -> bool {
         self.era.rules.isr_writer.step() == IsrWriteStep::WriteUnderLock
             && self.partition(tp).and_then(Partition::leader).is_some_and(|leader| leader.pending.is_some())
@@ -207,6 +208,7 @@ impl ReplicaManager {
     }
 
     /// The next ISR that is to be written. Whoever takes it brings back what became of it ([`ReplicaManager::on_isr_written`]).
+    #[inline]
     pub(in crate::broker) fn take_isr_write(&mut self) -> Option<IsrWrite> {
         let wanted = &mut self.isr_writes.wanted;
         (!wanted.is_empty()).then(|| wanted.remove(0))

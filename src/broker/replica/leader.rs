@@ -190,6 +190,7 @@ impl LeaderState {
     }
 
     /// The ISR with what is proposed; the committed ISR while nothing is.
+    #[inline]
     pub fn maximal_isr(&self) -> &[BrokerId] {
         self.pending.as_ref().map_or(&self.isr, |proposal| &proposal.maximal)
     }

@@ -133,6 +133,7 @@ impl ReplicaManager {
     }
 
     /// What became of appends of somebody in this broker since this was asked last.
+    #[inline]
     pub(in crate::broker) fn take_stored(&mut self, owner: Owner) -> Vec<(u64, Result<Offset, KafkaError>)> {
         if self.stored.is_empty() {
             return Vec::new();

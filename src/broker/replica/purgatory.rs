@@ -127,12 +127,14 @@ impl<T: Delayed> Purgatory<T> {
     }
 
     /// Whether any request watches `partition`.
+    #[inline]
     pub fn is_watched(&self, partition: TopicPartition) -> bool {
         let seats = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
         seats.iter().any(|seat| self.seats[*seat as usize].parked.is_some())
     }
 
     /// A parked request.
+    #[inline]
     pub fn get(&self, id: OperationId) -> &T {
         &self.parked[id.0 as usize].as_ref().expect("a watcher is parked").0
     }
@@ -185,6 +187,7 @@ impl<T: Delayed> Purgatory<T> {
     }
 
     /// Takes out one request that has run out of time: the earliest, and of several the one in the first place.
+    #[inline]
     pub fn pop_due(&mut self, now: Time) -> Option<T> {
         if self.earliest > now || self.earliest == Time::NEVER {
             return None;

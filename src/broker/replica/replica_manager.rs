@@ -257,6 +257,7 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// What to answer if there is none.
+    #[inline]
     pub(in crate::broker) fn hosted(&self, tp: TopicPartition) -> Result<&Partition, KafkaError> {
         match self.partition(tp) {
             Some(partition) if partition.hosted => Ok(partition),
@@ -461,6 +462,7 @@ impl ReplicaManager {
     /// ISR changes to ask the controller for (rule `isr-writer`), if there are any and none is in flight. Ask after
     /// every step that called into this manager, while the channel to the controller stands; whoever takes a request
     /// sends it and brings back what became of it, a request time-out as a lost connection.
+    #[inline]
     pub fn take_alter_partition_request(
         &mut self,
         broker_epoch: BrokerEpoch,
@@ -507,6 +509,7 @@ impl ReplicaManager {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub fn deadline(&self) -> Option<Time> {
         if self.is_halted() {
             return None;

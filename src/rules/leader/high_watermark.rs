@@ -36,6 +36,7 @@ impl HighWatermark {
     }
 
     /// `min.insync.replicas` as it applies: since it can stop the high watermark, never more than there are replicas.
+    #[inline]
     pub fn effective_minimum(self, configured: usize, replicas: usize) -> usize {
         match self {
             HighWatermark::MaximalIsr | HighWatermark::CommittedIsr => configured,

@@ -20,6 +20,7 @@ rule! {
 
 /// `LeaderEpochFileCache.endOffsetFor`: the largest epoch not above `asked` in this cache, and where it ended. The
 /// newest epoch ends at the log end. `None` if the cache cannot say.
+#[inline]
 pub fn end_offset_for(
     rule: EarliestEpoch,
     epochs: &[EpochEntry],

@@ -140,6 +140,7 @@ pub fn cuts_on_fetch(rule: Truncation) -> bool {
 
 /// Whether leaders of this era stamp their epoch into batches: always from 0.11 on, earlier only if the rule was
 /// swapped for one that needs it.
+#[inline]
 pub fn batches_carry_epochs(era: &Era) -> bool {
     epoch_api(era).is_some()
 }

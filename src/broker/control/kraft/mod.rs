@@ -518,8 +518,9 @@ impl KRaftControl {
 
     /// Takes in what was committed. It counts as one change, however much it is.
     fn read(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        let mut bytes = 0;
+        let (mut bytes, mut has_read) = (0, false);
         while let Some(event) = self.raft.next_event() {
+            has_read = true;
             if let Some(controller) = &mut self.controller {
                 controller.on_event(&event, &mut self.raft, env);
             }
@@ -546,7 +547,9 @@ impl KRaftControl {
         if self.lifecycle.phase > Phase::Starting && !self.is_closing() {
             self.publish(false, data, env);
         }
-        data.transaction_version = self.image.features.get(TRANSACTION_VERSION).copied().unwrap_or(0);
+        if has_read {
+            data.transaction_version = self.image.features.get(TRANSACTION_VERSION).copied().unwrap_or(0);
+        }
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {
             self.raft.create_snapshot(&self.image.to_bytes(), env);
         }

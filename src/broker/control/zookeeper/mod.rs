@@ -234,6 +234,7 @@ impl ZooKeeperControl {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let or_never = |deadline: Option<Time>| deadline.unwrap_or(Time::NEVER);
         let earliest = or_never(self.session.deadline())
@@ -250,6 +251,7 @@ impl ZooKeeperControl {
     }
 
     /// Takes up what the data plane wants: asked after every step.
+    #[inline]
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(wish) = data.next_wish() {
             match wish {

@@ -109,6 +109,7 @@ impl ToController {
     }
 
     /// The metadata cache has changed: keeps the controller that it names, unless there is one already.
+    #[inline]
     pub fn on_metadata(&mut self, metadata: &MetadataCache) {
         if self.active.is_none() {
             self.active = metadata.controller().map(|(_, node)| node);
@@ -246,6 +247,7 @@ impl ToController {
     }
 
     /// When it next wants to be woken.
+    #[inline]
     pub fn deadline(&self) -> Option<Time> {
         let of_link = |link: &Link| match link.state {
             LinkState::Connecting { give_up } => give_up,
