@@ -103,6 +103,7 @@ impl Send {
     }
 
     /// The batch it became, or the last entry: a log that holds it holds them all.
+    #[inline]
     pub fn last_batch(&self) -> Option<BatchInfo> {
         self.rest().last().copied().or(self.batch)
     }

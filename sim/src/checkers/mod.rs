@@ -388,6 +388,12 @@ impl Checks {
         }
     }
 
+    /// Whether the event that was just observed may have given a replica another role, epoch or ISR.
+    #[inline]
+    pub(crate) fn has_turned(&self, observed: &Observed<'_>) -> bool {
+        if self.on { !self.turned.is_empty() } else { !observed.marks.is_empty() }
+    }
+
     fn watch(&mut self, observed: Observed<'_>, nodes: &Nodes, findings: &mut Vec<Finding>) {
         for (client, handed) in observed.handed {
             self.no_silent_gap.on_handed(*client, handed);

@@ -70,17 +70,21 @@ impl World {
             Effect::Deliver(delivery) => self.deliver(node, id, delivery),
             Effect::Note(note) => {
                 self.recorder.count(&note);
-                self.record(id, node, Fact::Note(&note));
+                if self.is_watched() {
+                    self.record(id, node, Fact::Note(&note));
+                }
             }
             Effect::Exit(reason) => self.end_process(node, id, LifeEvent::Ended, Some(reason)),
         }
     }
 
+    #[inline]
     fn send(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Effect::Send { to, channel, call, version, expects_answer, request } = effect else {
             unreachable!("the caller looked");
         };
-        if let Request::Produce(produce) = &request
+        let request = self.kernel.scratch.requests.pack(request);
+        if let Request::Produce(produce) = &*request
             && !expects_answer
         {
             self.checks.ledger.leaves_unanswered(produce);
@@ -104,7 +108,7 @@ impl World {
                 self.record(id, node, fact);
             }
         }
-        let packet = Packet::Request { call, version, expects_answer, request: Box::new(request) };
+        let packet = Packet::Request { call, version, expects_answer, request };
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         network.transmit(scheduler, connection, Direction::Forward, packet, leaves, verdict);
     }
@@ -122,7 +126,8 @@ impl World {
                     self.record(id, node, fact);
                 }
             }
-            let packet = Packet::Response { call: serving.call, response: Box::new(response) };
+            let response = self.kernel.scratch.responses.pack(response);
+            let packet = Packet::Response { call: serving.call, response };
             let Kernel { network, scheduler, .. } = &mut self.kernel;
             network.transmit(scheduler, to.connection, Direction::Backward, packet, leaves, verdict);
         }

@@ -505,6 +505,7 @@ fn wide(hash: &mut RunningHash, id: u128) {
     hash.put_all([id as u64, (id >> 64) as u64]);
 }
 
+#[inline]
 fn option_bytes(hash: &mut RunningHash, bytes: Option<&[u8]>) {
     match bytes {
         None => hash.put(u64::MAX),

@@ -75,11 +75,11 @@ fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
         x[c] = x[c].wrapping_add(x[d]);
         x[b] = (x[b] ^ x[c]).rotate_left(7);
     }
-    let mut input = [0; WORDS];
+    let [k0, k1, k2, k3, k4, k5, k6, k7] = *key;
+    let [b0, b1, s0, s1] = [block as u32, (block >> 32) as u32, stream as u32, (stream >> 32) as u32];
     // "expand 32-byte k"
-    input[..4].copy_from_slice(&[0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574]);
-    input[4..12].copy_from_slice(key);
-    input[12..].copy_from_slice(&[block as u32, (block >> 32) as u32, stream as u32, (stream >> 32) as u32]);
+    let input =
+        [0x6170_7865, 0x3320_646e, 0x7962_2d32, 0x6b20_6574, k0, k1, k2, k3, k4, k5, k6, k7, b0, b1, s0, s1];
     let mut x = input;
     for _ in 0..4 {
         quarter_round(&mut x, 0, 4, 8, 12);
@@ -91,7 +91,10 @@ fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
         quarter_round(&mut x, 2, 7, 8, 13);
         quarter_round(&mut x, 3, 4, 9, 14);
     }
-    std::array::from_fn(|index| x[index].wrapping_add(input[index]))
+    for index in 0..WORDS {
+        x[index] = x[index].wrapping_add(input[index]);
+    }
+    x
 }
 
 impl Entropy {
@@ -103,6 +106,7 @@ impl Entropy {
     }
 
     /// The draw about a link (or a node: `from` equal to `to`) at a moment.
+    #[inline]
     pub fn at(&mut self, domain: Domain, from: NodeId, to: NodeId, at: Time) -> u64 {
         let stream = (domain as u64) << 56 | u64::from(from.0) << 16 | u64::from(to.0);
         let block = (at.0 >> WORD_BITS) / WORDS as u64;
@@ -112,7 +116,8 @@ impl Entropy {
         }
         let line = &mut self.cache[place];
         if (line.stream, line.block) != (stream, block) {
-            *line = Line { stream, block, words: chacha8(&self.key, stream, block) };
+            (line.stream, line.block) = (stream, block);
+            line.words = chacha8(&self.key, stream, block);
         }
         let word = line.words[(at.0 >> WORD_BITS) as usize % WORDS];
         mix(u64::from(word) << 32 | (at.0 & ((1 << WORD_BITS) - 1)))

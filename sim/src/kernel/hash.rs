@@ -101,6 +101,7 @@ impl RunningHash {
     }
 
     /// The hash of everything so far.
+    #[inline]
     pub fn value(&self) -> u64 {
         xxh3_64_with_seed(&self.buffer[..self.filled], self.state)
     }

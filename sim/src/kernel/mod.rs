@@ -9,7 +9,9 @@
 //! Randomness is keyed ([`entropy`]), so an event more or less moves no draw. A world is `Clone`: in a fork everything
 //! large is shared, and both go on to the same hash if they are given the same.
 
+mod boxes;
 pub mod calendar;
+pub(crate) mod changes;
 pub mod clock;
 pub mod effects;
 pub mod encoding;
@@ -27,11 +29,14 @@ use crate::net::connection::Direction;
 use crate::net::{Network, Packet};
 use crate::world::facts::{EventId, Handed, LifeEvent};
 use crate::world::nodes::Process;
+use boxes::Boxes;
 use calendar::Calendar;
+use changes::Changes;
 use entropy::{Domain, Entropy, mix};
 use hash::RunningHash;
 use kafka::command::{Command, Delivery};
 use kafka::ids::{ConnectionId, NodeId, TopicPartition};
+use kafka::messages::{Request, Response};
 use kafka::node::Effect;
 use kafka::time::{Micros, Time};
 use machine::Machine;
@@ -56,8 +61,8 @@ pub(crate) struct Kernel {
     pub cause: EventId,
     /// How many records consumers were given.
     pub delivered_records: u64,
-    /// How often an event has changed a replica, or a process's life or office, or told an application something.
-    pub changes: u64,
+    /// How often its parts have changed.
+    pub changes: Changes,
     /// Where it says what it does, if anybody wants to know.
     pub probe: Option<Arc<Probe>>,
     pub scratch: Scratch,
@@ -76,6 +81,8 @@ impl Kernel {
 #[derive(Clone, Default)]
 pub(crate) struct Scratch {
     pub effects: Vec<Effect>,
+    pub requests: Boxes<Request>,
+    pub responses: Boxes<Response>,
     pub marked: Vec<TopicPartition>,
     pub marks: Vec<(NodeId, TopicPartition)>,
     pub handed: Vec<(NodeId, Handed)>,

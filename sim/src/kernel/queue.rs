@@ -33,6 +33,7 @@ impl Key {
     }
 
     /// The `sequence`-th key made in this trial.
+    #[inline]
     pub fn new(at: Time, tie: u16, sequence: u64) -> Key {
         assert!(sequence < 1 << SEQUENCE_BITS, "out of sequence numbers");
         Key { at, order: u64::from(tie) << SEQUENCE_BITS | sequence }
@@ -105,6 +106,7 @@ impl<T> Default for Queue<T> {
 
 impl<T> Queue<T> {
     /// Adds what is to happen at `key`.
+    #[inline]
     pub fn push(&mut self, key: Key, payload: T) {
         let slot = match self.free.pop() {
             Some(slot) => {
@@ -120,11 +122,13 @@ impl<T> Queue<T> {
     }
 
     /// The key of what happens next, or [`Key::NEVER`].
+    #[inline]
     pub fn next(&self) -> Key {
         self.heap.peek().map_or(Key::NEVER, |entry| entry.key)
     }
 
     /// Takes what happens next.
+    #[inline]
     pub fn pop(&mut self) -> Option<T> {
         let Entry { slot, .. } = self.heap.pop()?;
         self.free.push(slot);

@@ -15,6 +15,8 @@ use crate::world::World;
 use crate::world::facts::{EventId, Fact, Handed, LifeEvent, MessageEvent, Observed};
 use crate::world::nodes::{Process, Status};
 use kafka::ids::{ConnectionId, NodeId};
+use kafka::messages::Response;
+use kafka::messages::list_transactions::ListTransactionsRequest;
 use kafka::node::{ChannelEvent, Disconnected, Env, Input, Node};
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
@@ -22,6 +24,15 @@ use std::sync::Arc;
 impl World {
     /// Pops one event and acts on it. `None` if there is none at or before `until`; virtual time is then `until`.
     pub fn step(&mut self, until: Time) -> Option<EventId> {
+        let event = self.step_unfollowed(until);
+        if event.is_none() {
+            host::follow(self.nodes.now);
+        }
+        event
+    }
+
+    /// The same for who stops often, and tells the host what time it is when that is over.
+    pub(crate) fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
         self.kernel.turns_to(Chore::Kernel);
         loop {
             let scheduler = &mut self.kernel.scheduler;
@@ -32,7 +43,6 @@ impl World {
                 if until != Time::NEVER {
                     self.nodes.now = self.nodes.now.max(until);
                 }
-                host::follow(self.nodes.now);
                 self.kernel.turns_to(Chore::Scenario);
                 return None;
             }
@@ -139,6 +149,7 @@ impl World {
     }
 
     /// Gives a process something from outside: at once if it is free, else into its inbox.
+    #[inline]
     pub(crate) fn give(&mut self, node: NodeId, cause: EventId, work: Work) -> Option<EventId> {
         let now = self.nodes.now;
         let status = self.nodes.slot(node).status;
@@ -201,7 +212,10 @@ impl World {
                     let fact = Fact::Request { to: node, channel, version, request: &request, event };
                     self.record(id, from, fact);
                 }
-                (id, Input::Request { reply_to, from, version, request: *request })
+                // Messages are large: they go from their box to the process, and nowhere between.
+                let request = self.kernel.scratch.requests.unpack(request, ListTransactionsRequest.into());
+                self.run(node, id, Input::Request { reply_to, from, version, request });
+                return Some(id);
             }
             Work::Response { connection, call, response } => {
                 if !network.tell_response(connection, call) {
@@ -216,7 +230,9 @@ impl World {
                     let fact = Fact::Response { to: node, response: &response, event };
                     self.record(id, from, fact);
                 }
-                (id, Input::Answer { call, answer: Ok(*response) })
+                let answer = Ok(self.kernel.scratch.responses.unpack(response, Response::None));
+                self.run(node, id, Input::Answer { call, answer });
+                return Some(id);
             }
             Work::Pushed { connection, event } => {
                 let (from, channel) = network.as_opened(connection)?;
@@ -395,7 +411,7 @@ impl World {
         machine.busy_until = now + cost;
         machine.set_deadline(process.deadline(), woken, id);
         let office = process.office();
-        *changes += u64::from(std::mem::replace(&mut machine.office, office) != office);
+        changes.roles += u64::from(std::mem::replace(&mut machine.office, office) != office);
         let changed_nothing = effects.is_empty() && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
             && changed_nothing
@@ -445,7 +461,6 @@ impl World {
         let kernel = &mut self.kernel;
         kernel.turns_to(Chore::Checks);
         let scratch = &mut kernel.scratch;
-        kernel.changes += u64::from(scratch.marks.len() + scratch.deliveries.len() + scratch.lives.len() > 0);
         let observed = Observed {
             event,
             at: self.nodes.now,
@@ -458,6 +473,7 @@ impl World {
             controller: scratch.controller.take(),
         };
         self.checks.observe(observed, &self.nodes);
+        kernel.changes.count(&observed, self.checks.has_turned(&observed));
         if kernel.check {
             let links = &kernel.network.links;
             self.outages.observe(&self.checks.turned, &scratch.lives, &self.nodes, links);
@@ -488,6 +504,7 @@ impl World {
     }
 }
 
+#[inline]
 fn scratch_marks(scratch: &mut super::Scratch, node: NodeId) {
     scratch.marks.extend(scratch.marked.drain(..).map(|partition| (node, partition)));
 }

@@ -134,6 +134,7 @@ impl Network {
     }
 
     /// What the acceptor is to be handed next of what waits on a connection.
+    #[inline]
     pub(crate) fn next_waiting(&mut self, id: ConnectionId) -> Option<(EventId, Work)> {
         let connection = self.connections.get(id)?;
         assert!(connection.serving.is_none(), "one request at a time");

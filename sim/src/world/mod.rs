@@ -11,6 +11,7 @@ mod to_files;
 pub use facts::{DiskFault, EventId, MessageFate, MessageMatch, MessageRuleId, Side, Survives};
 
 use crate::checkers::Checks;
+use crate::kernel::changes::{Changes, LooksAt};
 use crate::kernel::hash::RunningHash;
 use crate::kernel::machine::Machine;
 use crate::kernel::{Kernel, Pending, Scheduler, Scratch};
@@ -146,7 +147,7 @@ impl World {
                 events: 0,
                 cause: EventId::default(),
                 delivered_records: 0,
-                changes: 0,
+                changes: Changes::default(),
                 probe: None,
                 scratch: Scratch::default(),
             },
@@ -190,11 +191,11 @@ impl World {
         self.kernel.events
     }
 
-    /// Grows with every change of a replica, of a partition's agreed state, of which processes run, of who is the controller, and of
-    /// what applications were told. Who looks at nothing else need not look again while it is the same.
-    pub(crate) fn version(&self) -> u64 {
+    /// Grows with every change of these parts of it. Who looks at nothing else need not look again while it is the same.
+    #[inline]
+    pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
         // Every write to ZooKeeper is among the kernel's changes.
-        self.kernel.changes + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
+        self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
     /// From now on metrics are kept. It changes no hash.

@@ -235,6 +235,7 @@ impl Nodes {
     }
 
     /// A controller of the quorum that runs (paused ones included), and its part in the quorum.
+    #[inline]
     pub fn quorum_controller(&self, node: NodeId) -> Option<(&QuorumController, &RaftClient)> {
         let slot = self.slot(node);
         slot.process.as_controller().filter(|_| slot.status != Status::Down)
@@ -268,6 +269,7 @@ impl Nodes {
     }
 
     /// ZooKeeper. A cluster without it has one all the same, which has never started.
+    #[inline]
     pub fn zookeeper(&self) -> &ZooKeeper {
         match &*self.slots[0].process {
             Process::ZooKeeper(zookeeper) => zookeeper,

@@ -11,11 +11,13 @@ pub struct Agreements(Vec<(Pair, Offset)>);
 
 impl Agreements {
     /// These two agree below this offset.
+    #[inline]
     pub fn upto(&self, pair: Pair) -> Offset {
         self.0.iter().find(|(of, _)| *of == pair).map_or(Offset::ZERO, |(_, upto)| *upto)
     }
 
     /// These two have been compared, and agree below this offset.
+    #[inline]
     pub fn set(&mut self, pair: Pair, upto: Offset) {
         match self.0.iter_mut().find(|(of, _)| *of == pair) {
             Some((_, known)) => *known = upto,

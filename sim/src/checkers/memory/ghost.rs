@@ -11,6 +11,8 @@
 //! A batch is known by [`BatchInfo`]: offsets, epoch, CRC. Logs are compared batch by batch, never record by record. What
 //! grows with a log is a [`SharedList`], so that a fork copies none of it.
 
+pub use super::logs::{Log, duplicate, find, first_disagreement, goes_on_alike, holding};
+
 use super::agreements::Agreements;
 use super::isr_shrinks::Behind;
 use super::shared_index::SharedIndex;
@@ -24,9 +26,6 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// The batches of a log.
-pub type Log = SharedList<BatchInfo>;
 
 /// A replica as it was last seen.
 #[derive(Clone, Debug)]
@@ -288,6 +287,7 @@ impl Ghost {
     }
 
     /// The index of the replica that leads in the epoch ZooKeeper says, if its process runs and knows it.
+    #[inline]
     pub fn current_leader(&self) -> Option<usize> {
         let state = self.state.as_ref()?;
         self.replicas.iter().position(|seen| {
@@ -313,12 +313,14 @@ impl Ghost {
     }
 
     /// Whether a replica is in the ISR that ZooKeeper holds.
+    #[inline]
     pub fn in_controller_isr(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
     /// Whether a replica leaves the partition, its reassignment being complete but for the ISR; or has left it, though the
     /// leader may not have been told of the ISR without it.
+    #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| {
             let has_left = !state.assigned.is_empty() && !state.assigned.contains(&seen.broker);
@@ -327,6 +329,7 @@ impl Ghost {
     }
 
     /// Whether a replica has left since `leader` was elected: if it is there again, it has begun anew.
+    #[inline]
     pub fn has_left_since(&self, seen: &Seen, leader: &Seen) -> bool {
         self.has_left.iter().any(|(node, epoch)| *node == seen.node && leader.leader_epoch <= *epoch)
     }
@@ -463,6 +466,7 @@ impl Ghost {
     }
 
     /// Whether something committed was lost by declaration: an unclean election was held, or power took it.
+    #[inline]
     pub fn has_declared_loss(&self) -> bool {
         self.unclean.is_some()
             || !self.lost.is_empty() && self.lost.iter().any(|(_, declared)| declared.is_some())
@@ -569,65 +573,6 @@ impl Ghost {
         self.committed.extend(passed.map(|batch| Committed { batch: *batch, at, by: seen.node, minimum }));
         before
     }
-}
-
-/// The batch that begins at `offset`.
-pub fn find(batches: &Log, offset: Offset) -> Option<&BatchInfo> {
-    // Look-ups are nearly always at the end.
-    match batches.last() {
-        Some(last) if last.base_offset == offset => return Some(last),
-        Some(last) if last.base_offset < offset => return None,
-        _ => {}
-    }
-    let index = batches.partition_point(|batch| batch.base_offset < offset);
-    batches.get(index).filter(|batch| batch.base_offset == offset)
-}
-
-/// The batch that has `offset`, wherever it begins.
-pub fn holding(batches: &Log, offset: Offset) -> Option<&BatchInfo> {
-    batches
-        .get(batches.partition_point(|batch| batch.last_offset < offset))
-        .filter(|batch| batch.base_offset <= offset)
-}
-
-/// Another batch with the same bytes but for offset and leader epoch: another attempt of the same producer to write it.
-pub fn duplicate<'a>(batches: &'a Log, batch: &BatchInfo) -> Option<&'a BatchInfo> {
-    let same = |other: &&BatchInfo| other.crc == batch.crc && other.size == batch.size && *other != batch;
-    batches.iter().rev().find(same)
-}
-
-/// Whether `other` has, from `from` on, the very batches that `one` has below `limit`, one for one. Nearly always it does,
-/// and this is quickly seen; if not, the question is what is different.
-pub fn goes_on_alike(one: &Log, other: &Log, from: Offset, limit: Offset) -> bool {
-    let after = |log: &Log| log.partition_point(|batch| batch.last_offset < from);
-    let (mut mine, mut theirs) = (after(one), after(other));
-    while let Some(batch) = one.get(mine).filter(|batch| batch.base_offset < limit) {
-        if other.get(theirs) != Some(batch) {
-            return false;
-        }
-        (mine, theirs) = (mine + 1, theirs + 1);
-    }
-    true
-}
-
-/// The first offset in `[from, limit)` at which two logs disagree, looking only where both have batches.
-pub fn first_disagreement(one: &Log, other: &Log, from: Offset, limit: Offset) -> Option<Offset> {
-    if goes_on_alike(one, other, from, limit) {
-        return None;
-    }
-    let after = |log: &Log| log.partition_point(|batch| batch.last_offset < from);
-    let mut theirs = other.iter_from(after(other)).peekable();
-    for batch in one.iter_from(after(one)).take_while(|batch| batch.base_offset < limit) {
-        while theirs.next_if(|there| there.last_offset < batch.base_offset).is_some() {}
-        match theirs.peek() {
-            Some(there) if *there == batch => drop(theirs.next()),
-            Some(there) if there.base_offset <= batch.last_offset => {
-                return Some(batch.base_offset.max(from));
-            }
-            _ => {}
-        }
-    }
-    None
 }
 
 impl Ghost {

@@ -73,6 +73,7 @@ impl History {
     }
 
     /// A partition's ghost, to read.
+    #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&Ghost> {
         self.ghosts.get(partition).map(|ghost| &**ghost)
     }
@@ -205,6 +206,7 @@ impl History {
     }
 
     /// A replica changed: what became of it, how it is now, and its partition's ghost. `None` if it does not exist any more.
+    #[inline]
     pub(in crate::checkers) fn on_mark<'nodes>(
         &mut self,
         node: NodeId,

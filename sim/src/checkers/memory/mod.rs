@@ -4,6 +4,7 @@ pub mod agreements;
 pub mod ghost;
 pub(in crate::checkers) mod groups_seen;
 pub mod history;
+mod logs;
 pub(in crate::checkers) mod quorum_seen;
 pub(in crate::checkers) mod seen;
 pub mod shared_index;

@@ -60,6 +60,7 @@ impl<T: Clone> SharedList<T> {
     }
 
     /// All elements.
+    #[inline]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + Clone {
         self.closed.iter().flat_map(|chunk| chunk.iter()).chain(self.open.iter())
     }
@@ -75,6 +76,7 @@ impl<T: Clone> SharedList<T> {
     }
 
     /// The number of the first element for which `before` is false; it is true for all elements before that one.
+    #[inline]
     pub fn partition_point(&self, mut before: impl FnMut(&T) -> bool) -> usize {
         // What is looked for is nearly always at the very end.
         let mut open = &self.open[..];
@@ -93,6 +95,7 @@ impl<T: Clone> SharedList<T> {
     }
 
     /// Adds an element at the end.
+    #[inline]
     pub fn push(&mut self, element: T) {
         let open = Arc::make_mut(&mut self.open);
         if open.len() == CHUNK {
@@ -138,6 +141,7 @@ impl<T: Clone> SharedList<T> {
     }
 
     /// Puts an element before the one of this number; what follows is moved.
+    #[inline]
     pub fn insert(&mut self, index: usize, element: T) {
         if index >= self.len() {
             return self.push(element);
@@ -158,6 +162,7 @@ impl<T: Clone> SharedList<T> {
 impl<T: PartialEq> SharedList<T> {
     /// Takes over the chunks of another list that hold the same: memory only. Those before the element of number `from` were
     /// looked at before.
+    #[inline]
     pub fn share_with(&mut self, other: &SharedList<T>, from: usize) {
         // A chunk is closed by the element after it.
         let first = from.saturating_sub(1) / CHUNK;

@@ -351,6 +351,7 @@ impl Transactions {
     }
 
     /// The transaction of a send, if it has one.
+    #[inline]
     pub fn of(&self, send: SendId) -> Option<&Transaction> {
         let index = *self.of_send.get(&send)?;
         self.all.get(real(&self.all, index))

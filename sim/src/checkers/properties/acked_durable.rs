@@ -72,6 +72,7 @@ fn nowhere(
     }
 }
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     if !change.cut {
         return;

@@ -18,6 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a replica that has heard nothing from the controller since it started is not checked",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
@@ -31,6 +32,7 @@ pub(in crate::checkers) fn on_change(
 }
 
 /// What is out of bounds in a replica, if anything.
+#[inline]
 pub(in crate::checkers) fn problem(view: &ReplicaView<'_>) -> Option<String> {
     let (start, end) = (view.log.start_offset(), view.log.end_offset());
     let high_watermark = view.high_watermark;

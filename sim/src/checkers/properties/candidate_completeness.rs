@@ -33,6 +33,7 @@ pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>
     }
 }
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     if change.committed_from < ghost.committed.len() {
         on_state(ghost, context);

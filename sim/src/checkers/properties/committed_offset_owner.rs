@@ -24,6 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// A consumer is told that its commit is done.
+#[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,

@@ -18,6 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// A read of what was lost before it arrived: the record is gone already.
+#[inline]
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
     let Some(ghost) = history.get(*partition) else { return };
@@ -37,6 +38,7 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
 }
 
 /// The current leader turned out to lack committed records.
+#[inline]
 pub(in crate::checkers) fn on_leader_without(
     missing: &[Committed],
     ghost: &Ghost,

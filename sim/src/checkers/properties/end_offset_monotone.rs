@@ -42,6 +42,7 @@ impl EndOffsetMonotone {
         self.told.get(&(node, partition)).map(|(offset, _)| *offset)
     }
 
+    #[inline]
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,

@@ -26,6 +26,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a producer without idempotence that has retries (unless a scenario puts the property in force)",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;

@@ -21,6 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "what it sent before",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, .. } = delivery else { return };
     let Some(successor) = context.ledger.transactions.successor_at(*send) else { return };

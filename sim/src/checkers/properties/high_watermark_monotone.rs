@@ -20,6 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "never in one epoch",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };

@@ -22,6 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "members that the controller names when it elects the leader",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,

@@ -25,6 +25,7 @@ pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>
 }
 
 /// The same, after a change of a replica.
+#[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
     ghost: &mut Ghost,

@@ -24,6 +24,7 @@ pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>
     }
 }
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     let risen = change.high_watermark_before != Some(ghost.replicas[change.index].high_watermark);
     if !risen && !change.cut && !change.role_changed {

@@ -19,6 +19,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "before 3.7",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };

@@ -10,7 +10,7 @@
 use super::history::{Ghost, History, StateChange};
 use super::{Context, PropertyInfo, PropertyKind, own_orders};
 use kafka::era::Release;
-use kafka::ids::ControllerEpoch;
+use kafka::ids::{ControllerEpoch, NodeId};
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
@@ -55,9 +55,10 @@ pub(in crate::checkers) struct Obeyed(Arc<Vec<Listened>>);
 impl Obeyed {
     /// Looks whether a broker has gone back to a controller that it knows to be deposed.
     pub(in crate::checkers) fn look(&mut self, history: &History, context: &mut Context<'_>) {
-        for (node, broker) in context.nodes.brokers() {
-            let (index, count) = (usize::from(node.0), broker.carried_out().count);
-            let life = context.nodes.slot(node).life;
+        for (index, slot) in context.nodes.slots.iter().enumerate() {
+            let node = NodeId(index as u16);
+            let Some(broker) = context.nodes.broker(node) else { continue };
+            let (life, count) = (slot.life, broker.carried_out().count);
             let now = Listened { life, count, to: broker.obeyed_controller() };
             if self.0.get(index) == Some(&now) {
                 continue;

@@ -17,6 +17,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "never",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     // A restarted process shows its whole log as new; it has not appended it.

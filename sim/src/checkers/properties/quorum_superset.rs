@@ -40,6 +40,7 @@ fn report(problem: Option<(usize, String)>, ghost: &Ghost, context: &mut Context
     }
 }
 
+#[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,

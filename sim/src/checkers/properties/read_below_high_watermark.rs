@@ -18,6 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "never",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,

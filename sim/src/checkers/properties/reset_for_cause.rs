@@ -69,6 +69,7 @@ impl ResetForCause {
     }
 
     /// A replica may lead that has not before, or has another log.
+    #[inline]
     pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &Ghost) {
         let moved = change.role_changed || change.cut || change.start_rose;
         if !moved || self.readers.is_empty() {

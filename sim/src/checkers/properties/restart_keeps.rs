@@ -25,6 +25,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a damaged disk; records that were truncated or deleted by order",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
     let Some(lost) = change.lost_over_restart else { return };
     let name = context.nodes.name(change.node).to_owned();

@@ -21,6 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "never",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     if seen.role != Role::Leader {

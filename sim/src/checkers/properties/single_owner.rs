@@ -26,6 +26,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// A member has its assignment: nobody else may have any of it, be it new to the member or not.
+#[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,

@@ -19,6 +19,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "while a machine that has lost records is not complete again; a topic that was deleted and created again",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
     if !change.start_rose || !is_broken(ghost, change.index) {
         return;

@@ -21,6 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a topic that was deleted and created again",
 };
 
+#[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,

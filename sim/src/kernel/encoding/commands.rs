@@ -7,6 +7,7 @@ use kafka::ids::{BrokerId, Topic, TopicPartition};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::BTreeMap;
 
+#[inline]
 fn record(hash: &mut RunningHash, record: &ProducerRecord) {
     option_bytes(hash, record.key.as_deref());
     option_bytes(hash, record.value.as_deref());

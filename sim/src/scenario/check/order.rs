@@ -17,7 +17,7 @@ use crate::scenario::names::ClientKind;
 use crate::scenario::step::Step;
 use crate::scenario::words::{Setting, Table};
 use kafka::config::{ConfigKind, Definition};
-use kafka::era::{Era, Release};
+use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 
@@ -26,7 +26,7 @@ pub fn settle(scenario: &mut Scenario) {
     topics(&mut scenario.cluster.topics);
     clients(&mut scenario.cluster.clients);
     let told = told_first(scenario).map(str::to_owned);
-    scenario.verdicts.0.sort_by_cached_key(|(name, _)| (Some(name) != told.as_ref(), release(name)));
+    scenario.verdicts.0.sort_by_cached_key(|(name, _)| (Some(name) != told.as_ref(), Release::parse(name)));
     steps(&mut scenario.steps);
     for change in &mut scenario.what_if {
         settings(&mut change.set);
@@ -37,16 +37,13 @@ pub fn settle(scenario: &mut Scenario) {
 pub fn told_first(scenario: &Scenario) -> Option<&str> {
     let verdicts = &scenario.verdicts.0;
     let named = scenario.told.iter().chain(scenario.trace.iter().flatten()).next();
-    let named = named.and_then(|named| verdicts.iter().find(|(name, _)| release(name) == release(named)));
+    let named = named
+        .and_then(|named| verdicts.iter().find(|(name, _)| Release::parse(name) == Release::parse(named)));
     let newest = |breaks: bool| {
         let all = verdicts.iter().filter(|(_, verdict): &&(String, Verdict)| !breaks || !verdict.holds());
-        all.max_by_key(|(name, _)| release(name))
+        all.max_by_key(|(name, _)| Release::parse(name))
     };
     named.or_else(|| newest(true)).or_else(|| newest(false)).map(|(name, _)| name.as_str())
-}
-
-fn release(name: &str) -> Option<Release> {
-    Era::parse(name).ok().map(|era| era.release)
 }
 
 fn topics(topics: &mut Table<TopicSpec>) {
@@ -169,7 +166,7 @@ mod tests {
             let text = format!(
                 r#"{{ "title": "t", "cluster": {{ "brokers": 1 }}, "steps": [{{ "run_for": "1s" }}], {rest} }}"#
             );
-            ready(&text).eras.iter().map(Era::to_string).collect::<Vec<_>>().join(" ")
+            ready(&text).eras.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ")
         };
         let breaks = r#"{ "violates": ["bounds"] }"#;
         assert_eq!(

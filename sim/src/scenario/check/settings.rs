@@ -39,6 +39,39 @@ pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)>
     settings
 }
 
+/// Reads the settings of one broker after the other. Mostly all have the same, and there are a hundred.
+#[derive(Default)]
+pub(in crate::scenario) struct BrokerConfigs {
+    /// What the last one was given.
+    given: Vec<(String, String)>,
+    /// What it runs, and what came of that.
+    last: Option<(Era, BrokerConfig)>,
+}
+
+impl BrokerConfigs {
+    /// Those of a broker, or of a controller, that runs `era`.
+    pub fn of(
+        &mut self,
+        scenario: &Scenario,
+        era: &Era,
+        name: &str,
+        id: BrokerId,
+    ) -> Result<BrokerConfig, ConfigError> {
+        let settings = of_broker(scenario, era, name);
+        let names_id = settings.iter().any(|(name, _)| name == "broker.id");
+        match &self.last {
+            Some((of, config)) if self.given == settings && of == era && !names_id => {
+                Ok(BrokerConfig { id, ..config.clone() })
+            }
+            _ => {
+                let config = BrokerConfig::new(era, id, &settings)?;
+                (self.given, self.last) = (settings, Some((era.clone(), config.clone())));
+                Ok(config)
+            }
+        }
+    }
+}
+
 /// Checks all settings in one era of the run. `unused` collects names that have no effect.
 ///
 /// # Errors
@@ -51,7 +84,7 @@ pub fn check(
 ) -> Result<(), Found> {
     let mut check = Check { base, unused };
     let cluster = Path::default().key("cluster");
-    let mut defaults = None;
+    let (mut configs, mut defaults) = (BrokerConfigs::default(), None);
     for broker in &names.brokers {
         let era = of_node(scenario, base, &broker.name);
         let of_all = cluster.key("settings");
@@ -63,7 +96,7 @@ pub fn check(
             &era,
             scenario.cluster.brokers.0.get(&broker.name).unwrap_or(shared).names(),
         );
-        let config = BrokerConfig::new(&era, BrokerId(broker.id), &of_broker(scenario, &era, &broker.name));
+        let config = configs.of(scenario, &era, &broker.name, BrokerId(broker.id));
         let config = config.map_err(|error| {
             let is_own = scenario
                 .cluster

@@ -27,6 +27,7 @@ use super::source::{Found, Path};
 use super::strict::written;
 use super::text::tagged::{self, Tagged};
 use super::words::{Many, Role, Span, Table};
+use crate::kernel::changes::LooksAt;
 use kafka::era::Era;
 use schemars::JsonSchema;
 use serde::de::{self, Deserializer};
@@ -165,15 +166,19 @@ conditions! {
 written!(Condition);
 
 impl Condition {
-    /// Whether it looks at nothing but what the version of a world counts (`World::version`). To say no is always right.
-    pub(in crate::scenario) fn follows_version(&self) -> bool {
+    /// Which parts of a world it looks at, if the version of a world counts all of them (`World::version`). `None` is always right.
+    pub(in crate::scenario) fn looks_at(&self) -> Option<LooksAt> {
         match self {
-            Condition::Acked(_) | Condition::Failed(_) | Condition::Alive(_) => true,
-            Condition::Leader(_) | Condition::Isr(_) | Condition::Controller(_) => true,
-            Condition::Replica(is) => is.remembers.is_none() && is.log.is_none(),
-            Condition::All(all) | Condition::Any(all) => all.iter().all(Condition::follows_version),
-            Condition::Not(one) => one.follows_version(),
-            _ => false,
+            Condition::Acked(_) | Condition::Failed(_) => Some(LooksAt { answers: true, ..LooksAt::ROLES }),
+            Condition::Alive(_) | Condition::Leader(_) | Condition::Isr(_) | Condition::Controller(_) => {
+                Some(LooksAt::ROLES)
+            }
+            Condition::Replica(is) => is.looks_at(),
+            Condition::All(all) | Condition::Any(all) => {
+                all.iter().try_fold(LooksAt::ROLES, |others, one| Some(others.and(one.looks_at()?)))
+            }
+            Condition::Not(one) => one.looks_at(),
+            _ => None,
         }
     }
 

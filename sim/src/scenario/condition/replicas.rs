@@ -1,6 +1,7 @@
 //! What a replica is like, as its broker holds it.
 
 use super::{Claim, claim};
+use crate::kernel::changes::LooksAt;
 use crate::scenario::check::mentions::{Whom, partition_at, role, value};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -72,6 +73,13 @@ impl ReplicaIs {
             remembers: None,
         }
     }
+
+    /// Which parts of a world it looks at; `None` if it reads a disk, or what changes unmarked.
+    pub(super) fn looks_at(&self) -> Option<LooksAt> {
+        let offsets = [self.log_start_offset, self.log_end_offset, self.high_watermark];
+        let logs = offsets.iter().any(Option::is_some) || self.epochs.is_some();
+        (self.remembers.is_none() && self.log.is_none()).then_some(LooksAt { logs, ..LooksAt::ROLES })
+    }
 }
 
 objects!(ReplicaIs);
@@ -113,8 +121,8 @@ impl Claim<ReplicaIs> for claim::Replica {
         if is.in_isr.is_some_and(|wanted| wanted != in_isr()) {
             return false;
         }
-        let only_isr = *is == ReplicaIs { in_isr: is.in_isr, ..ReplicaIs::any(is.at.clone(), is.of) };
-        let Some(view) = look.replica(node, of) else { return only_isr && is.in_isr.is_some() };
+        let only_isr = || *is == ReplicaIs { in_isr: is.in_isr, ..ReplicaIs::any(is.at.clone(), is.of) };
+        let Some(view) = look.replica(node, of) else { return only_isr() && is.in_isr.is_some() };
         let leads = view.role == ReplicaRole::Leader;
         let follows =
             |role: &Role| watch.broker(role).is_some_and(|leader| view.role == ReplicaRole::Follower(leader));

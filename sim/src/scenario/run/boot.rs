@@ -6,6 +6,7 @@
 //! 4. A second more for what is still on its way, and on to the next round time: there the story begins.
 
 use super::{Runner, Stop, Unmet};
+use crate::kernel::changes::LooksAt;
 use crate::scenario::cluster::TopicSpec;
 use crate::scenario::look::Look;
 use crate::scenario::settings::pairs;
@@ -30,7 +31,13 @@ impl Runner<'_> {
         let ready = self.ready;
         let cluster = Path::default().key("cluster");
         let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
+        // Znodes are found by their paths, which takes longer than most events.
+        let looked_at = Cell::new(None);
         self.boot_until("every broker is registered and one is the controller", &cluster, &|runner| {
+            let version = Some(runner.world.version(LooksAt::ROLES));
+            if runner.world.nodes.has_zookeeper() && looked_at.replace(version) == version {
+                return false;
+            }
             let look = Look(&runner.world);
             let active = runner.world.nodes.active_controller().is_some();
             active && brokers.iter().all(|broker| look.is_registered(*broker))

@@ -46,7 +46,15 @@ const LINE: u64 = 500;
 
 impl Runner<'_> {
     /// Whether there is something left to spend.
+    #[inline]
     pub(super) fn check_budget(&self, path: &Path) -> Result<(), Stop> {
+        let (events, now) = (self.world.events(), self.world.now());
+        let is_far = events < self.budget.events && now < Time::ZERO + self.budget.time;
+        if is_far && !events.is_multiple_of(LOOK_EVERY) { Ok(()) } else { self.count_budget(path) }
+    }
+
+    #[cold]
+    fn count_budget(&self, path: &Path) -> Result<(), Stop> {
         let Budget { events, time, bytes } = self.budget;
         let spent = if self.world.events() >= events {
             format!("the run has spent its budget of {events} events")

@@ -35,6 +35,8 @@ pub(in crate::scenario) struct InVain {
     calls: Vec<(NodeId, TransactionCall, Option<Written>)>,
     /// How many times links were watched.
     watches: u32,
+    /// Whether the file is about calls in the wrong state, once somebody has looked.
+    is_about_illegal_state: Option<bool>,
 }
 
 /// A step of which something has yet to come.
@@ -131,6 +133,7 @@ impl InVain {
     }
 
     /// Takes what an application was told.
+    #[inline]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
             Delivery::Worked(_) => {
@@ -251,7 +254,8 @@ impl Runner<'_> {
     /// A step makes a call about transactions. It has to fit the state of the producer, unless the file is about what it throws then.
     pub(in crate::scenario) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
         let Some(in_vain) = &mut self.in_vain else { return };
-        let is_meant = self.may_miss || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
+        let look = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
+        let is_meant = self.may_miss || *in_vain.is_about_illegal_state.get_or_insert_with(look);
         in_vain.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 

@@ -30,6 +30,7 @@ impl<'a> Look<'a> {
     }
 
     /// A partition's state, as the cluster has agreed on it.
+    #[inline]
     pub fn state(self, partition: TopicPartition) -> Option<(&'a PartitionState, ZkVersion)> {
         self.0.nodes.control_plane().partition_state(partition)
     }
@@ -96,6 +97,7 @@ impl<'a> Look<'a> {
     }
 
     /// The replica of a partition on a node, if its broker runs and hosts one.
+    #[inline]
     pub fn replica(self, node: NodeId, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         self.0.nodes.broker(node)?.replica(partition)
     }
@@ -104,6 +106,7 @@ impl<'a> Look<'a> {
     ///
     /// # Errors
     /// If nobody does.
+    #[inline]
     pub fn find(self, role: &Role) -> Result<NodeId, Problem> {
         let nodes = &self.0.nodes;
         let place = |broker: BrokerId| {

@@ -41,7 +41,7 @@ pub(in crate::scenario) use in_vain::{InVain, Needs, may_miss};
 pub use result::{Aborted, RunResult, Unmet};
 
 use crate::checkers::Checks;
-use crate::kernel::host::host;
+use crate::kernel::host::{follow, host};
 use crate::kernel::probe::{Chore, Probe};
 use crate::scenario::condition::Condition;
 use crate::scenario::file::{Phases, Scenario, Ties};
@@ -449,13 +449,24 @@ impl<'a> Runner<'a> {
         path: &Path,
         goal: &dyn Fn(&Runner<'_>) -> bool,
     ) -> Result<bool, Stop> {
+        let reached = self.take_events(until, path, goal);
+        follow(self.world.now());
+        reached
+    }
+
+    fn take_events(
+        &mut self,
+        until: Time,
+        path: &Path,
+        goal: &dyn Fn(&Runner<'_>) -> bool,
+    ) -> Result<bool, Stop> {
         loop {
             if goal(self) {
                 return Ok(true);
             }
             let traffic = self.traffic.next().unwrap_or(Time::NEVER);
             let due = self.triggers.next_due();
-            if self.world.step(until.min(traffic).min(due)).is_some() {
+            if self.world.step_unfollowed(until.min(traffic).min(due)).is_some() {
                 self.after_event()?;
                 self.check_budget(path)?;
             } else if self.world.now() >= traffic {

@@ -8,11 +8,11 @@ use crate::disk::Journal;
 use crate::scenario::cluster::{Controllers, JournalWord};
 use crate::scenario::eras::{has_quorum, of_node};
 use crate::scenario::names::ClientKind;
-use crate::scenario::settings::{of_broker, pairs};
+use crate::scenario::settings::{BrokerConfigs, pairs};
 use crate::scenario::validate::Ready;
 use crate::scenario::words::{Setting, WrittenBack};
 use crate::world::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
-use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
+use kafka::config::{ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::metadata::features;
@@ -54,10 +54,10 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
     let zookeeper_starts = if has_quorum { Time::NEVER } else { Time::ZERO };
     let mut nodes = vec![node("zookeeper", NodeKind::ZooKeeper, zookeeper_starts)];
     let first = scenario.cluster.controller_at.as_deref().unwrap_or(&ready.names.brokers[0].name);
+    let mut configs = BrokerConfigs::default();
     for broker in &ready.names.brokers {
         let own = of_node(scenario, era, &broker.name);
-        let settings = of_broker(scenario, &own, &broker.name);
-        let config = BrokerConfig::new(&own, BrokerId(broker.id), &settings).expect(CHECKED);
+        let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
         let starts_at = if broker.name == first { CONTROLLER_STARTS } else { BROKERS_START };
         let kind = if is_combined { NodeKind::Combined } else { NodeKind::Broker };
         nodes.push(node(&broker.name, kind(Box::new(config)), starts_at));
@@ -87,7 +87,7 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
     if has_quorum {
         for name in controllers.apart() {
             let id = BrokerId(Controllers::id(name).expect("names of controllers are checked when read"));
-            let config = BrokerConfig::new(era, id, &of_broker(scenario, era, name)).expect(CHECKED);
+            let config = configs.of(scenario, era, name, id).expect(CHECKED);
             nodes.push(node(name, NodeKind::Controller(id, Box::new(config)), CONTROLLER_STARTS));
         }
     }

@@ -10,6 +10,7 @@
 //! What groups commit is no change: they do that all the time.
 
 use super::watch::Watch;
+use crate::kernel::changes::LooksAt;
 use crate::scenario::look::Look;
 use crate::world::World;
 use crate::world::nodes::{Process, Status};
@@ -34,7 +35,7 @@ pub(super) struct Fingerprint {
 impl Fingerprint {
     /// Takes it again, unless it cannot be another.
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
-        let now = world.version();
+        let now = world.version(LooksAt::ALL);
         if self.taken_at.replace(now) == Some(now) {
             debug_assert_eq!(self.hash, fingerprint(world), "a replica has changed without a mark");
             return false;

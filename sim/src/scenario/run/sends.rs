@@ -168,8 +168,10 @@ impl Sends {
             self.filler += 1;
             value[0] = 0;
             let number = self.filler.to_le_bytes();
-            let room = number.len().min(size - 1);
-            value[1..=room].copy_from_slice(&number[..room]);
+            match value[1..].first_chunk_mut() {
+                Some(place) => *place = number,
+                None => value[1..].copy_from_slice(&number[..size - 1]),
+            }
         }
         let values = Bytes::from(values);
         let record = |start| {

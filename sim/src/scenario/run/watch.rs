@@ -35,6 +35,7 @@ impl Watch<'_> {
     }
 
     /// Whether a condition holds now.
+    #[inline]
     pub fn holds(&self, condition: &Condition) -> bool {
         condition.holds(self)
     }
