@@ -42,6 +42,10 @@ schema:
 bench:
     cargo bench
 
+# The fastest `trial`, for searches of hours: target/trained/trial
+trained:
+    tools/trained-build
+
 # Documentation
 doc:
     cargo doc --no-deps --open

@@ -14,6 +14,21 @@ pub fn shortest(rounds: usize, run: impl Fn()) -> f64 {
     (0..rounds).map(time).fold(f64::INFINITY, f64::min)
 }
 
+/// The CPU time of the processes that something starts and waits for, in seconds: to a hundredth, as Linux tells it; elsewhere the
+/// real time.
+#[allow(dead_code, reason = "not every benchmark asks")]
+pub fn busy_children(run: impl Fn()) -> f64 {
+    let spent = || {
+        let told = std::fs::read_to_string("/proc/self/stat").ok()?;
+        // `cutime` and `cstime`, counted from the end of the name, which may have spaces.
+        let fields = told.rsplit_once(") ")?.1.split(' ').skip(13).take(2);
+        fields.map(|ticks| ticks.parse::<u64>().ok()).sum::<Option<u64>>()
+    };
+    let before = spent();
+    let real = shortest(1, run);
+    before.zip(spent()).map_or(real, |(before, after)| (after - before) as f64 / 100.0)
+}
+
 /// The CPU time that something takes, in seconds: what this thread has run, as Linux tells it; elsewhere the real time.
 #[allow(dead_code, reason = "not every benchmark asks")]
 pub fn busy(run: impl Fn()) -> f64 {
