@@ -1,9 +1,9 @@
 //! The entries of one directory.
 //!
 //! A quiet broker does little but replace its checkpoints, and each time names are looked up a dozen times. They begin alike, so
-//! they stand in order of their length first: most are told apart without being read.
+//! they are kept apart by their length: most are told apart without being read.
 
-use std::cmp::Ordering;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What a name stands for.
@@ -15,43 +15,35 @@ pub enum Entry {
     Directory(u32),
 }
 
-/// Entries by name.
+/// Entries by the length of their names, of which there are few, and by name.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Entries(Vec<(Arc<str>, Entry)>);
+pub(super) struct Entries(Vec<(usize, BTreeMap<Arc<str>, Entry>)>);
 
 impl Entries {
-    /// Where a name stands, or would.
-    fn find(&self, name: &str) -> Result<usize, usize> {
-        let (mut from, mut to) = (0, self.0.len());
-        while from < to {
-            let middle = from.midpoint(to);
-            let known = &*self.0[middle].0;
-            match known.len().cmp(&name.len()).then_with(|| known.cmp(name)) {
-                Ordering::Less => from = middle + 1,
-                Ordering::Equal => return Ok(middle),
-                Ordering::Greater => to = middle,
-            }
-        }
-        Err(from)
+    /// Where the names stand that are as long as this one.
+    fn as_long_as(&self, name: &str) -> Option<usize> {
+        self.0.iter().position(|(length, _)| *length == name.len())
     }
 
     pub fn get(&self, name: &str) -> Option<Entry> {
-        self.find(name).ok().map(|place| self.0[place].1)
+        self.0[self.as_long_as(name)?].1.get(name).copied()
     }
 
     pub fn insert(&mut self, name: &Arc<str>, entry: Entry) {
-        match self.find(name) {
-            Ok(place) => self.0[place].1 = entry,
-            Err(place) => self.0.insert(place, (Arc::clone(name), entry)),
-        }
+        let place = self.as_long_as(name).unwrap_or_else(|| {
+            self.0.push((name.len(), BTreeMap::new()));
+            self.0.len() - 1
+        });
+        self.0[place].1.insert(Arc::clone(name), entry);
     }
 
     pub fn remove(&mut self, name: &str) -> Option<Entry> {
-        self.find(name).ok().map(|place| self.0.remove(place).1)
+        let place = self.as_long_as(name)?;
+        self.0[place].1.remove(name)
     }
 
-    /// All of them, shorter names first.
+    /// All of them, in no order that means anything.
     pub fn iter(&self) -> impl Iterator<Item = (&str, Entry)> {
-        self.0.iter().map(|(name, entry)| (&**name, *entry))
+        self.0.iter().flat_map(|(_, names)| names).map(|(name, entry)| (&**name, *entry))
     }
 }
