@@ -24,7 +24,7 @@ pub fn write(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag(value));
 }
 
-/// A few numbers on their way into a longer piece of bytes. To [`write()`] them there is quicker.
+/// A few numbers on their way into a longer piece of bytes. It stays for programs that use it: [`write()`] is quicker.
 #[derive(Default)]
 pub struct Gathered(Vec<u8>);
 
