@@ -17,7 +17,7 @@ use crate::world::nodes::{Process, Status};
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::messages::Response;
 use kafka::messages::list_transactions::ListTransactionsRequest;
-use kafka::node::{ChannelEvent, Disconnected, Env, Input, Node};
+use kafka::node::{ChannelEvent, Disconnected, Effect, Env, Input, Node};
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -412,7 +412,9 @@ impl World {
         machine.set_deadline(process.deadline(), woken, id);
         let office = process.office();
         changes.roles += u64::from(std::mem::replace(&mut machine.office, office) != office);
-        let changed_nothing = effects.is_empty() && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
+        // Notes are not counted: a run must be the same whether or not they are recorded.
+        let has_no_effect = effects.iter().all(|effect| matches!(effect, Effect::Note(_)));
+        let changed_nothing = has_no_effect && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
         if woken
             && changed_nothing
             && machine.inbox.is_empty()
