@@ -29,8 +29,8 @@ pub(in crate::checkers) struct GroupSeen {
     pub committed: BTreeMap<TopicPartition, (Offset, Time)>,
     /// What it has committed, as its newest coordinator has it.
     pub stands: BTreeMap<TopicPartition, Stands>,
-    /// Whose each partition is in the newest generation that has dealt them out, by `client.id`.
-    pub owners: BTreeMap<TopicPartition, Vec<Arc<str>>>,
+    /// The owners of each partition in the newest generation that has an assignment.
+    pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
     /// Where in the log that generation begins.
     pub owners_from: Offset,
     /// When `owners` was looked at last.
@@ -38,6 +38,22 @@ pub(in crate::checkers) struct GroupSeen {
     /// Up to which change of a coordinator's offsets `committed` was looked at, and `stands`.
     looked_at: Option<(Coordinator, u64)>,
     stood_at: Option<(Coordinator, u64)>,
+}
+
+/// The member that a partition is assigned to.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(in crate::checkers) enum Owner {
+    /// A static member, by `group.instance.id`. A new process with this id inherits the assignment, whatever its `client.id` is.
+    Static(Arc<str>),
+    /// A dynamic member, by `client.id`.
+    Dynamic(Arc<str>),
+}
+
+impl Owner {
+    /// The member with this `group.instance.id` and `client.id`.
+    pub(in crate::checkers) fn of(instance: Option<&Arc<str>>, client: &str) -> Owner {
+        instance.map_or_else(|| Owner::Dynamic(client.into()), |instance| Owner::Static(instance.clone()))
+    }
 }
 
 /// Nobody in a group has another part as long as this is the same: who coordinates it, its generation and state, since
@@ -79,8 +95,9 @@ impl GroupSeen {
         if group.state == GroupState::Stable && self.dealt_out.replace(dealt_out) != Some(dealt_out) {
             let mut owners = BTreeMap::<_, Vec<_>>::new();
             for member in &group.members {
+                let owner = Owner::of(member.instance.as_ref(), &member.client);
                 for partition in protocol::read_assignment(&member.assignment).unwrap_or_default() {
-                    owners.entry(partition).or_default().push(member.client.clone());
+                    owners.entry(partition).or_default().push(owner.clone());
                 }
             }
             // Also within a generation: a group that was lost with its coordinator's log begins again with the same numbers.

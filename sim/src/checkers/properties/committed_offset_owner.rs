@@ -3,7 +3,7 @@
 //! A consumer that was put out, or has slept through a generation, may still believe that a partition is its own. What it
 //! commits must not count: the owner is elsewhere by now.
 
-use super::groups_seen::{GroupSeen, GroupsSeen, current};
+use super::groups_seen::{GroupSeen, GroupsSeen, Owner, current};
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::Process;
@@ -44,10 +44,11 @@ pub(in crate::checkers) fn on_delivery(
     else {
         return;
     };
+    let committer = Owner::of(membership.instance(), membership.client());
     for (partition, offset) in offsets {
         let stands = group.offsets.get(partition).filter(|record| record.committed.offset == *offset);
         let Some(appended_at) = stands.map(|record| record.appended_at) else { continue };
-        if !is_foreign(seen, *partition, appended_at, membership.client()) {
+        if !is_foreign(seen, *partition, appended_at, &committer) {
             continue;
         }
         let Some(ghost) = history.get(*partition) else { continue };
@@ -61,10 +62,9 @@ pub(in crate::checkers) fn on_delivery(
 }
 
 /// Whether a commit that stands there was made in the newest generation, by who does not own the partition in it.
-fn is_foreign(seen: &GroupSeen, partition: TopicPartition, appended_at: Offset, client: &str) -> bool {
+fn is_foreign(seen: &GroupSeen, partition: TopicPartition, appended_at: Offset, committer: &Owner) -> bool {
     let owners = seen.owners.get(&partition);
-    appended_at >= seen.owners_from
-        && !owners.is_some_and(|owners| owners.iter().any(|owner| **owner == *client))
+    appended_at >= seen.owners_from && !owners.is_some_and(|owners| owners.contains(committer))
 }
 
 #[cfg(test)]
@@ -76,7 +76,7 @@ mod tests {
     fn who_owns_nothing_may_not_commit_and_what_is_older_counts_as_it_was() {
         let partition = TopicPartition::new("t", 0);
         let mut seen = GroupSeen::new(Time::ZERO);
-        seen.owners.insert(partition, vec!["consumer-2".into()]);
+        seen.owners.insert(partition, vec![Owner::of(None, "consumer-2")]);
         seen.owners_from = Offset(10);
         for (partition, appended_at, client, foreign) in [
             (partition, 10, "consumer-2", false),
@@ -85,7 +85,21 @@ mod tests {
             (partition, 9, "consumer-1", false),
             (TopicPartition::new("t", 1), 10, "consumer-2", true),
         ] {
-            assert_eq!(is_foreign(&seen, partition, Offset(appended_at), client), foreign, "{client}");
+            let committer = Owner::of(None, client);
+            assert_eq!(is_foreign(&seen, partition, Offset(appended_at), &committer), foreign, "{client}");
+        }
+    }
+
+    #[test]
+    fn a_static_member_is_identified_by_its_instance_id() {
+        let partition = TopicPartition::new("t", 0);
+        let mut seen = GroupSeen::new(Time::ZERO);
+        seen.owners.insert(partition, vec![Owner::of(Some(&"pod-0".into()), "consumer-1")]);
+        for (instance, client, foreign) in
+            [(Some("pod-0"), "consumer-2", false), (Some("pod-1"), "consumer-1", true), (None, "pod-0", true)]
+        {
+            let committer = Owner::of(instance.map(Into::into).as_ref(), client);
+            assert_eq!(is_foreign(&seen, partition, Offset(10), &committer), foreign, "{committer:?}");
         }
     }
 }
