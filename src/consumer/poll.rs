@@ -316,8 +316,13 @@ impl Consumer {
             given += count;
             assigned.state = FetchState::Fetching(next);
             has_moved = true;
-            if count > 0 {
-                member.application.take(Portion { partition, from: position.offset, to: next.offset });
+            // Transaction markers and aborted records lie between the batches: the application does not work on them.
+            for header in batches.iter().map(|batch| &batch.header) {
+                let (from, to) =
+                    (position.offset.max(header.base_offset), next.offset.min(header.next_offset()));
+                if from < to {
+                    member.application.take(Portion { partition, from, to });
+                }
             }
             env.push(Effect::Deliver(Delivery::Polled {
                 partition,

@@ -36,7 +36,12 @@ pub struct Work {
 impl Work {
     /// Records were returned.
     pub fn add(&mut self, portion: Portion) {
-        self.waits.push_back(portion);
+        match self.waits.back_mut() {
+            Some(last) if last.partition == portion.partition && last.to == portion.from => {
+                last.to = portion.to
+            }
+            _ => self.waits.push_back(portion),
+        }
     }
 
     /// Threads that have nothing to do take a record each, at this time.

@@ -6,6 +6,7 @@
 
 mod alone;
 mod api_keys;
+mod applications;
 mod assignors;
 mod bad_input;
 mod checker_worlds;

@@ -65,7 +65,7 @@ impl AtLeastOnce {
         }
         let done = Arc::make_mut(&mut self.done).entry(key.clone()).or_default();
         let in_hand = Arc::make_mut(&mut self.in_hand).entry(node).or_default();
-        if matches!(delivery, Delivery::Polled { .. }) {
+        if let Delivery::Polled { batches, .. } = delivery {
             let up_to = *done.up_to.get_or_insert(records.start);
             if self.sought.contains(&(node, partition)) {
                 // What it has passed over it did not want.
@@ -73,11 +73,24 @@ impl AtLeastOnce {
                 done.add(up_to..records.start.max(up_to));
             }
             // Markers of transactions, and aborted records, are nobody's work.
-            let given = batches_end(delivery).max(records.start).min(records.end);
-            if given < records.end {
-                done.add(given..records.end);
+            let mut next = records.start;
+            for header in batches.iter().map(|batch| &batch.header) {
+                let given = header.base_offset.0.max(next)..header.next_offset().0.min(records.end);
+                if given.is_empty() {
+                    continue;
+                }
+                if next < given.start {
+                    done.add(next..given.start);
+                }
+                next = given.end;
+                match in_hand.last_mut() {
+                    Some((of, held)) if *of == key && held.end == given.start => held.end = given.end,
+                    _ => in_hand.push((key.clone(), given)),
+                }
             }
-            in_hand.push((key, records.start..given));
+            if next < records.end {
+                done.add(next..records.end);
+            }
             return;
         }
         let left = in_hand.drain(..).flat_map(|(of, held)| {
@@ -153,14 +166,6 @@ impl AtLeastOnce {
             // Once is enough.
             Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(hole);
         }
-    }
-}
-
-/// Up to where a poll has given records.
-fn batches_end(delivery: &Delivery) -> i64 {
-    match delivery {
-        Delivery::Polled { batches, .. } => batches.last().map_or(0, |batch| batch.header.next_offset().0),
-        _ => 0,
     }
 }
 

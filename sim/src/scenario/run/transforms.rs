@@ -5,6 +5,9 @@
 //! 1. `initTransactions`; then it subscribes, and polls.
 //! 2. `poll` returns records: `beginTransaction`, a result for each, `sendOffsetsToTransaction` with the positions and the group
 //!    metadata of that `poll`, `commitTransaction`, and the next `poll`.
+//!    The work on the records (`processing`) is part of the transaction: each result is sent when its record is done, and the offsets
+//!    after the last one. So slow work can exceed `transaction.timeout.ms` and `max.poll.interval.ms`. An application with `threads`
+//!    keeps polling while they work, and aborts if a partition that they work on is revoked.
 //! 3. It repeats an init, commit or abort that has timed out. If a call fails otherwise it aborts, goes back to where `poll` had begun,
 //!    and tries again. If it cannot abort it leaves its group, and ends.
 //! 4. If one of its two clients is restarted, it begins anew with both: a new producer, and the offsets that the group has committed.
@@ -20,6 +23,7 @@ use crate::scenario::verbs::transactions::next_to_read;
 use crate::scenario::words::Many;
 use crate::world::nodes::Status;
 use kafka::command::{ClientError, Command, Delivery, MemberCommand, StartAt, TransactionCommand};
+use kafka::consumer::work::Portion;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
@@ -50,7 +54,10 @@ pub struct Transform {
 /// What one call of `poll` has returned.
 #[derive(Clone, Default, Debug)]
 struct Poll {
+    /// The results that have not been sent yet.
     results: Vec<ToSend>,
+    /// Whether one of its partitions has been revoked since.
+    is_revoked: bool,
     /// The positions before it, of partitions that the consumer has had ever since.
     began: BTreeMap<TopicPartition, Offset>,
     /// The positions after it.
@@ -63,6 +70,8 @@ struct ToSend {
     of: (TopicPartition, Offset),
     key: Option<String>,
     value: String,
+    /// Whether the application has finished its work on the record.
+    is_done: bool,
 }
 
 /// What an instance waits for.
@@ -71,6 +80,7 @@ enum Stage {
     Inits,
     Polls,
     Begins,
+    Works,
     SendsOffsets,
     Commits,
     Aborts,
@@ -104,14 +114,22 @@ impl Transform {
                         None => format!("{}#{}{RESULT}", partition.partition, record.offset),
                     };
                     let key = record.key.map(|key| String::from_utf8_lossy(&key).into_owned());
-                    self.returned.results.push(ToSend { of: (*partition, record.offset), key, value });
+                    let of = (*partition, record.offset);
+                    self.returned.results.push(ToSend { of, key, value, is_done: false });
                 }
                 self.returned.began.entry(*partition).or_insert(*from);
                 self.returned.ended.insert(*partition, *position);
             }
+            Delivery::Worked(Portion { partition, from, to }) if reads => {
+                let polls = self.polls.iter_mut().map(|(_, poll)| poll).chain([&mut self.returned]);
+                for result in polls.flat_map(|poll| &mut poll.results) {
+                    result.is_done |= result.of.0 == *partition && (*from..*to).contains(&result.of.1);
+                }
+            }
             // Where it goes on in these, its group says.
             Delivery::Rebalanced(event) if reads => {
                 for (_, poll) in &mut self.polls {
+                    poll.is_revoked |= event.partitions().iter().any(|of| poll.began.contains_key(of));
                     poll.began.retain(|of, _| !event.partitions().contains(of));
                 }
             }
@@ -174,13 +192,14 @@ impl Runner<'_> {
             }
             let own = &mut self.applications.transforms[index];
             match (own.stage, own.told.take()) {
+                (Stage::Works, _) => self.send_results(index),
                 (Stage::Polls | Stage::Ended, _) | (_, None) => {}
                 (Stage::Inits, Some(Ok(()))) => {
                     own.stage = Stage::Polls;
                     let topics = Many(vec![own.from.clone()]);
                     self.subscribe(consumer, to_topics(&topics));
                 }
-                (Stage::Begins, Some(Ok(()))) => self.send_results(index),
+                (Stage::Begins, Some(Ok(()))) => self.begin_work(index),
                 (Stage::SendsOffsets, Some(Ok(()))) | (Stage::Commits, Some(Err(ClientError::TimedOut))) => {
                     self.call(index, Stage::Commits, TransactionCommand::Commit);
                 }
@@ -228,16 +247,52 @@ impl Runner<'_> {
         }
     }
 
+    /// Whether the application of a consumer works on records in other threads than the one that polls.
+    fn has_threads(&self, consumer: NodeId) -> bool {
+        self.applications.does(consumer).threads > 0
+    }
+
+    /// The application polls again, unless a `stop_polling` step forbids it.
+    fn resume_polling(&mut self, consumer: NodeId) {
+        if !self.applications.away.contains(&consumer) {
+            self.tell(consumer, MemberCommand::Poll(true));
+        }
+    }
+
+    /// The transaction has begun.
+    fn begin_work(&mut self, index: usize) {
+        self.applications.transforms[index].stage = Stage::Works;
+        self.send_results(index);
+        let Transform { consumer, stage, .. } = self.applications.transforms[index];
+        if stage == Stage::Works && self.has_threads(consumer) {
+            self.resume_polling(consumer);
+        }
+    }
+
+    /// Sends the results of the records that are done, and the offsets after the last result.
     fn send_results(&mut self, index: usize) {
-        let own = &self.applications.transforms[index];
-        let (producer, to, (member, poll)) = (own.producer, own.to, own.polls[0].clone());
-        for ToSend { key, value, .. } in poll.results {
+        let Transform { consumer, producer, to, .. } = self.applications.transforms[index];
+        let has_threads = self.has_threads(consumer);
+        let polls = &mut self.applications.transforms[index].polls;
+        if has_threads && polls.iter().any(|(_, poll)| poll.is_revoked) {
+            self.tell(consumer, MemberCommand::Poll(false));
+            return self.call(index, Stage::Aborts, TransactionCommand::Abort);
+        }
+        let (member, poll) = &mut polls[0];
+        for ToSend { key, value, .. } in poll.results.extract_if(.., |result| result.is_done) {
             for command in self.sends.produce(producer, to, Payload::Named(vec![value]), key.as_deref()) {
                 self.world.command(producer, command);
             }
         }
-        let offsets = poll.ended.into_iter().map(next_to_read).collect();
-        self.call(index, Stage::SendsOffsets, TransactionCommand::SendOffsets(member, offsets));
+        if !poll.results.is_empty() {
+            return;
+        }
+        let offsets = poll.ended.clone().into_iter().map(next_to_read).collect();
+        let send_offsets = TransactionCommand::SendOffsets(member.clone(), offsets);
+        if has_threads {
+            self.tell(consumer, MemberCommand::Poll(false));
+        }
+        self.call(index, Stage::SendsOffsets, send_offsets);
     }
 
     /// On to what `poll` has returned, or to the next one.
@@ -246,7 +301,7 @@ impl Runner<'_> {
         if own.polls.is_empty() {
             own.stage = Stage::Polls;
             let consumer = own.consumer;
-            self.tell(consumer, MemberCommand::Poll(true));
+            self.resume_polling(consumer);
         } else {
             self.call(index, Stage::Begins, TransactionCommand::Begin);
         }

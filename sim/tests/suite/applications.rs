@@ -1,0 +1,140 @@
+//! Ordinary applications that the checkers must not report: `transform` with slow work, and a static member in a new process.
+
+use trial::scenario::parse::parse;
+use trial::scenario::run::run;
+use trial::scenario::source::Source;
+use trial::scenario::validate::validate;
+
+/// Runs a scenario in each release of its verdicts, and returns the violated properties. Panics if a step or an expectation fails.
+fn violations(text: &str) -> Vec<String> {
+    let parsed = parse(Source::of("case.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
+    let ready = validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
+    let mut violated = Vec::new();
+    for era in &ready.eras {
+        let result = run(&ready, era, 1, false).unwrap_or_else(|aborted| panic!("{}", aborted.problem));
+        assert!(result.not_reached.is_empty(), "{era}: {}\n{text}", result.not_reached[0]);
+        violated.extend(result.verdict.violates);
+    }
+    violated
+}
+
+/// A `transform` of three records, with these options of its consumer and this transaction timeout. `consumer-1` reads the results.
+fn transform(consumer: &str, timeout: u32, steps: &str) -> String {
+    format!(
+        r#"{{ "title": "A transform", "cluster": {{ "brokers": 3,
+        "settings": {{ "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
+            "group.initial.rebalance.delay.ms": 0, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500 }},
+        "topics": {{ "in": {{ "replication-factor": 3 }}, "out": {{ "replication-factor": 3 }} }},
+        "consumers": {{ "isolation.level": "read_committed", "auto.offset.reset": "earliest" }},
+        "clients": {{ "producer-1": {{}}, "producer-2": {{ "transactional.id": "a", "transaction.timeout.ms": {timeout} }},
+            "consumer-1": {{ "assign": "out-0" }},
+            "consumer-2": {{ "group.id": "g", "enable.auto.commit": false, {consumer} }} }} }},
+        "steps": [
+            {{ "transform": {{ "by": {{ "consumer-2": "producer-2" }}, "from": "in", "to": "out-0" }} }},
+            {{ "run_until": {{ "owns": {{ "by": "consumer-2", "count": 1 }} }} }},
+            {{ "produce": {{ "to": "in-0", "values": ["m1", "m2", "m3"], "by": "producer-1" }} }},
+            {steps} ],
+        "verdicts": {{ "2.8": "holds", "4.4": "holds" }} }}"#
+    )
+}
+
+const IS_READ: &str = r#"{ "read": { "value": "m3'", "by": "consumer-1" } }"#;
+
+#[test]
+fn a_transform_commits_after_its_work() {
+    for (options, work) in [
+        (r#""processing": "3s""#, 9),
+        (r#""processing": "3s", "once_per_key": true"#, 9),
+        (r#""processing": "3s", "threads": 2"#, 6),
+        // The thread that polls is free, so the member stays in its group.
+        (r#""processing": "3s", "threads": 1, "pauses": true, "max.poll.interval.ms": 4000"#, 9),
+    ] {
+        let steps = format!(
+            r#"{{ "run_for": "{work}s" }},
+            {{ "expect": [{{ "transaction": {{ "id": "a", "is": "Ongoing" }} }}, {{ "not": {IS_READ} }}] }},
+            {{ "run_for": "1s" }},
+            {{ "expect": [{{ "committed": {{ "group": "g", "of": "in-0", "is": 3 }} }}, {IS_READ}] }}"#
+        );
+        assert_eq!(violations(&transform(options, 60_000, &steps)), [""; 0], "{options}");
+    }
+}
+
+#[test]
+fn a_transform_that_is_killed_during_its_work_does_it_again() {
+    let steps = format!(
+        r#"{{ "run_for": "4s" }}, {{ "kill": "consumer-2" }}, {{ "run_for": "1s" }}, {{ "restart": "consumer-2" }},
+        {{ "run_until": {IS_READ} }}"#
+    );
+    let options = r#""processing": "3s", "session.timeout.ms": 6000"#;
+    assert_eq!(violations(&transform(options, 60_000, &steps)), [""; 0]);
+}
+
+#[test]
+fn slow_work_exceeds_the_transaction_timeout_and_the_poll_interval() {
+    let steps = format!(
+        r#"{{ "run_for": "12s" }},
+        {{ "expect": [{{ "not": {{ "committed": {{ "group": "g", "of": "in-0" }} }} }}, {{ "not": {IS_READ} }}] }}"#
+    );
+    for (options, timeout) in
+        [(r#""processing": "3s""#, 2_000), (r#""processing": "3s", "max.poll.interval.ms": 4000"#, 60_000)]
+    {
+        assert_eq!(violations(&transform(options, timeout, &steps)), [""; 0], "{options}");
+    }
+}
+
+#[test]
+fn a_transform_that_commits_before_its_work_loses_records() {
+    let steps = r#"{ "run_for": "4s" }, { "kill": "consumer-2" }, { "run_for": "1s" }"#;
+    let found = violations(&transform(r#""processing": "3s", "commits": "before-work""#, 60_000, steps));
+    assert!(found.iter().any(|property| property == "at-least-once"), "{found:?}");
+}
+
+#[test]
+fn an_application_spends_no_time_on_transaction_markers() {
+    let text = r#"{ "title": "Two transactions", "cluster": { "brokers": 1,
+        "settings": { "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
+            "group.initial.rebalance.delay.ms": 0 },
+        "topics": { "in": {} },
+        "clients": { "producer-1": { "transactional.id": "a" },
+            "consumer-1": { "group.id": "g", "auto.offset.reset": "earliest", "isolation.level": "read_committed",
+                "enable.auto.commit": false, "commits": "after-work", "processing": "3s" } } },
+        "steps": [
+            { "init": "producer-1" }, { "run_for": "2s" },
+            { "begin": "producer-1" }, { "produce": { "to": "in-0", "value": "m1", "by": "producer-1" } },
+            { "run_for": "1s" }, { "abort": "producer-1" }, { "run_for": "1s" },
+            { "begin": "producer-1" }, { "produce": { "to": "in-0", "value": "m2", "by": "producer-1" } },
+            { "run_for": "1s" }, { "commit": "producer-1" }, { "run_for": "1s" },
+            { "subscribe": { "by": "consumer-1", "to": "in" } },
+            { "run_until": { "committed": { "group": "g", "of": "in-0", "is": 4 }, "within": "5s" } } ],
+        "verdicts": { "2.8": "holds", "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn the_new_process_of_a_static_member_may_commit() {
+    for (old_process, topics) in [
+        ("", r#""t""#),
+        ("", r#"["t", "u"]"#),
+        (r#"{ "kill": "consumer-1" },"#, r#""t""#),
+        (r#"{ "close": "consumer-1" }, { "run_for": "1s" },"#, r#"["t", "u"]"#),
+    ] {
+        let text = format!(
+            r#"{{ "title": "A rolling update", "cluster": {{ "brokers": 3,
+            "settings": {{ "offsets.topic.num.partitions": 1 }},
+            "topics": {{ "t": {{ "replication-factor": 3 }}, "u": {{ "replication-factor": 3 }} }},
+            "consumers": {{ "group.id": "g", "group.instance.id": "pod-0", "auto.offset.reset": "earliest" }},
+            "clients": {{ "consumer-1": {{ "subscribe": "t" }}, "consumer-2": {{}} }} }},
+            "steps": [
+                {{ "run_until": {{ "owns": {{ "by": "consumer-1", "count": 1 }} }} }},
+                {old_process}
+                {{ "subscribe": {{ "by": "consumer-2", "to": {topics} }} }},
+                {{ "run_for": "10s" }},
+                {{ "produce": {{ "to": "t-0", "value": "m1" }} }},
+                {{ "run_until": {{ "committed": {{ "group": "g", "of": "t-0", "is": 1 }} }} }},
+                {{ "run_for": "1s" }},
+                {{ "expect": {{ "read": {{ "value": "m1", "by": "consumer-2" }} }} }} ],
+            "verdicts": {{ "2.4": "holds", "3.9": "holds", "4.4": "holds" }} }}"#
+        );
+        assert_eq!(violations(&text), [""; 0], "{old_process} {topics}");
+    }
+}
