@@ -473,11 +473,14 @@ fn nowhere(send: &Send, (strangers, are_kept): &mut (u64, bool)) -> Fate {
 }
 
 fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, copies: &[NodeId]) -> Fate {
+    if send.is_deleted {
+        return Fate::TopicDeleted;
+    }
     let (Outcome::Acked(..), Some(batch)) = (&send.outcome, batch) else {
         return Fate::NotPromised;
     };
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-    if send.is_deleted || ghost.deletion == Deletion::Begun && leader.is_none() {
+    if ghost.deletion == Deletion::Begun && leader.is_none() {
         return Fate::TopicDeleted;
     }
     // Its bytes may be on disk all the same. What a crash has brought back is there again.

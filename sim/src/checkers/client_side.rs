@@ -150,6 +150,12 @@ impl ClientSide {
         }
     }
 
+    /// Offsets in a new topic with the same name are not compared with offsets in the deleted one.
+    pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.stands).retain(|(_, of), _| *of != partition);
+        Arc::make_mut(&mut self.read_to).remove(&partition);
+    }
+
     fn forget(&mut self, node: NodeId, is_it: impl Fn(&TopicPartition) -> bool) {
         let is_gone = |(by, of): &(NodeId, TopicPartition)| *by == node && is_it(of);
         if self.stands.keys().any(is_gone) {
@@ -228,14 +234,14 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
         }
     }
     let mut gone = Gone { history, dropped: BTreeMap::new() };
-    let mut last: BTreeMap<(NodeId, TopicPartition), (Offset, &Send)> = BTreeMap::new();
+    let mut last: BTreeMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = BTreeMap::new();
     for send in ledger.sends() {
         let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
         let mut tell = |kind, named, by_loss| {
             (0..send.sends() as i64)
                 .for_each(|more| tell(kind, (send.partition, offset + more), named, by_loss));
         };
-        let before = last.entry((send.producer, send.partition)).or_insert((offset, send));
+        let before = last.entry((send.producer, send.partition, send.is_deleted)).or_insert((offset, send));
         if offset < before.0 {
             tell(Kind::NonmonotonicSend, Some(send), gone.has(before.1));
         }

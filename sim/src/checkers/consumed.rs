@@ -50,6 +50,14 @@ impl Consumed {
         });
     }
 
+    /// Counts a delivery from a deleted topic apart from the records of the new topic with the same name.
+    pub(super) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
+        let of_current_topics = std::mem::take(&mut self.read);
+        self.on_delivery(node, delivery, nodes);
+        self.of_deleted = self.distinct();
+        self.read = of_current_topics;
+    }
+
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let era = &nodes.slot(node).era;
         let threw = match delivery {

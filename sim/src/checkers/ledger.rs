@@ -53,7 +53,7 @@ pub struct Send {
     pub batch: Option<BatchInfo>,
     #[expect(clippy::box_collection, reason = "nearly no send has any: then it is one word")]
     rest: Option<Box<Vec<BatchInfo>>>,
-    /// Whether it was acknowledged, and its topic was deleted later.
+    /// Whether it was acknowledged by a topic that is deleted now.
     pub is_deleted: bool,
     /// Whether its producer's process ended before anybody could tell it something.
     pub is_orphan: bool,
@@ -344,7 +344,8 @@ impl Ledger {
             for (index, send) in self.unanswered.appended(partition, batch.crc).into_iter().enumerate() {
                 let Some(entry) = self.get_mut(send) else { continue };
                 match entry.batch {
-                    None => entry.batch = Some(*batch),
+                    // The send may have been in flight while an earlier topic with this name was deleted.
+                    None => (entry.batch, entry.is_deleted) = (Some(*batch), false),
                     Some(_) => entry.rest.get_or_insert_default().push(*batch),
                 }
                 if index == 0 {
@@ -430,6 +431,21 @@ impl Ledger {
             self.get_mut(send).expect("it was just found").is_deleted = true;
         }
         self.by_batch.remove(partition);
+        self.transactions.topic_is_deleted(partition);
+    }
+
+    /// A leader of a deleted topic has acknowledged a send.
+    pub(super) fn acked_by_deleted_topic(
+        &mut self,
+        send: SendId,
+        partition: TopicPartition,
+        outcome: Outcome,
+    ) {
+        self.is_told(send, partition, outcome);
+        if let Some(entry) = self.get_mut(send) {
+            entry.is_deleted = true;
+        }
+        self.transactions.results_are_deleted(partition.topic);
     }
 
     fn index(&self, send: SendId) -> Option<usize> {

@@ -20,6 +20,7 @@
 pub mod audit;
 pub mod client_side;
 pub mod consumed;
+mod deletion;
 pub mod excuse;
 pub mod from_scratch;
 pub mod ledger;
@@ -252,6 +253,7 @@ pub struct Checks {
     pub ledger: Ledger,
     /// What consumers were given, and what they were refused.
     pub consumed: consumed::Consumed,
+    deletions: deletion::Deletions,
     end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
     definite_error: definite_error::DefiniteError,
     no_silent_gap: no_silent_gap::NoSilentGap,
@@ -280,6 +282,7 @@ impl Default for Checks {
             history: History::default(),
             ledger: Ledger::default(),
             consumed: Default::default(),
+            deletions: Default::default(),
             end_offset_monotone: Default::default(),
             definite_error: Default::default(),
             no_silent_gap: Default::default(),
@@ -408,6 +411,7 @@ impl Checks {
                 self.history.order_deletion(*topic);
             }
         }
+        self.forget_deleted_topics(nodes);
         if let Some((node, Process::Broker(broker))) = observed.ended {
             for (_, partition) in observed.marks.iter().filter(|(marked, _)| *marked == node) {
                 self.history.on_last_mark(node, *partition, broker, nodes, observed.at);
@@ -430,17 +434,12 @@ impl Checks {
             turned,
             history,
             ledger,
-            end_offset_monotone,
-            definite_error,
-            no_silent_gap,
+            deletions,
             reset_for_cause,
             bounded_poll_rate,
             groups,
-            one_member_per_instance,
             at_least_once,
-            client_side,
             stable_offset_monotone,
-            consumed,
             moved_clocks,
             obeyed,
             ..
@@ -451,12 +450,11 @@ impl Checks {
             at_least_once.on_life(*node, *life, groups, history, &mut context);
         }
 
-        if history.states_version != nodes.control_plane().partition_states_version() {
-            for partition in history.end_deleted(nodes) {
-                ledger.topic_is_deleted(partition);
-                consumed.topic_is_deleted(partition);
-            }
-            for change in history.read_states(nodes) {
+        if history.states_version != nodes.control_plane().partition_states_version()
+            || !deletions.partitions.is_empty()
+        {
+            for change in history.read_states(nodes, &deletions.partitions) {
+                ledger.transactions.partition_exists(change.partition);
                 let mut context = Context { at, event, nodes, ledger, force, findings };
                 let ghost = history.ghost_mut(change.partition);
                 one_active_controller::on_state(&change, ghost, &mut context);
@@ -499,7 +497,26 @@ impl Checks {
             reset_for_cause.on_change(&change, ghost);
             stable_offset_monotone.on_change(&change, &view, ghost, &mut context);
         }
-        for (node, delivery) in observed.deliveries {
+        for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
+            if self.take_if_of_deleted_topic((*node, delivery), &observed, nodes, findings) {
+                self.deletions.deliveries.push(index);
+                continue;
+            }
+            let Checks {
+                force,
+                history,
+                ledger,
+                end_offset_monotone,
+                definite_error,
+                no_silent_gap,
+                reset_for_cause,
+                groups,
+                one_member_per_instance,
+                at_least_once,
+                client_side,
+                consumed,
+                ..
+            } = self;
             let mut context = Context { at, event, nodes, ledger, force, findings };
             read_below_high_watermark::on_delivery(*node, delivery, history, &mut context);
             let differs = offset_unique::on_delivery(*node, delivery, history, &mut context);

@@ -91,6 +91,10 @@ impl ControlPlane for ZooKeeper {
     fn is_registered(&self, broker: BrokerId) -> bool {
         self.get(&znode::broker_path(broker)).is_some()
     }
+    fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+        // The controller derives the id from the zxid that created the topic's znode.
+        self.get(&znode::topic_path(topic)).map(|(_, stat)| TopicId(stat.czxid as u128))
+    }
     fn is_being_deleted(&self, topic: Topic) -> bool {
         self.get(&format!("{}/{topic}", znode::DELETE_TOPICS)).is_some()
     }

@@ -3,7 +3,7 @@
 use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
 use kafka::broker::Broker;
-use kafka::broker::view::ReplicaView;
+use kafka::broker::view::{ReplicaView, Role};
 use kafka::consumer::Consumer;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, TopicPartition};
@@ -173,11 +173,13 @@ impl Nodes {
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
     }
 
-    /// A broker's replica of a partition of today's topic. A log that a topic of the same name has left behind is none.
+    /// A broker's replica of a partition of today's topic. A log with the id of a deleted topic is none.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
-        let (of_log, now) = (view.log.topic_id(), self.control_plane().topic_id(partition.topic));
-        (of_log.is_none() || now.is_none() || of_log == now).then_some(view)
+        // With ZooKeeper a topic is gone only after its active replicas are, and looking up its id is slow.
+        let may_be_deleted = !self.has_zookeeper() || view.role == Role::Idle;
+        let id = view.log.topic_id().filter(|_| may_be_deleted);
+        id.is_none_or(|id| Some(id) == self.control_plane().topic_id(partition.topic)).then_some(view)
     }
 
     /// Every broker that runs (paused ones included), by node.

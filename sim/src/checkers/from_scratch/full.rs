@@ -11,14 +11,15 @@
 //! 4. At the end claims about what clients were told are decided from all that they were told (`full_clients`).
 //!
 //! Shared with the checkers: what excuses a loss, and which batches were committed before a violation; that all which a
-//! leader's high watermark has passed is among them is checked. `prefix-per-epoch` remembers batches that are in no log
+//! leader's high watermark has passed is among them is checked. When a topic is deleted, and which deliveries come from a deleted
+//! topic, is shared too. `prefix-per-epoch` remembers batches that are in no log
 //! any more, so that it may find more than a look at the logs.
 
 use super::full_clients::Told;
 use super::full_mechanisms::Mechanisms;
 use super::full_quorum::Quorum;
 use super::full_states::States;
-use super::history::{Deletion, Ghost, Log, Seen};
+use super::history::{Ghost, Log, Seen};
 use super::{
     Checks, Context, Finding, Observed, bounds, candidate_completeness, epoch_monotone,
     high_watermark_monotone, leader_completeness, log_matching, min_isr_high_watermark, one_leader_per_epoch,
@@ -43,8 +44,6 @@ pub struct Full {
     before: BTreeMap<(TopicPartition, NodeId), Before>,
     /// By the topic's id, too: without ZooKeeper a name can be another topic's before the replicas of the old one are gone.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
-    /// Partitions whose topic is being deleted.
-    ending: BTreeSet<TopicPartition>,
     /// Partitions in which losses were excused when the last event was over.
     excused: BTreeSet<TopicPartition>,
     /// Partitions in which losses were ever excused.
@@ -84,6 +83,13 @@ impl Full {
         if self.looks.is_multiple_of(ALL_EVERY) || !observed.lives.is_empty() {
             partitions.extend(checks.history.partitions());
         }
+        for &partition in &checks.deletions.partitions {
+            self.before.retain(|(of, _), _| *of != partition);
+            self.appenders.retain(|(of, ..), _| *of != partition);
+            self.told.topic_is_deleted(partition, checks);
+            self.states.topic_is_deleted(partition);
+            self.mechanisms.topic_is_deleted(partition);
+        }
         self.told.listen(observed, checks, nodes);
         self.states.compare(checks, nodes, fresh);
         self.quorum.compare(checks, nodes, fresh);
@@ -92,13 +98,6 @@ impl Full {
         self.told.look_for_uncommitted(observed, checks, nodes);
         for partition in partitions {
             let Some(ghost) = checks.history.get(partition) else { continue };
-            if ghost.deletion == Deletion::Begun {
-                self.ending.insert(partition);
-            } else if self.ending.remove(&partition) {
-                // The next topic of this name is another.
-                self.before.retain(|(of, _), _| *of != partition);
-                self.appenders.retain(|(of, ..), _| *of != partition);
-            }
             mirror(ghost, nodes);
             let mut broken = Broken::new();
             self.steps(ghost, nodes, &mut broken);

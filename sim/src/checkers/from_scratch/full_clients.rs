@@ -10,6 +10,7 @@ use super::{
     end_offset_monotone, no_silent_gap, offset_unique, producer_order, read_below_high_watermark,
     reset_for_cause, start_is_told,
 };
+use crate::checkers::deletion::partition_of;
 use crate::record_name::RecordName;
 use crate::world::nodes::Nodes;
 use kafka::broker::view::Role;
@@ -41,6 +42,8 @@ pub(in crate::checkers) struct Told {
     begun_late: BTreeSet<(TopicPartition, Offset)>,
     /// Who was sent away from where, and not because of a leader.
     sent_away: BTreeSet<(TopicPartition, Offset)>,
+    /// What was found in topics that are deleted now: their logs cannot be looked at again.
+    of_deleted_topics: BTreeSet<(&'static str, TopicPartition, Offset)>,
 }
 
 #[derive(Clone, Default)]
@@ -50,12 +53,35 @@ struct Given {
     batches: Vec<(Offset, Offset, u32)>,
     /// What it has passed over: from, and up to.
     passed: Vec<(Offset, Offset)>,
+    /// Whether the position comes from a deleted topic.
+    is_of_deleted_topic: bool,
 }
 
 /// What was given to readers, batch by batch: who, where, first and last offset, CRC.
 type Reads = Vec<(TopicPartition, Offset, Offset, u32)>;
 
 impl Told {
+    /// What clients were told of a deleted topic is not compared with a new topic.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition, checks: &Checks) {
+        self.deliveries.retain(|(_, delivery)| partition_of(delivery) != Some(partition));
+        self.stands.retain(|(_, of), _| *of != partition);
+        let given = self.given.iter_mut().filter(|((_, of), _)| *of == partition);
+        given.for_each(|(_, given)| given.is_of_deleted_topic = true);
+        self.of_deleted_topics.extend(checks.found.iter().filter(|(_, of, _)| *of == partition));
+    }
+
+    fn listen_to_deleted_topic(&mut self, node: NodeId, delivery: &Delivery) {
+        let Some(partition) = partition_of(delivery) else { return };
+        self.stands.remove(&(node, partition));
+        match delivery {
+            Delivery::Polled { .. } => {
+                self.given.entry((node, partition)).or_default().is_of_deleted_topic = true
+            }
+            Delivery::EndOffset { .. } => {}
+            _ => drop(self.given.remove(&(node, partition))),
+        }
+    }
+
     pub(in crate::checkers) fn listen(&mut self, observed: &Observed<'_>, checks: &Checks, nodes: &Nodes) {
         for (node, handed) in observed.handed {
             match handed {
@@ -74,7 +100,11 @@ impl Told {
         for (node, _) in lives {
             self.forget(*node);
         }
-        for (node, delivery) in observed.deliveries {
+        for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
+            if checks.deletions.deliveries.contains(&index) {
+                self.listen_to_deleted_topic(*node, delivery);
+                continue;
+            }
             match delivery {
                 Delivery::Polled { .. } => {
                     if let Delivery::Polled { partition, position, batches, .. } = delivery
@@ -168,6 +198,13 @@ impl Told {
         let Some(ghost) = checks.history.get(*partition) else { return };
         let begin = || Given { start: *from, position: *from, ..Given::default() };
         let given = self.given.entry((node, *partition)).or_insert_with(begin);
+        if given.is_of_deleted_topic {
+            *given = begin();
+            let records = ghost.committed.iter().map(|old| old.batch).filter(|batch| !batch.is_control);
+            let mut offsets = records.flat_map(|batch| batch.base_offset.0..=batch.last_offset.0).map(Offset);
+            let skipped = offsets.find(|offset| ghost.deleted <= *offset && offset < from);
+            self.gaps.extend(skipped.map(|offset| (*partition, offset)));
+        }
         if *from < given.position {
             given.batches.retain(|(_, last, _)| last < from);
             given.passed.retain(|(_, to)| to <= from);
@@ -267,12 +304,16 @@ impl Told {
         for partition in checks.history.partitions() {
             let ghost = checks.history.get(partition).expect("it is listed");
             let lossless = ghost.unclean.is_none() && ghost.lost.is_empty() && !excused.contains(&partition);
-            let agree = |property: &'static str, again: BTreeSet<Offset>, exactly: bool| {
+            let agree = |property: &'static str, mut again: BTreeSet<Offset>, exactly: bool| {
+                let is_current =
+                    |offset: &Offset| !self.of_deleted_topics.contains(&(property, partition, *offset));
+                again.retain(is_current);
                 let found: BTreeSet<Offset> = checks
                     .found
                     .iter()
                     .filter(|(name, of, _)| *name == property && *of == partition)
                     .map(|(_, _, offset)| *offset)
+                    .filter(is_current)
                     .collect();
                 let as_it_should = if exactly { found == again } else { found.is_subset(&again) };
                 let as_it_should = as_it_should || !checks.in_force(property);
@@ -413,7 +454,9 @@ fn read_and_lost(reads: &Reads, ghost: &Ghost) -> BTreeSet<Offset> {
 /// Sends to this partition that were acknowledged, and what they became.
 fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Send, Option<BatchInfo>)> {
     let partition = ghost.partition;
-    let acked = move |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
+    let acked = move |send: &&Send| {
+        send.partition == partition && matches!(send.outcome, Outcome::Acked(..)) && !send.is_deleted
+    };
     checks.ledger.sends().filter(acked).map(|send| (send, send.last_batch()))
 }
 
@@ -425,7 +468,7 @@ fn stands(ghost: &Ghost, batch: BatchInfo) -> bool {
 
 /// Panics if a batch that was acknowledged with `acks=all` is in no log, was not declared lost, and nobody has said so.
 fn acked_and_gone(ghost: &Ghost, checks: &Checks) {
-    for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All && !send.is_deleted) {
+    for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };
         let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch == batch);
         let is_declared = lost.is_some_and(|(_, declared)| declared.is_some()) || !ghost.lossy.is_empty();

@@ -2,6 +2,7 @@
 //! when it last changed: for tests.
 
 use super::full::looking;
+use super::history::Deletion;
 use super::{
     Checks, Finding, LifeEvent, Observed, appended_once, isr_entry, isr_shrinks, own_orders, restart_keeps,
     ripe_produce, start_as_ordered, stopped_in_turn,
@@ -42,6 +43,12 @@ struct Held {
 type Broken = BTreeSet<(&'static str, Option<TopicPartition>, Option<Offset>)>;
 
 impl Mechanisms {
+    /// The replicas of a new topic are not compared with the replicas of a deleted one.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        self.held.retain(|(of, _), _| *of != partition);
+        self.out.retain(|(of, _), _| *of != partition);
+    }
+
     /// Panics if the checkers and this look disagree. `fresh`: what was found in this event.
     pub(in crate::checkers) fn compare(
         &mut self,
@@ -57,11 +64,6 @@ impl Mechanisms {
         let mut broken = Broken::new();
         self.orders(nodes, &mut broken);
         self.who_is_out(nodes);
-        if !nodes.has_zookeeper() {
-            // Without ZooKeeper a topic is gone before its replicas are: who has its name by then is another.
-            let agreed = nodes.control_plane();
-            self.held.retain(|(partition, _), _| agreed.partition_state(*partition).is_some());
-        }
         for &(node, partition) in observed.marks {
             let Some(broker) = nodes.broker(node) else { continue };
             match nodes.replica(broker, partition) {
@@ -90,7 +92,7 @@ impl Mechanisms {
     fn who_is_out(&mut self, nodes: &Nodes) {
         let agreed = nodes.control_plane();
         for partition in agreed.partitions() {
-            let (assigned, leaving) = (agreed.assigned(partition), agreed.leaving(partition));
+            let (assigned, leaving) = (agreed.assignment(partition), agreed.leaving(partition));
             let Some((state, _)) = agreed.partition_state(partition).filter(|_| !assigned.is_empty()) else {
                 continue;
             };
@@ -125,7 +127,7 @@ impl Mechanisms {
             lost_power: false,
             grown: Vec::new(),
         };
-        let is_whole = ghost.lossy.is_empty() && ghost.damaged.is_empty() && !ghost.is_made_anew;
+        let is_whole = ghost.lossy.is_empty() && ghost.damaged.is_empty();
         if start > ghost.ordered && is_whole {
             broken.insert((start_as_ordered::INFO.name, Some(partition), None));
         }
@@ -195,7 +197,7 @@ impl Mechanisms {
         checks: &Checks,
         broken: &mut Broken,
     ) {
-        let ordered = checks.history.is_to_be_deleted(key.0.topic);
+        let ordered = checks.history.get(key.0).is_some_and(|ghost| ghost.deletion == Deletion::Begun);
         let Some(held) = self.held.remove(&key).filter(|held| !ordered && held.epoch != LeaderEpoch::NONE)
         else {
             return;

@@ -13,6 +13,11 @@ pub(in crate::checkers) struct States {
 }
 
 impl States {
+    /// The state of a new topic is not compared with the state of a deleted one.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        self.before.remove(&partition);
+    }
+
     /// Panics if the checkers and a look at all states disagree. `fresh`: what was found in this event.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         let agreed = nodes.control_plane();

@@ -598,10 +598,17 @@ impl Ghost {
         healed && self.lossy.remove(&node)
     }
 
-    /// Remembers who is not assigned, or on the way out, in the epoch of the state as it is now.
-    pub(in crate::checkers) fn note_who_is_out(&mut self, brokers: impl Iterator<Item = BrokerId>) {
-        let Some(state) = self.state.as_ref().filter(|state| !state.assigned.is_empty()) else { return };
-        let is_in = |broker: &BrokerId| state.assigned.contains(broker) && !state.leaving.contains(broker);
+    /// Remembers which of these brokers are not among the `replicas`, or are being removed, in the current leader epoch.
+    ///
+    /// The target of a reassignment counts only while the controller has it among the replicas: `/admin/reassign_partitions` still
+    /// names the target of a cancelled reassignment while its replicas are deleted.
+    pub(in crate::checkers) fn note_who_is_out(
+        &mut self,
+        replicas: &[BrokerId],
+        brokers: impl Iterator<Item = BrokerId>,
+    ) {
+        let Some(state) = self.state.as_ref().filter(|_| !replicas.is_empty()) else { return };
+        let is_in = |broker: &BrokerId| replicas.contains(broker) && !state.leaving.contains(broker);
         for broker in brokers.filter(|broker| !is_in(broker)) {
             match self.out.iter_mut().find(|(known, _)| *known == broker) {
                 Some((_, epoch)) => *epoch = (*epoch).max(state.leader_epoch),

@@ -3,6 +3,7 @@
 //! After an event each marked replica is compared with what was last seen of it, which costs what is new and not what is
 //! there. The outcome is a [`Change`], and the partition's ghost ([`super::ghost`]) has taken it in.
 
+use super::deleted_topics::DeletedTopics;
 pub use super::ghost::{
     Committed, Declared, Deletion, Drop, Ghost, Link, Log, Read, Seen, StateChange, StateSeen, duplicate,
     find, first_disagreement, goes_on_alike, holding,
@@ -12,10 +13,11 @@ use super::{LifeEvent, restart_keeps};
 use crate::world::nodes::{NodeSlot, Nodes, Process, Status};
 use kafka::broker::Broker;
 use kafka::broker::view::{ReplicaView, Role};
-use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
+use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// What became of one replica in one event.
@@ -57,8 +59,10 @@ pub struct History {
     pub states_version: u64,
     /// The same of assignments.
     assignments_version: u64,
-    /// Topics that are to be deleted.
-    to_delete: Vec<Topic>,
+    /// The names of the topics whose deletion an operator has ever requested. In KRaft mode, with the id that the name had last.
+    to_delete: BTreeMap<Topic, Option<TopicId>>,
+    /// What the logs of deleted topics held.
+    pub(in crate::checkers) deleted: DeletedTopics,
 }
 
 impl History {
@@ -93,41 +97,56 @@ impl History {
         let of_topic = self.ghosts.iter_mut().filter(|(partition, _)| partition.topic == topic);
         for (_, ghost) in of_topic {
             let ghost = Arc::make_mut(ghost);
-            if ghost.deletion == Deletion::NotOrdered {
+            if ghost.deletion == Deletion::NotOrdered && ghost.state.is_some() {
                 ghost.deletion = Deletion::Ordered;
             }
         }
-        self.to_delete.push(topic);
+        self.to_delete.entry(topic).or_default();
     }
 
-    /// Whether an operator has ordered a topic to be deleted, and its partitions are not gone yet.
-    pub(in crate::checkers) fn is_to_be_deleted(&self, topic: Topic) -> bool {
-        self.to_delete.contains(&topic)
+    /// Whether a topic is marked for deletion in ZooKeeper, or is gone from the metadata log, at an operator's request.
+    pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
+        self.to_delete.contains_key(&topic) && nodes.control_plane().is_being_deleted(topic)
     }
 
-    /// Forgets the partitions whose topic was deleted by order and has left ZooKeeper: who bears the name from now on is
-    /// another. Returns which.
+    /// Forgets the partitions that are gone from ZooKeeper or from the metadata log because an operator deleted their topic.
+    /// Returns them. A partition with the same name belongs to another topic from now on.
     pub(in crate::checkers) fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
         if self.to_delete.is_empty() {
             return Vec::new();
         }
-        // Without ZooKeeper a topic is gone before any of its replicas is.
-        let least = if nodes.has_zookeeper() { Deletion::Begun } else { Deletion::Ordered };
-        let is_gone = |partition: &TopicPartition, ghost: &Ghost| {
-            ghost.deletion >= least && nodes.control_plane().partition_state(*partition).is_none()
-        };
-        let ghosts = self.ghosts.iter_mut().filter(|(partition, ghost)| is_gone(partition, ghost));
+        let agreed = nodes.control_plane();
         let mut gone = Vec::new();
-        for (partition, ghost) in ghosts {
-            *ghost = Arc::new(Ghost { is_made_anew: true, ..Ghost::new(partition) });
-            gone.push(partition);
+        if nodes.has_zookeeper() {
+            let ordered = self.ghosts().filter(|ghost| ghost.deletion != Deletion::NotOrdered);
+            gone.extend(
+                ordered.map(|ghost| ghost.partition).filter(|of| agreed.partition_state(*of).is_none()),
+            );
+        } else {
+            // The deletion and the creation of a topic can be committed together: then only its id changes.
+            for (topic, id) in &mut self.to_delete {
+                let before = std::mem::replace(id, agreed.topic_id(*topic));
+                if before.is_some() && before != *id {
+                    gone.extend(self.ghosts.keys().filter(|partition| partition.topic == *topic));
+                }
+            }
         }
-        self.to_delete.retain(|topic| !gone.iter().any(|partition| partition.topic == *topic));
+        for &partition in &gone {
+            let ghost = self.ghosts.get_mut(partition).expect("it was just listed");
+            self.deleted.add(ghost, nodes.now);
+            // DeleteRecords names no topic id, so a request that is in flight applies to the new topic.
+            *ghost = Arc::new(Ghost { is_made_anew: true, ordered: ghost.ordered, ..Ghost::new(partition) });
+        }
         gone
     }
 
     /// Reads ZooKeeper's partition states again; returns what became of those that changed, or are assigned otherwise.
-    pub(in crate::checkers) fn read_states(&mut self, nodes: &Nodes) -> Vec<StateChange> {
+    /// The `deleted` partitions are read in any case: a new topic can have the same state as the one it replaces.
+    pub(in crate::checkers) fn read_states(
+        &mut self,
+        nodes: &Nodes,
+        deleted: &[TopicPartition],
+    ) -> Vec<StateChange> {
         let agreed = nodes.control_plane();
         let reassigned = self.assignments_version != agreed.assignments_version();
         self.assignments_version = agreed.assignments_version();
@@ -135,7 +154,9 @@ impl History {
         let candidates = agreed.partitions_changed_since(self.states_version);
         self.states_version = agreed.partition_states_version();
         let mut changed = Vec::new();
-        for partition in candidates.unwrap_or_else(|| agreed.partitions()) {
+        for partition in
+            candidates.unwrap_or_else(|| agreed.partitions()).into_iter().chain(deleted.iter().copied())
+        {
             let Some((state, _)) = agreed.partition_state(partition) else { continue };
             let old = self.get(partition).and_then(|ghost| ghost.state.as_ref());
             let same = old.is_some_and(|old| {
@@ -175,7 +196,10 @@ impl History {
                 assigned,
                 leaving,
             });
-            ghost.note_who_is_out(nodes.broker_nodes().map(|(broker, _)| broker));
+            ghost.note_who_is_out(
+                agreed.assignment(partition),
+                nodes.broker_nodes().map(|(broker, _)| broker),
+            );
             changed.push(change);
         }
         changed
@@ -227,9 +251,35 @@ impl History {
         nodes: &Nodes,
         at: Time,
     ) {
-        if nodes.replica(broker, partition).is_some() {
+        if broker.replica(partition).is_some() {
             self.look_at(node, partition, broker, nodes, at);
         }
+    }
+
+    /// A broker has no replica of the current topic with this name: it has deleted it, or its replica belongs to a deleted topic.
+    #[cold]
+    fn on_no_replica(
+        &mut self,
+        node: NodeId,
+        partition: TopicPartition,
+        broker: &Broker,
+        nodes: &Nodes,
+        at: Time,
+    ) {
+        if let Some(view) = broker.replica(partition) {
+            self.deleted.on_log(partition, view.log.batches(), at);
+        }
+        let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
+        let ghost = self.ghost_mut(partition);
+        if !nodes.has_zookeeper() {
+            // In KRaft mode the deletion of a topic removes replicas only after the topic is gone.
+            ghost.deletion = Deletion::NotOrdered;
+        } else if is_being_deleted && ghost.state.is_some() {
+            // The partition may have been created after the operator's request.
+            ghost.deletion = ghost.deletion.max(Deletion::Ordered);
+        }
+        ghost.note_who_is_out(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
+        ghost.forget(node, at);
     }
 
     fn look_at<'nodes>(
@@ -241,11 +291,11 @@ impl History {
         at: Time,
     ) -> Option<(Change, ReplicaView<'nodes>, &mut Ghost)> {
         let slot = nodes.slot(node);
-        let ghost = self.ghost_mut(partition);
         let Some(view) = nodes.replica(broker, partition) else {
-            ghost.forget(node, at);
+            self.on_no_replica(node, partition, broker, nodes, at);
             return None;
         };
+        let ghost = self.ghost_mut(partition);
         let index = match ghost.replicas.iter().position(|seen| seen.node == node) {
             Some(index) => index,
             None => {

@@ -1,6 +1,7 @@
 //! What was seen so far: replicas, the ghost of each partition, groups, transactions.
 
 pub mod agreements;
+mod deleted_topics;
 pub mod ghost;
 pub(in crate::checkers) mod groups_seen;
 pub mod history;

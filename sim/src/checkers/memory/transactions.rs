@@ -113,8 +113,11 @@ pub struct Input {
     pub offset: Offset,
 }
 
+/// The topic and the value of a result.
+type ResultKey = (Topic, String);
+
 /// Inputs, by the topic and the value of their result.
-pub(in crate::checkers) type Inputs = BTreeMap<(Topic, String), BTreeSet<Input>>;
+pub(in crate::checkers) type Inputs = BTreeMap<ResultKey, BTreeSet<Input>>;
 
 /// All transactions of a run.
 #[derive(Clone, Default, Debug)]
@@ -127,6 +130,15 @@ pub struct Transactions {
     /// What an application sent when another one had its id, and who.
     too_late: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
+    /// Inputs that may have a result and need not have one, because their topic or the topic of their result was deleted. Each
+    /// has the number of deletions so far, since a new topic can have the same record at the same offset.
+    pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
+    /// How many partitions were deleted.
+    deletions: u64,
+    /// Deleted partitions, and when a partition with the same name was created; `Moment::MAX` if none was.
+    recreated: Arc<BTreeMap<TopicPartition, Moment>>,
+    /// The partitions whose most recently polled records came from a deleted topic.
+    polled_from_deleted: Arc<BTreeSet<TopicPartition>>,
     now: Moment,
 }
 
@@ -319,7 +331,65 @@ impl Transactions {
 
     /// An application was given a record, and owes this result.
     pub(crate) fn on_input(&mut self, input: Input, to: Topic, result: &str) {
-        Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default().insert(input);
+        let inputs = Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default();
+        if self.polled_from_deleted.contains(&input.partition) {
+            let deleted = Arc::make_mut(&mut self.deleted_inputs).entry((to, result.to_owned())).or_default();
+            deleted.insert((self.deletions, input));
+        } else {
+            inputs.insert(input);
+        }
+    }
+
+    /// A partition is deleted, with its records and with the offsets that groups have committed for it.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        if self.are_possible() {
+            self.deletions += 1;
+            Arc::make_mut(&mut self.recreated).insert(partition, Moment::MAX);
+            self.on_poll(partition, true);
+            self.delete_inputs(|to, input| to == partition.topic || input.partition == partition);
+        }
+    }
+
+    /// A result was written to a deleted topic with this name.
+    pub(in crate::checkers) fn results_are_deleted(&mut self, topic: Topic) {
+        self.delete_inputs(|to, _| to == topic);
+    }
+
+    fn delete_inputs(&mut self, is_affected: impl Fn(Topic, &Input) -> bool) {
+        for (key, inputs) in Arc::make_mut(&mut self.inputs) {
+            let (affected, others): (BTreeSet<Input>, _) =
+                std::mem::take(inputs).into_iter().partition(|input| is_affected(key.0, input));
+            *inputs = others;
+            if !affected.is_empty() {
+                let deleted = Arc::make_mut(&mut self.deleted_inputs).entry(key.clone()).or_default();
+                deleted.extend(affected.into_iter().map(|input| (self.deletions, input)));
+            }
+        }
+    }
+
+    /// A consumer has polled a partition whose name a deleted topic had. The records came from that topic or from the new one.
+    pub(in crate::checkers) fn on_poll(&mut self, partition: TopicPartition, is_deleted: bool) {
+        if self.polled_from_deleted.contains(&partition) != is_deleted {
+            let partitions = Arc::make_mut(&mut self.polled_from_deleted);
+            _ = if is_deleted { partitions.insert(partition) } else { partitions.remove(&partition) };
+        }
+    }
+
+    /// The control plane has a state for this partition. If the partition was deleted, it has been created again.
+    pub(in crate::checkers) fn partition_exists(&mut self, partition: TopicPartition) {
+        if self.recreated.get(&partition) == Some(&Moment::MAX) {
+            self.now += 1;
+            Arc::make_mut(&mut self.recreated).insert(partition, self.now);
+        }
+    }
+
+    /// Whether a transaction began before the current partition with this name replaced a deleted one.
+    pub(in crate::checkers) fn began_before_recreation(
+        &self,
+        transaction: &Transaction,
+        partition: TopicPartition,
+    ) -> bool {
+        self.recreated.get(&partition).is_some_and(|recreated| transaction.begun < *recreated)
     }
 
     /// Something fails.

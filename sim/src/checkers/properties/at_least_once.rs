@@ -25,7 +25,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "records that are deleted before they are read; records that an application skips with a seek",
+    excused: "records that are deleted before they are read; records that an application skips with a seek; an offset that a group carries over from a deleted topic",
 };
 
 type Key = (Arc<str>, TopicPartition);
@@ -40,6 +40,8 @@ pub(in crate::checkers) struct AtLeastOnce {
     sought: Arc<BTreeSet<(NodeId, TopicPartition)>>,
     /// What was given out or worked on since commits were looked at last.
     touched: Arc<BTreeSet<Key>>,
+    /// The partitions that have the name of a deleted one, and the highest position that each group has polled in them.
+    recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
 }
 
 impl AtLeastOnce {
@@ -48,6 +50,15 @@ impl AtLeastOnce {
         if let Handed::Position(partition) = handed {
             Arc::make_mut(&mut self.sought).insert((node, *partition));
         }
+    }
+
+    /// The records of a deleted partition need no work.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
+        for in_hand in Arc::make_mut(&mut self.in_hand).values_mut() {
+            in_hand.retain(|((_, of), _)| *of != partition);
+        }
+        Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
     }
 
     /// A consumer returns records, or its application is done with some.
@@ -60,6 +71,19 @@ impl AtLeastOnce {
         let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
         let Some(member) = consumer.member() else { return };
         let key = (member.membership.group().clone(), partition);
+        if self.recreated.contains_key(&partition) {
+            let mut held = self.in_hand.get(&node).into_iter().flatten();
+            if matches!(delivery, Delivery::Polled { .. }) {
+                let groups = Arc::make_mut(&mut self.recreated).entry(partition).or_default();
+                let polled_to = groups.entry(key.0.clone()).or_default();
+                *polled_to = records.end.max(*polled_to);
+            } else if !held
+                .any(|(of, held)| *of == key && held.start < records.end && records.start < held.end)
+            {
+                // The application has finished records of the deleted topic.
+                return;
+            }
+        }
         if !self.touched.contains(&key) {
             Arc::make_mut(&mut self.touched).insert(key.clone());
         }
@@ -146,6 +170,13 @@ impl AtLeastOnce {
         let (Some((committed, _)), Some(ghost)) = (committed.copied(), history.get(*partition)) else {
             return;
         };
+        if let Some(polled_to) = self.recreated.get(partition) {
+            // An offset of the deleted topic is removed by the coordinator, or is beyond what the group has polled in the new one.
+            let stands = groups.get(group).is_some_and(|seen| seen.stands.contains_key(partition));
+            if !stands || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
+                return;
+            }
+        }
         let start = ghost.replicas.iter().map(|replica| replica.start.0).max().unwrap_or_default();
         let mut open = self.done.get(key).map(|done| done.holes(start, committed.0)).unwrap_or_default();
         for (of, held) in self.in_hand.values().flatten() {

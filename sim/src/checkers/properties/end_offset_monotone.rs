@@ -42,6 +42,11 @@ impl EndOffsetMonotone {
         self.told.get(&(node, partition)).map(|(offset, _)| *offset)
     }
 
+    /// The end offset of a new topic with the same name begins at 0.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.told).retain(|(_, of), _| *of != partition);
+    }
+
     #[inline]
     pub(in crate::checkers) fn on_delivery(
         &mut self,

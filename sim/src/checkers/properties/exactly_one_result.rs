@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "losses in the logs of coordinators; results that were lost or deleted, or whose partition has no leader",
+    excused: "losses in the logs of coordinators; results that were lost or deleted, or whose partition has no leader; the missing result of an input from a deleted topic",
 };
 
 /// The results that have one value.
@@ -45,8 +45,10 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
         let Results { committed, open } =
             results.remove(&(*topic, Bytes::from(value.clone()))).unwrap_or_default();
         let is_done = |input: &&Input| committed_offset(input, history, nodes) > Some(input.offset);
+        let deleted = context.ledger.transactions.deleted_inputs.get(&(*topic, value.clone()));
+        let last = inputs.last().or_else(|| deleted?.last().map(|(_, input)| input));
         if let (Some((of, again)), Some(Input { partition, offset, .. })) =
-            (committed.get(inputs.len()), inputs.last())
+            (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
         {
             let line = format!(
                 "{value}, the result of offset {offset} of {partition}, is committed once more at offset {again} of {of}."

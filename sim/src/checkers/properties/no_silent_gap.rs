@@ -7,6 +7,8 @@
 //!    new history it has skipped those it was not given (up to 2.2, where nobody compares epochs; KAFKA-7440). As long as
 //!    it reads from the deposed leader it may still learn. So its reads are compared with the history whenever committed
 //!    batches were lost, and whenever the leader epoch of what it is given is another than before.
+//! 3. A consumer keeps its position when a topic is deleted and created again, in every release. If the new log has reached that
+//!    position when the consumer fetches from it, the consumer skips the records below it.
 //!
 //! A consumer passes over the markers of transactions, and if it reads committed records alone also over aborted ones. Those it was not
 //! given are no gap: that none of them was committed says `whole-transaction`.
@@ -57,6 +59,8 @@ struct Reader {
     passed: Vec<(Offset, Offset)>,
     /// Up to which loss ([`Ghost::rewrites`]) and leader epoch what it was given was compared with the history.
     compared: (u32, LeaderEpoch),
+    /// Whether its position comes from a deleted topic with the same name.
+    is_of_deleted_topic: bool,
 }
 
 impl NoSilentGap {
@@ -74,6 +78,26 @@ impl NoSilentGap {
     /// The process has started or ended.
     pub(in crate::checkers) fn on_life(&mut self, node: NodeId) {
         self.forget(node, None);
+    }
+
+    /// The consumers of a deleted partition keep their positions.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        let readers = Arc::make_mut(&mut self.readers).iter_mut().filter(|((_, of), _)| *of == partition);
+        readers.for_each(|(_, reader)| reader.is_of_deleted_topic = true);
+    }
+
+    /// A consumer is given records of a deleted topic, or is reset by a leader of it.
+    pub(in crate::checkers) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery) {
+        match delivery {
+            Delivery::Polled { partition, position, .. } => {
+                let reader = Reader { is_of_deleted_topic: true, ..Reader::beginning_at(*position, 0) };
+                Arc::make_mut(&mut self.readers).insert((node, *partition), reader);
+            }
+            Delivery::PositionReset { partition, .. } | Delivery::OffsetOutOfRange { partition, .. } => {
+                self.forget(node, Some(*partition));
+            }
+            _ => {}
+        }
     }
 
     fn forget(&mut self, node: NodeId, partition: Option<TopicPartition>) {
@@ -97,8 +121,14 @@ impl NoSilentGap {
                 let reader = readers
                     .entry((node, *partition))
                     .or_insert_with(|| Reader::beginning_at(*from, ghost.rewrites));
-                if let Some(gap) = reader.poll(*from, *position, batches, ghost) {
-                    report(node, *from, gap, ghost, context);
+                let kept_position = reader.is_of_deleted_topic;
+                if kept_position {
+                    *reader = Reader::beginning_at(*from, ghost.rewrites);
+                }
+                let skipped =
+                    kept_position.then(|| first_record(ghost)).flatten().filter(|first| first < from);
+                if let Some(gap) = skipped.or(reader.poll(*from, *position, batches, ghost)) {
+                    report(node, *from, gap, skipped.is_some(), ghost, context);
                 }
             }
             Delivery::PositionReset { partition, .. }
@@ -117,7 +147,7 @@ impl Reader {
     fn beginning_at(offset: Offset, rewrites: u32) -> Reader {
         let compared = (rewrites, LeaderEpoch::NONE);
         let (reads, passed) = (SharedList::default(), Vec::new());
-        Reader { start: offset, position: offset, reads, passed, compared }
+        Reader { start: offset, position: offset, reads, passed, compared, is_of_deleted_topic: false }
     }
 
     /// Takes in a poll. Returns the first offset that was skipped.
@@ -209,6 +239,13 @@ impl Reader {
     }
 }
 
+/// The offset of the first committed record that DeleteRecords has not deleted. Transaction markers do not count.
+fn first_record(ghost: &Ghost) -> Option<Offset> {
+    let mut batches = ghost.committed.iter().map(|committed| &committed.batch);
+    let first = batches.find(|batch| !batch.is_control && batch.last_offset >= ghost.deleted)?;
+    Some(first.base_offset.max(ghost.deleted))
+}
+
 /// Whether a batch that was read is committed, as the history is now.
 pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> bool {
     let header = &batch.header;
@@ -231,7 +268,14 @@ pub(in crate::checkers) fn reads_committed(nodes: &Nodes, node: NodeId) -> bool 
     matches!(process, Some(Process::Consumer(consumer)) if consumer.reads_committed())
 }
 
-fn report(node: NodeId, from: Offset, gap: Offset, ghost: &Ghost, context: &mut Context<'_>) {
+fn report(
+    node: NodeId,
+    from: Offset,
+    gap: Offset,
+    kept_position: bool,
+    ghost: &Ghost,
+    context: &mut Context<'_>,
+) {
     if is_again_in_its_epoch(gap, ghost) || reads_committed(context.nodes, node) {
         return;
     }
@@ -244,8 +288,12 @@ fn report(node: NodeId, from: Offset, gap: Offset, ghost: &Ghost, context: &mut 
         None => format!("what stood at offset {gap}"),
     };
     context.find(&INFO, ghost, gap, || {
-        vec![format!(
+        let mut lines = vec![format!(
             "{partition}: {client} is given records from offset {from} on; it never was given {what}, and nothing told it so."
-        )]
+        )];
+        if kept_position {
+            lines.push(format!("{client} kept its position from a deleted topic with the same name."));
+        }
+        lines
     });
 }

@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "positions that the application has set; partitions with deleted records",
+    excused: "positions that the application has set; partitions with deleted records; positions in a deleted topic",
 };
 
 /// Where every consumer stands that was given something.
@@ -62,7 +62,13 @@ impl ResetForCause {
         }
     }
 
-    fn forget(&mut self, node: NodeId, partition: TopicPartition) {
+    /// A position in a deleted topic may be reset.
+    pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
+        Arc::make_mut(&mut self.readers).retain(|(_, of), _| *of != partition);
+    }
+
+    /// The position of a consumer is not checked until the consumer is given records again.
+    pub(in crate::checkers) fn forget(&mut self, node: NodeId, partition: TopicPartition) {
         if self.readers.contains_key(&(node, partition)) {
             Arc::make_mut(&mut self.readers).remove(&(node, partition));
         }

@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-107",
-    excused: "while a machine that has lost records is not complete again; a topic that was deleted and created again",
+    excused: "while a machine that has lost records is not complete again",
 };
 
 #[inline]
@@ -36,6 +36,6 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
 
 /// Whether a replica's log starts too high, and nothing excuses it.
 pub(in crate::checkers) fn is_broken(ghost: &Ghost, index: usize) -> bool {
-    let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty() || ghost.is_made_anew;
+    let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
     ghost.replicas[index].start > ghost.ordered && !excused
 }

@@ -5,7 +5,7 @@
 //! `stable-offset-arrives`.
 //!
 //! Of a group's offsets, one must be in force that was sent with a transaction that may be committed, and that no later one was
-//! committed over.
+//! committed over. The group coordinator removes the offsets of a deleted topic, so they need not be in force.
 
 use super::audit::{Audit, Fate};
 use super::consumed::Consumed;
@@ -29,7 +29,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "declared losses; offsets of groups whose members commit by themselves, too",
+    excused: "declared losses; offsets of groups whose members commit by themselves, too; records and offsets of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(
@@ -61,7 +61,7 @@ pub(super) fn has_lost_anything(history: &History) -> bool {
     let mut own = history.ghosts().filter(|ghost| {
         [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
     });
-    own.any(|ghost| !ghost.lost.is_empty() || ghost.declared().is_some())
+    own.any(|ghost| !ghost.lost.is_empty() || ghost.declared().is_some() || ghost.is_made_anew)
 }
 
 fn offsets(history: &History, context: &mut Context<'_>) {
@@ -85,7 +85,12 @@ fn offsets(history: &History, context: &mut Context<'_>) {
         let own: Vec<(&Transaction, Offset)> =
             transactions.all().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
         let stands = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
-        if let Some(wanted) = missing(&own, stands) {
+        let is_for_current_topic = |(of, _): &(&Transaction, Offset)| {
+            of.end == End::Committed && !transactions.began_before_recreation(of, *partition)
+        };
+        let is_required =
+            own.iter().any(is_for_current_topic) && !history.is_being_deleted(partition.topic, nodes);
+        if let Some(wanted) = missing(&own, stands).filter(|_| is_required) {
             report(key, wanted, stands, home, context);
         } else if let Some(stands) = stands.filter(|stands| is_unwanted(&own, *stands)) {
             let line = format!(

@@ -58,11 +58,14 @@ fn who_is_out_is_remembered_by_the_last_epoch() {
     let mut small = Small::new(["a0"; 3], 5, 1);
     let ghost = small.ghost();
     let all = || (1..=4).map(BrokerId);
-    ghost.note_who_is_out(all());
+    let replicas = [1, 2, 3].map(BrokerId);
+    // `/admin/reassign_partitions` still names broker 4, the target of a cancelled reassignment.
+    ghost.state.as_mut().expect("a state").assigned.push(BrokerId(4));
+    ghost.note_who_is_out(&replicas, all());
     assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(5))]);
     let state = ghost.state.as_mut().expect("a state");
     (state.leader_epoch, state.leaving) = (LeaderEpoch(6), vec![BrokerId(3)]);
-    ghost.note_who_is_out(all());
+    ghost.note_who_is_out(&replicas, all());
     assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(6)), (BrokerId(3), LeaderEpoch(6))]);
 }
 
@@ -111,7 +114,11 @@ fn a_log_starts_where_somebody_has_ordered() {
     assert_eq!(lossy.change(2, |change| change.start_rose = true), [""; 0]);
     let mut anew = starts(2, 1);
     anew.ghost().is_made_anew = true;
-    assert_eq!(anew.change(2, |change| change.start_rose = true), [""; 0]);
+    assert_eq!(
+        anew.change(2, |change| change.start_rose = true),
+        ["start-as-ordered"],
+        "in a recreated topic too"
+    );
 }
 
 #[test]

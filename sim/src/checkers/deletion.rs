@@ -1,0 +1,139 @@
+//! How the checkers treat a topic that an operator deletes.
+//!
+//! 1. A topic is checked until it is gone from ZooKeeper or from the metadata log. Then every checker forgets its partitions, and a
+//!    new topic with the same name is checked from an empty log.
+//! 2. A replica that still has the id of the deleted topic is not a replica of the new topic ([`Nodes::replica`]).
+//! 3. Clients are not told topic ids with their records. A response belongs to the deleted topic if a log of that topic explains it
+//!    and the log of the new topic does not. Only the properties that compare a response with no log are checked for it.
+
+use super::history::{History, holding};
+use super::ledger::{Ledger, Outcome, Send};
+use super::no_silent_gap::is_committed;
+use super::{Checks, Context, Finding, Observed, committed_read, fenced_producer, read_below_high_watermark};
+use crate::world::nodes::Nodes;
+use kafka::broker::view::Role;
+use kafka::command::Delivery;
+use kafka::ids::{NodeId, TopicPartition};
+use kafka::log::batch::RecordBatch;
+use kafka::time::Time;
+
+/// What the last event had to do with deleted topics.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Deletions {
+    /// The partitions that were deleted in it.
+    pub partitions: Vec<TopicPartition>,
+    /// The indexes of its deliveries that came from a deleted topic.
+    pub deliveries: Vec<usize>,
+}
+
+impl Checks {
+    /// Every checker forgets the partitions that were deleted in this event.
+    pub(super) fn forget_deleted_topics(&mut self, nodes: &Nodes) {
+        self.deletions = Deletions::default();
+        let version = nodes.control_plane().partition_states_version();
+        if nodes.has_zookeeper() && version == self.history.states_version {
+            return;
+        }
+        self.deletions.partitions = self.history.end_deleted(nodes);
+        for &partition in &self.deletions.partitions {
+            self.ledger.topic_is_deleted(partition);
+            self.consumed.topic_is_deleted(partition);
+            self.client_side.topic_is_deleted(partition);
+            self.no_silent_gap.topic_is_deleted(partition);
+            self.reset_for_cause.topic_is_deleted(partition);
+            self.end_offset_monotone.topic_is_deleted(partition);
+            self.at_least_once.topic_is_deleted(partition);
+        }
+    }
+
+    /// Takes in a delivery if it comes from a deleted topic. Returns whether it does.
+    pub(super) fn take_if_of_deleted_topic(
+        &mut self,
+        (node, delivery): (NodeId, &Delivery),
+        observed: &Observed<'_>,
+        nodes: &Nodes,
+        findings: &mut Vec<Finding>,
+    ) -> bool {
+        let (at, event) = (observed.at, observed.event);
+        let Some(partition) = partition_of(delivery).filter(|of| self.history.deleted.get(*of).is_some())
+        else {
+            return false;
+        };
+        let is_deleted = is_of_deleted_topic(delivery, partition, &self.history, &self.ledger, nodes, at);
+        if matches!(delivery, Delivery::Polled { .. }) {
+            self.ledger.transactions.on_poll(partition, is_deleted);
+        }
+        if !is_deleted {
+            return false;
+        }
+        if let Delivery::Acked { send, base_offset, .. } = delivery {
+            self.ledger.acked_by_deleted_topic(*send, partition, Outcome::Acked(at, *base_offset));
+        }
+        self.consumed.on_delivery_of_deleted_topic(node, delivery, nodes);
+        self.no_silent_gap.on_delivery_of_deleted_topic(node, delivery);
+        self.reset_for_cause.forget(node, partition);
+        let Checks { history, ledger, force, definite_error, .. } = self;
+        let mut context = Context { at, event, nodes, ledger, force, findings };
+        read_below_high_watermark::on_delivery(node, delivery, history, &mut context);
+        definite_error.on_delivery(node, delivery, history, &mut context);
+        committed_read::on_delivery(node, delivery, history, &mut context);
+        fenced_producer::on_delivery(delivery, history, &mut context);
+        true
+    }
+}
+
+/// The partition whose log a delivery says something about.
+#[inline]
+pub(super) fn partition_of(delivery: &Delivery) -> Option<TopicPartition> {
+    match delivery {
+        Delivery::Acked { partition, .. }
+        | Delivery::Polled { partition, .. }
+        | Delivery::EndOffset { partition, .. }
+        | Delivery::PositionReset { partition, .. }
+        | Delivery::OffsetOutOfRange { partition, .. } => Some(*partition),
+        _ => None,
+    }
+}
+
+fn is_of_deleted_topic(
+    delivery: &Delivery,
+    partition: TopicPartition,
+    history: &History,
+    ledger: &Ledger,
+    nodes: &Nodes,
+    at: Time,
+) -> bool {
+    let (Some(deleted), Some(ghost)) = (history.deleted.get(partition), history.get(partition)) else {
+        return false;
+    };
+    let only_deleted_reaches = |offset| ghost.committed_end() < offset && offset <= deleted.end;
+    match delivery {
+        Delivery::Acked { send, base_offset: Some(offset), broker, .. } => {
+            let Some(send) = ledger.get(*send) else { return false };
+            // The sends that share a batch are acknowledged together.
+            let shares_batch = |other: &Send| {
+                other.producer == send.producer
+                    && matches!(other.outcome, Outcome::Acked(told, _) if told == at)
+            };
+            let batch = ghost.replica_of(*broker).and_then(|seen| holding(&seen.batches, *offset));
+            let is_in_new_log =
+                batch.is_some_and(|batch| ledger.send_of(partition, batch).is_none_or(shares_batch));
+            *offset < deleted.end && send.at <= deleted.last_append && !is_in_new_log
+        }
+        Delivery::Polled { position, batches, .. } if batches.is_empty() => only_deleted_reaches(*position),
+        Delivery::Polled { batches, .. } => batches.iter().any(|batch: &RecordBatch| {
+            deleted.holds(batch.header.base_offset, batch.header.crc) && !is_committed(batch, ghost)
+        }),
+        Delivery::EndOffset { offset, .. } => only_deleted_reaches(*offset) || is_still_led(partition, nodes),
+        Delivery::PositionReset { .. } | Delivery::OffsetOutOfRange { .. } => is_still_led(partition, nodes),
+        _ => false,
+    }
+}
+
+/// Whether a broker still leads a deleted partition with this name.
+fn is_still_led(partition: TopicPartition, nodes: &Nodes) -> bool {
+    nodes.brokers().any(|(_, broker)| {
+        broker.replica(partition).is_some_and(|view| view.role == Role::Leader)
+            && nodes.replica(broker, partition).is_none()
+    })
+}

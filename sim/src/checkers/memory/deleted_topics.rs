@@ -1,0 +1,66 @@
+//! What the logs of deleted topics held, so that a late response is not compared with a new topic of the same name.
+//!
+//! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the deleted topic
+//! until it has read the deletion from the metadata log.
+
+use super::ghost::Ghost;
+use kafka::ids::{Offset, TopicPartition};
+use kafka::log::partition_log::BatchInfo;
+use kafka::time::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+/// The partitions of all deleted topics, by name.
+#[derive(Clone, Default, Debug)]
+pub(in crate::checkers) struct DeletedTopics {
+    partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
+}
+
+/// What the replicas of all deleted partitions with one name held.
+#[derive(Clone, Default, Debug)]
+pub(in crate::checkers) struct DeletedPartition {
+    /// The base offset and CRC of every batch.
+    batches: BTreeSet<(Offset, u32)>,
+    /// The highest log end offset.
+    pub end: Offset,
+    /// No batch was appended after this time.
+    pub last_append: Time,
+}
+
+impl DeletedTopics {
+    /// The deleted partitions with this name, if there are any.
+    #[inline]
+    pub fn get(&self, partition: TopicPartition) -> Option<&DeletedPartition> {
+        self.partitions.get(&partition).map(Arc::as_ref)
+    }
+
+    /// The topic of this partition is deleted now.
+    pub fn add(&mut self, ghost: &Ghost, at: Time) {
+        let deleted = Arc::make_mut(self.partitions.entry(ghost.partition).or_default());
+        let held = ghost.replicas.iter().flat_map(|seen| seen.batches.iter());
+        held.chain(ghost.drops.iter().map(|drop| &drop.batch)).for_each(|batch| deleted.add(batch, at));
+    }
+
+    /// A replica of a deleted topic has changed, and has this log now.
+    pub fn on_log(&mut self, partition: TopicPartition, log: &[BatchInfo], at: Time) {
+        let Some(deleted) = self.partitions.get_mut(&partition) else { return };
+        for batch in log.iter().rev() {
+            if deleted.holds(batch.base_offset, batch.crc) {
+                break;
+            }
+            Arc::make_mut(deleted).add(batch, at);
+        }
+    }
+}
+
+impl DeletedPartition {
+    /// Whether a replica held the batch with this base offset and CRC.
+    pub fn holds(&self, base_offset: Offset, crc: u32) -> bool {
+        self.batches.contains(&(base_offset, crc))
+    }
+
+    fn add(&mut self, batch: &BatchInfo, at: Time) {
+        self.batches.insert((batch.base_offset, batch.crc));
+        (self.end, self.last_append) = (self.end.max(batch.last_offset + 1), at);
+    }
+}
