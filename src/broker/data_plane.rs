@@ -317,15 +317,22 @@ impl DataPlane {
     ) -> Vec<Topic> {
         stopped.iter().for_each(|(partition, _)| self.fetchers.remove(*partition));
         let mut gone = Vec::new();
+        let logs_before = self.replicas.partitions.len();
         for (partition, delete) in stopped.iter().copied() {
             self.replicas.stop_replica(partition, delete, env);
             if delete {
                 self.on_leadership(partition, None, env);
+                if let Some(transactions) = &mut self.transactions {
+                    transactions.verifications.on_replica_deleted(partition);
+                }
                 let topic = partition.topic;
                 if !self.replicas.partitions.keys().any(|hosted| hosted.topic == topic) {
                     gone.push(topic);
                 }
             }
+        }
+        if self.replicas.partitions.len() < logs_before {
+            self.replicas.checkpoint_after_deletion(env);
         }
         self.fetchers.shut_down_idle(env);
         gone

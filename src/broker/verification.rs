@@ -97,6 +97,15 @@ impl Verifications {
         }
     }
 
+    /// A replica is deleted. The verification state is part of its log, so a new log with the same name has none, and does not
+    /// accept a verification that began in the deleted log.
+    pub fn on_replica_deleted(&mut self, partition: TopicPartition) {
+        self.lowest.retain(|(of, _), _| *of != partition);
+        for asked in self.asked.iter_mut().filter(|asked| asked.partitions.contains(&partition)) {
+            asked.ended.push(partition);
+        }
+    }
+
     /// An unknown producer tries to begin with this sequence number. Returns the lowest that it has tried in its epoch.
     fn tries(&mut self, partition: TopicPartition, (id, epoch): ProducerIdAndEpoch, sequence: i32) -> i32 {
         let lowest = self.lowest.entry((partition, id)).or_insert((epoch, sequence));

@@ -114,7 +114,11 @@ impl KafkaController {
         let mut answers = Answers::new();
         let mut changes = Vec::new();
         for change in request.partitions {
-            let held = self.context.leadership.get(&change.partition).map(|held| (&held.state, held.version));
+            // Kafka answers a change for a deleted topic with UNKNOWN_TOPIC_ID.
+            let current_id = self.context.topic_ids.get(&change.partition.topic);
+            let is_current = change.topic_id.is_none_or(|id| Some(&id) == current_id);
+            let held = self.context.leadership.get(&change.partition).filter(|_| is_current);
+            let held = held.map(|held| (&held.state, held.version));
             let rules = &self.era.rules;
             let verdict = match rules.planted.writes_isr_over_any_version() {
                 true => Verdict::Write,

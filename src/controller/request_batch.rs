@@ -168,21 +168,29 @@ impl RequestBatch {
         let (controller, controller_epoch) = (of.id, context.epoch);
         let broker_epoch = |broker: &BrokerId| context.brokers.get(broker).map(|live| live.epoch);
         let nodes = || context.brokers.iter().map(|(broker, live)| (*broker, live.node));
+        let topic_ids_of = |partitions: &[LeaderAndIsrPartition]| -> Vec<(Topic, TopicId)> {
+            let mut topics: Vec<Topic> = partitions.iter().map(|state| state.partition.topic).collect();
+            topics.dedup();
+            topics.into_iter().filter_map(|topic| Some((topic, *context.topic_ids.get(&topic)?))).collect()
+        };
         let mut requests = Vec::new();
         for (broker, partitions) in self.leader_and_isr {
             let partitions: Vec<LeaderAndIsrPartition> = partitions.into_values().collect();
             let leads = |broker: BrokerId| partitions.iter().any(|partition| partition.leader == broker);
             let live_leaders = nodes().filter(|(broker, _)| leads(*broker)).collect();
-            let broker_epoch = broker_epoch(&broker);
-            let request =
-                LeaderAndIsrRequest { controller, controller_epoch, broker_epoch, partitions, live_leaders };
+            let (broker_epoch, topic_ids) = (broker_epoch(&broker), topic_ids_of(&partitions));
+            let request = LeaderAndIsrRequest {
+                controller,
+                controller_epoch,
+                broker_epoch,
+                partitions,
+                topic_ids,
+                live_leaders,
+            };
             requests.push((broker, request.into()));
         }
         let partitions: Vec<LeaderAndIsrPartition> = self.metadata.into_values().collect();
-        let mut topics: Vec<Topic> = partitions.iter().map(|state| state.partition.topic).collect();
-        topics.dedup();
-        let topic_id = |topic: &Topic| Some((*topic, *context.topic_ids.get(topic)?));
-        let topic_ids: Vec<(Topic, TopicId)> = topics.iter().filter_map(topic_id).collect();
+        let topic_ids = topic_ids_of(&partitions);
         let rack = |(broker, live): (&BrokerId, &LiveBroker)| Some((*broker, live.rack.clone()?));
         let racks: Vec<(BrokerId, Arc<str>)> = context.brokers.iter().filter_map(rack).collect();
         for broker in self.metadata_to {

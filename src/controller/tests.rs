@@ -396,6 +396,7 @@ fn alter(
 ) -> AlterPartitionResponse {
     let broker_epoch = rig.controller.context.brokers.get(&BrokerId(leader)).map(|live| live.epoch);
     let change = IsrChange {
+        topic_id: None,
         lives: Vec::new(),
         partition: tp(partition),
         leader_epoch: LeaderEpoch(epoch),

@@ -3,7 +3,8 @@
 //! 1. Every `offsets.retention.check.interval.ms` since its broker started it looks at all its groups. Offsets expire by
 //!    the rule `offset-expiry`; one that is being committed anew stays.
 //! 2. A group that has neither members nor offsets is gone with that.
-//! 3. The offsets of a topic go when the controller says that the topic is deleted.
+//! 3. The offsets of a topic go when the controller says that the topic is deleted. So do its pending offsets, also those of
+//!    open transactions (rule `deleted-offsets`).
 //!
 //! All that is written as tombstones, and nobody waits for them: if they are lost, the next look writes them again.
 
@@ -16,6 +17,7 @@ use crate::messages::produce::Acks;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::phases::{Periodic, Phase};
+use crate::rules::deleted_offsets::DeletedOffsets;
 use crate::rules::offset_expiry::{Runs, Users};
 use crate::time::{Micros, Time, Timestamp};
 
@@ -72,9 +74,20 @@ impl GroupCoordinator {
 
     /// Topics were deleted.
     pub fn on_deleted_partitions(&mut self, deleted: &[TopicPartition], env: &mut Env<'_>) {
+        let has_pending = |group: &Group| deleted.iter().any(|partition| group.is_pending(*partition));
+        let has_tombstones = self.groups.values().any(has_pending)
+            && env.decide(self.era.rules.deleted_offsets, DeletedOffsets::has_tombstones);
         self.forget(env, |group| {
+            let needs_tombstone = |partition: &TopicPartition| {
+                group.offsets.contains_key(partition) || has_tombstones && group.is_pending(*partition)
+            };
+            let gone = deleted.iter().copied().filter(needs_tombstone).collect();
             group.pending_commits.retain(|partition, _| !deleted.contains(partition));
-            deleted.iter().copied().filter(|partition| group.offsets.contains_key(partition)).collect()
+            group.pending_txn_offsets.retain(|_, pending| {
+                pending.retain(|partition, _| !deleted.contains(partition));
+                !pending.is_empty()
+            });
+            gone
         });
     }
 
@@ -141,6 +154,11 @@ impl Group {
             Runs::FromEmpty => self.state_since.unwrap_or(committed.commit_timestamp),
         };
         let expires = committed.expire_timestamp.unwrap_or(Timestamp(from.0 + retention.millis() as i64));
-        expires <= now && !self.pending_commits.contains_key(&partition) && !self.is_unstable(partition)
+        expires <= now && !self.is_pending(partition)
+    }
+
+    /// Whether a commit for a partition waits for replication or for the end of its transaction.
+    fn is_pending(&self, partition: TopicPartition) -> bool {
+        self.pending_commits.contains_key(&partition) || self.is_unstable(partition)
     }
 }

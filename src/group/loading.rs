@@ -77,7 +77,11 @@ impl Loaded {
             let record = record.map_err(|_| Malformed)?;
             match (Key::read(&record.key.ok_or(Malformed)?)?, record.value) {
                 (Key::Offset { group, partition }, None) => {
-                    self.offsets.remove(&(group, partition));
+                    let key = (group, partition);
+                    self.offsets.remove(&key);
+                    if era.rules.deleted_offsets.has_tombstones() {
+                        self.pending.values_mut().for_each(|pending| drop(pending.remove(&key)));
+                    }
                 }
                 (Key::Offset { group, partition }, Some(value)) => {
                     let committed = OffsetAndMetadata::read(&value)?;

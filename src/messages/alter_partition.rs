@@ -3,11 +3,11 @@
 //! Up to 2.6 the leader writes the state znode itself. From 2.7 it asks; the controller accepts only a request that
 //! names the version of the state it holds, and answers with the state as it now is.
 //!
-//! Left out: leader recovery state (version 1), topic ids (2).
+//! Left out: leader recovery state (version 1).
 
 use crate::era::Release;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicPartition, ZkVersion};
+use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 
 /// First release and newest version, ascending.
 pub const VERSIONS: &[(Release, i16)] = &[
@@ -33,6 +33,8 @@ pub struct AlterPartitionRequest {
 pub struct IsrChange {
     /// Which partition.
     pub partition: TopicPartition,
+    /// The id of its topic (version 2 on).
+    pub topic_id: Option<TopicId>,
     /// The epoch in which the sender leads.
     pub leader_epoch: LeaderEpoch,
     /// The ISR it wants.
@@ -68,6 +70,9 @@ pub struct AlteredPartition {
 impl AlterPartitionRequest {
     /// Without what this version does not carry.
     pub fn for_version(mut self, version: i16) -> AlterPartitionRequest {
+        if version < 2 {
+            self.partitions.iter_mut().for_each(|change| change.topic_id = None);
+        }
         if version < 3 {
             self.partitions.iter_mut().for_each(|change| change.lives.clear());
         }

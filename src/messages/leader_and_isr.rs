@@ -7,13 +7,15 @@
 //! | is_new                 | 1 (KIP-112)    | the replica may be created in any log directory                |
 //! | broker_epoch           | 2 (KIP-380)    | a message for an earlier life of the broker is refused         |
 //! | adding, removing       | 3 (KIP-455)    | reassignment in progress                                       |
-//! | type                   | 5 (KIP-516)    | full or incremental; and topic ids                             |
+//! | topic_ids              | 5 (KIP-516)    | the log of a deleted topic is not used for a new one           |
 //!
-//! Left out: leader recovery state (KIP-704, version 6), topic ids, the KRaft controller's use of it.
+//! Left out: leader recovery state (KIP-704, version 6), the type (full or incremental), the KRaft controller's use of it.
 
 use crate::era::Release;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, TopicPartition, ZkVersion};
+use crate::ids::{
+    BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
+};
 
 /// First release and newest version, ascending.
 pub const VERSIONS: &[(Release, i16)] = &[
@@ -37,6 +39,8 @@ pub struct LeaderAndIsrRequest {
     pub broker_epoch: Option<BrokerEpoch>,
     /// What the partitions look like now.
     pub partitions: Vec<LeaderAndIsrPartition>,
+    /// The ids of their topics (version 5 on).
+    pub topic_ids: Vec<(Topic, TopicId)>,
     /// The live leaders named above and where they are.
     pub live_leaders: Vec<(BrokerId, NodeId)>,
 }
@@ -80,6 +84,9 @@ impl LeaderAndIsrRequest {
     pub fn for_version(mut self, version: i16) -> LeaderAndIsrRequest {
         if version < 2 {
             self.broker_epoch = None;
+        }
+        if version < 5 {
+            self.topic_ids.clear();
         }
         for partition in &mut self.partitions {
             if version < 1 {

@@ -151,7 +151,10 @@ impl QuorumController {
         records: &mut Vec<MetadataRecord>,
     ) -> Result<AlteredPartition, KafkaError> {
         let partition = wanted.partition;
-        let id = *self.state.topic_ids.get(&partition.topic).ok_or(KafkaError::UnknownTopicOrPartition)?;
+        // Kafka answers a change for a deleted topic with UNKNOWN_TOPIC_ID.
+        let id = self.state.topic_ids.get(&partition.topic).copied();
+        let id = id.filter(|id| wanted.topic_id.is_none_or(|named| named == *id));
+        let id = id.ok_or(KafkaError::UnknownTopicOrPartition)?;
         let state = self.state.partition(partition).ok_or(KafkaError::UnknownTopicOrPartition)?;
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);

@@ -353,6 +353,7 @@ rules! {
     late_member: late_member::LateMember,
     commit_while_syncing: commit_while_syncing::CommitWhileSyncing,
     committed_partition: committed_partition::CommittedPartition,
+    deleted_offsets: deleted_offsets::DeletedOffsets,
     simple_commit: simple_commit::SimpleCommit,
     static_rejoin: static_rejoin::StaticRejoin,
     static_member_id: static_member_id::StaticMemberId,

@@ -205,6 +205,7 @@ fn requests() -> Vec<Request> {
         controller_epoch: ControllerEpoch(1),
         broker_epoch: None,
         partitions: vec![leadership()],
+        topic_ids: Vec::new(),
         live_leaders: vec![(BrokerId(1), NodeId(1))],
     };
     let controls = variations!(
@@ -260,6 +261,7 @@ fn requests() -> Vec<Request> {
     );
     all.extend(questions.into_iter().map(Into::into));
     let change = IsrChange {
+        topic_id: None,
         lives: Vec::new(),
         partition: partition(0),
         leader_epoch: LeaderEpoch(1),

@@ -13,6 +13,7 @@ mod checker_worlds;
 mod checkers;
 mod config;
 mod controllers;
+mod deleted_topics;
 mod determinism;
 mod disk_faults;
 mod disk_model;

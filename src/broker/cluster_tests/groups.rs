@@ -204,6 +204,7 @@ fn a_coordinator_goes_on_until_it_can_follow_and_forgets_deleted_topics() {
             controller_epoch: ControllerEpoch(9),
             broker_epoch: None,
             partitions: vec![state(partition, leader, epoch)],
+            topic_ids: Vec::new(),
             live_leaders: Vec::new(),
         };
         cluster.answer(coordinator, request, 0);

@@ -6,12 +6,13 @@
 //!    it was carried out the first time is unknown.
 //! 4. Another error for the whole request: what is queued then goes out after 50 ms.
 //! 5. An answer takes the partition's change out: its own, or (rule `isr-answer`) whatever is there by then.
+//! 6. The change of a replica that is deleted stays queued and is sent, with the id of its topic. Its answer is ignored.
 //!
 //! Left out: 2.7 looks for changes to send every 50 ms; here it sends at once, as 2.8 does.
 
 use crate::broker::leader::IsrProposal;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicPartition, ZkVersion};
+use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, AlteredPartition, IsrChange,
 };
@@ -44,6 +45,9 @@ pub struct QueuedChange {
     leader_epoch: LeaderEpoch,
     zk_version: ZkVersion,
     number: u64,
+    topic_id: Option<TopicId>,
+    /// Whether the replica that proposed it has been deleted.
+    is_deleted: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -63,10 +67,22 @@ impl AlterPartitionQueue {
         self.queued.contains_key(&partition)
     }
 
-    /// Queues a change. False if the partition has one here already.
+    /// Queues a change of a partition without a topic id. False if the partition has one here already.
     pub fn submit(
         &mut self,
         partition: TopicPartition,
+        proposal: &IsrProposal,
+        leader_epoch: LeaderEpoch,
+        zk_version: ZkVersion,
+    ) -> bool {
+        self.submit_with_id(partition, None, proposal, leader_epoch, zk_version)
+    }
+
+    /// Queues a change. False if a partition with this name has one here already, whatever its topic id.
+    pub(in crate::broker) fn submit_with_id(
+        &mut self,
+        partition: TopicPartition,
+        topic_id: Option<TopicId>,
         proposal: &IsrProposal,
         leader_epoch: LeaderEpoch,
         zk_version: ZkVersion,
@@ -75,8 +91,14 @@ impl AlterPartitionQueue {
             return false;
         }
         self.count += 1;
-        let change =
-            QueuedChange { proposal: proposal.clone(), leader_epoch, zk_version, number: self.count };
+        let change = QueuedChange {
+            proposal: proposal.clone(),
+            leader_epoch,
+            zk_version,
+            number: self.count,
+            topic_id,
+            is_deleted: false,
+        };
         self.queued.insert(partition, change);
         true
     }
@@ -86,6 +108,13 @@ impl AlterPartitionQueue {
         if rule.leader_and_isr_clears() {
             self.queued.remove(&partition);
         }
+    }
+
+    /// The replica of a partition is deleted. The answer to its change does not apply to a new replica with the same name.
+    pub(in crate::broker) fn on_replica_deleted(&mut self, partition: TopicPartition) {
+        let sent = self.in_flight.iter_mut().flat_map(|in_flight| &mut in_flight.changes);
+        let sent = sent.filter(|(of, _)| *of == partition).map(|(_, change)| change);
+        sent.chain(self.queued.get_mut(&partition)).for_each(|change| change.is_deleted = true);
     }
 
     /// The request to send now, if there is one. `lives`: those in which the members of an ISR were in sync.
@@ -110,6 +139,7 @@ impl AlterPartitionQueue {
             order.arrange(&mut new_isr);
             IsrChange {
                 partition: *tp,
+                topic_id: change.topic_id,
                 leader_epoch: change.leader_epoch,
                 lives: lives(*tp, &new_isr),
                 new_isr,
@@ -149,7 +179,9 @@ impl AlterPartitionQueue {
                     if rule.answer_clears(is_own) {
                         self.queued.remove(&tp);
                     }
-                    answered.push((tp, change, result.clone()));
+                    if !change.is_deleted {
+                        answered.push((tp, change, result.clone()));
+                    }
                 }
                 (answered, false)
             }

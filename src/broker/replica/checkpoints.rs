@@ -10,11 +10,15 @@
 //! | segments below the log start go    | after 30 s, then `log.retention.check.interval.ms` (5 min), but of compacted topics   |
 //! | silent producers are forgotten     | every 10 min, with the next checkpoint of high watermarks                             |
 //!
+//! The deletion of a log rewrites the checkpoint of log start offsets, and from 1.1 on that of recovery points. Otherwise a new log
+//! with the same name would load the offsets of the deleted one after a crash.
+//!
 //! The checkpoints and the flush once more at an orderly stop. The high watermark checkpoint holds the replicas that the controller has named
 //! in this life, and no others: what was found on disk and never named loses its high watermark with the first one.
 
 use crate::broker::partition::Partition;
 use crate::broker::replica_manager::{ReplicaManager, TimerKey};
+use crate::era::Release;
 use crate::ids::Offset;
 use crate::log::log_manager::LogManager;
 use crate::log::partition_log::{LogError, PartitionLog};
@@ -28,6 +32,10 @@ const PRODUCER_CHECK: Micros = Micros::from_millis(600_000);
 
 /// `LogManager.InitialTaskDelayMs`.
 const INITIAL_DELAY: Micros = Micros::from_millis(30_000);
+
+/// Whether the deletion of a log rewrites the checkpoint of recovery points (KAFKA-5163).
+const DELETION_CHECKPOINTS_RECOVERY_POINTS: &[(Release, bool)] =
+    &[(Release::FIRST, false), (Release::new(1, 1, 0), true)];
 
 impl ReplicaManager {
     pub(in crate::broker) fn start_log_timers(&mut self, now: Time) {
@@ -53,6 +61,20 @@ impl ReplicaManager {
         match self.open_logs().next_deletion() {
             Some(at) => self.timers.set(TimerKey::DeleteLogs, at),
             None => self.timers.clear(TimerKey::DeleteLogs),
+        }
+    }
+
+    /// Removes deleted logs from the checkpoints (`LogManager.asyncDelete`).
+    pub(in crate::broker) fn checkpoint_after_deletion(&mut self, env: &mut Env<'_>) {
+        if self.is_halted() {
+            return;
+        }
+        let has_recovery_points =
+            self.era.release.look_up(DELETION_CHECKPOINTS_RECOVERY_POINTS) == Some(&true);
+        let written = if has_recovery_points { self.checkpoint_recovery_points(env) } else { Ok(()) };
+        if written.and_then(|()| self.checkpoint_start_offsets(env)).is_err() {
+            self.fail();
+            self.settle(env);
         }
     }
 

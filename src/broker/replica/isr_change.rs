@@ -175,7 +175,13 @@ impl ReplicaManager {
         match step {
             IsrWriteStep::AskController => {
                 let (epoch, version) = (partition.leader_epoch, partition.zk_version);
-                if !self.alter_partition.submit(tp, &proposal, epoch, version) {
+                if !self.alter_partition.submit_with_id(
+                    tp,
+                    partition.log.topic_id(),
+                    &proposal,
+                    epoch,
+                    version,
+                ) {
                     return false;
                 }
             }
@@ -340,7 +346,8 @@ impl ReplicaManager {
                 Refused::Withdrawn => self.withdraw_isr(tp, error, env),
                 Refused::Again => {
                     let (epoch, version) = (partition.leader_epoch, partition.zk_version);
-                    let queued = self.alter_partition.submit(tp, &proposal, epoch, version);
+                    let id = partition.log.topic_id();
+                    let queued = self.alter_partition.submit_with_id(tp, id, &proposal, epoch, version);
                     assert!(queued, "the change that was answered stands in the queue no more");
                     note_refusal(tp, proposal.to, error, env);
                 }

@@ -16,4 +16,5 @@ pub mod purgatory;
 pub mod replica_manager;
 #[cfg(test)]
 mod replica_tests;
+mod topic_ids;
 pub mod view;

@@ -438,6 +438,7 @@ impl ReplicaManager {
                 self.fail();
             }
             self.arm_deletion();
+            self.alter_partition.on_replica_deleted(tp);
         }
         env.note(|| Note::Replica(tp, ReplicaNote::Stopped { deleted: delete }));
         env.mark(tp);

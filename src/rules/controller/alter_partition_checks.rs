@@ -93,6 +93,7 @@ mod tests {
             (5, 8, vec![1], Write, Refuse(KafkaError::NotController)),
         ] {
             let change = IsrChange {
+                topic_id: None,
                 lives: Vec::new(),
                 partition: TopicPartition::new("t", 0),
                 leader_epoch: LeaderEpoch(epoch),

@@ -5,6 +5,7 @@ pub mod commit_while_syncing;
 pub mod committed_partition;
 pub mod cooperative_check;
 pub mod coordinator_timestamps;
+pub mod deleted_offsets;
 pub mod empty_since;
 pub mod failed_commit;
 pub mod failed_join;

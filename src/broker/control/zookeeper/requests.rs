@@ -9,19 +9,20 @@
 //!    not among the replicas. Those it is to lead are taken from their fetchers and made leaders. Those it is to follow are
 //!    made followers, if the leader is live in the metadata cache; otherwise nothing changes but that there is a log. A
 //!    follower whose leader or epoch changed (rule `same-leader`) is cut, if that is the rule, and fetched anew, unless the
-//!    broker is shutting down.
+//!    broker is shutting down. From 2.8 on a log stores the id of its topic, and a partition whose log has another id is refused:
+//!    that log belongs to a deleted topic, and stays until an operator removes it.
 //! 4. StopReplica: fetchers first, then the replicas (rule `stop-replica`).
 //!
 //! 5. Groups move with the leadership of their partition (`groups.rs`).
 //!
-//! Left out: topic ids (KIP-516), offline log directories.
+//! Left out: offline log directories.
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
 use crate::broker::metadata_cache::LEADER_DURING_DELETE;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
 use crate::messages::update_metadata::{UpdateMetadataRequest, UpdateMetadataResponse};
@@ -30,7 +31,7 @@ use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note, ReplicaNote};
 use crate::rules::unread_settings::UnreadSettings;
 use crate::rules::{broker_epoch, stop_replica};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The newest controller heard of, and what waits its turn.
@@ -220,8 +221,11 @@ impl ZooKeeperControl {
         }
         let mut answers = Vec::with_capacity(request.partitions.len());
         let (mut to_lead, mut to_follow) = (Vec::new(), Vec::new());
+        let topic_ids: BTreeMap<Topic, TopicId> = request.topic_ids.into_iter().collect();
         for state in request.partitions {
-            let refused = validate_leader_and_isr(&state, data).err();
+            let topic_id = topic_ids.get(&state.partition.topic).copied();
+            let refused = data.replicas.check_log_id(state.partition, topic_id);
+            let refused = refused.and_then(|()| validate_leader_and_isr(&state, data)).err();
             answers.push((state.partition, refused));
             match refused {
                 Some(error) => {
@@ -249,6 +253,12 @@ impl ZooKeeperControl {
             to_follow.retain(|state| !fails(state));
         }
         let failed = data.take_roles(&to_lead, &to_follow, Leaders::Alive, &*self.configs, env);
+        for (partition, _) in &answers {
+            if let Some(id) = topic_ids.get(&partition.topic) {
+                data.replicas.assign_topic_id(*partition, *id, env);
+            }
+        }
+        data.replicas.settle(env);
         for (partition, error) in failed {
             if let Some(answer) = answers.iter_mut().find(|(answered, _)| *answered == partition) {
                 answer.1 = Some(error);

@@ -1,0 +1,160 @@
+//! A topic is deleted and created again, and a reassignment is cancelled, while the cluster is in use.
+//!
+//! Every run compares the checkers with their recomputation from scratch. `TRIAL_SEEDS=0..20` runs more seeds.
+
+use crate::json_files;
+use kafka::messages::ApiKey;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use trial::scenario::compare::differences;
+use trial::scenario::eras;
+use trial::scenario::parse::parse;
+use trial::scenario::run::{Budget, run_prepared};
+use trial::scenario::source::Source;
+use trial::scenario::validate::validate;
+use trial::world::World;
+
+/// The contents of `in_flight.json`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Sweep {
+    /// The releases of each control plane.
+    releases: BTreeMap<String, Vec<String>>,
+    /// The scenario. A step that is a string is replaced by the steps of a row.
+    scenario: Value,
+    /// The rows of each API whose messages are held.
+    held: BTreeMap<String, Vec<Row>>,
+    /// The other APIs, by the reason why none of their messages is held.
+    not_held: BTreeMap<String, Vec<String>>,
+}
+
+/// One way to have a message in flight while its topic is deleted. Its request and its response are held in separate runs.
+#[derive(Deserialize, Default)]
+#[serde(default, deny_unknown_fields)]
+struct Row {
+    /// The control plane, if only one has the message.
+    only: Option<String>,
+    /// The sender and the receiver of the request.
+    between: BTreeMap<String, Value>,
+    /// The steps before the hold.
+    prepare: Vec<Value>,
+    /// The steps that make a node send the request.
+    cause: Vec<Value>,
+    /// Whether the deletion cannot complete while the message is held. Then it is released before the topic is created again.
+    blocks_deletion: bool,
+    /// The steps at the end.
+    check: Vec<Value>,
+}
+
+fn directory() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/suite/deleted_topics")
+}
+
+fn sweep() -> Sweep {
+    let text = std::fs::read_to_string(directory().join("in_flight.json")).expect("the file can be read");
+    serde_json::from_str(&text).expect("the file is a sweep")
+}
+
+/// Runs a scenario in all its releases. Returns how the runs differ from its verdicts.
+fn failures(name: &str, text: &str) -> Vec<String> {
+    let ready = match parse(Source::of(name, text)).and_then(|parsed| validate(parsed, None, &[])) {
+        Ok(ready) => ready,
+        Err(problem) => return vec![format!("{name}: {}", problem.what)],
+    };
+    let seeds = trial::library::seeds::asked().expect("the seeds are valid").unwrap_or(0..=0);
+    let prepare = |world: &mut World| world.checks.compare_with_full();
+    let mut failures = Vec::new();
+    for (era, seed) in ready.eras.iter().flat_map(|era| seeds.clone().map(move |seed| (era, seed))) {
+        let run = || run_prepared(&ready, era, seed, false, Budget::default(), &prepare).expect("it runs");
+        let lines = match std::panic::catch_unwind(std::panic::AssertUnwindSafe(run)) {
+            Ok(result) => differences(ready.verdict(era), &result),
+            Err(_) => vec!["the run panicked".to_owned()],
+        };
+        if !lines.is_empty() {
+            failures.push(format!("{name}, {era}, seed {seed}:\n{}", lines.join("\n")));
+        }
+    }
+    failures
+}
+
+fn scenario_of(
+    sweep: &Sweep,
+    api: &str,
+    row: &Row,
+    response: bool,
+    (controller, release): (&str, &str),
+) -> String {
+    let mut hold = json!(row.between);
+    (hold["api"], hold["response"]) = (json!(api), json!(response));
+    let released_if = |is_now: bool| if is_now { vec![json!({ "release": "all" })] } else { Vec::new() };
+    let fill = |step: &Value| match step.as_str() {
+        None => vec![step.clone()],
+        Some("prepare") => row.prepare.clone(),
+        Some("hold") => vec![json!({ "hold": hold })],
+        Some("cause") => row.cause.clone(),
+        Some("release if it blocks the deletion") => released_if(row.blocks_deletion),
+        Some("release") => released_if(!row.blocks_deletion),
+        Some("check") => row.check.clone(),
+        Some(other) => panic!("a row has no steps called {other}"),
+    };
+    let mut scenario = sweep.scenario.clone();
+    scenario["steps"] = sweep.scenario["steps"].as_array().expect("a list").iter().flat_map(fill).collect();
+    scenario["cluster"]["controller"] = json!(controller);
+    scenario["verdicts"] = json!({ release: "holds" });
+    format!("{scenario:#}")
+}
+
+fn hold_every_message(controller: &str) {
+    let sweep = sweep();
+    let mut failed = Vec::new();
+    for (name, rows) in &sweep.held {
+        let api = ApiKey::called(name).expect("a row names an API");
+        let has_api = |release: &&String| {
+            api.newest_version(eras::read(release).expect("it is a release").release).is_some()
+        };
+        let rows = rows.iter().enumerate();
+        for (index, row) in rows.filter(|(_, row)| row.only.as_ref().is_none_or(|only| only == controller)) {
+            for release in sweep.releases[controller].iter().filter(has_api) {
+                for (response, side) in [(false, "request"), (true, "response")] {
+                    let text = scenario_of(&sweep, name, row, response, (controller, release));
+                    failed.extend(failures(&format!("{name} {side}, row {index}"), &text));
+                }
+            }
+        }
+    }
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
+
+#[test]
+fn every_api_is_held_or_has_a_reason_not_to_be() {
+    let sweep = sweep();
+    let mut listed: Vec<&str> =
+        sweep.held.keys().chain(sweep.not_held.values().flatten()).map(String::as_str).collect();
+    let mut all: Vec<&str> = ApiKey::ALL.iter().map(|api| api.name()).collect();
+    listed.sort_unstable();
+    all.sort_unstable();
+    assert_eq!(listed, all, "in_flight.json must list every API once");
+}
+
+#[test]
+fn a_new_topic_starts_clean_whatever_is_in_flight_with_zookeeper() {
+    hold_every_message("zookeeper");
+}
+
+#[test]
+fn a_new_topic_starts_clean_whatever_is_in_flight_in_kraft_mode() {
+    hold_every_message("kraft");
+}
+
+#[test]
+fn every_case_has_its_verdict() {
+    let files = json_files::below(&directory().join("cases"));
+    assert!(!files.is_empty(), "the cases are missing");
+    let of_file = |file: &PathBuf| {
+        failures(&file.display().to_string(), &std::fs::read_to_string(file).expect("the file can be read"))
+    };
+    let failed: Vec<String> = files.iter().flat_map(of_file).collect();
+    assert!(failed.is_empty(), "{}", failed.join("\n"));
+}

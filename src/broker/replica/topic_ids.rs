@@ -1,0 +1,26 @@
+//! Checks the topic ids in requests (KIP-516), so that a request for a deleted topic does not reach a new topic with the same name,
+//! and a request for the new topic does not reach a log of the deleted one.
+//!
+//! Kafka answers UNKNOWN_TOPIC_ID or INCONSISTENT_TOPIC_ID. Here both are UNKNOWN_TOPIC_OR_PARTITION, which clients, followers and
+//! controllers handle in the same way.
+
+use crate::broker::replica_manager::ReplicaManager;
+use crate::error::KafkaError;
+use crate::ids::{TopicId, TopicPartition};
+
+impl ReplicaManager {
+    /// Checks that the log of a partition has the topic id that a request names, if both have an id
+    /// (`ReplicaManager.hasConsistentTopicId`).
+    #[inline]
+    pub(in crate::broker) fn check_log_id(
+        &self,
+        tp: TopicPartition,
+        id: Option<TopicId>,
+    ) -> Result<(), KafkaError> {
+        let of_log = || self.partition(tp)?.log.topic_id();
+        match id.is_some_and(|id| of_log().is_some_and(|of_log| of_log != id)) {
+            true => Err(KafkaError::UnknownTopicOrPartition),
+            false => Ok(()),
+        }
+    }
+}
