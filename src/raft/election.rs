@@ -141,15 +141,12 @@ impl RaftClient {
         self.losses = 0;
     }
 
-    /// A new epoch whose leader is not known. Whoever waited for something waits on for it.
+    /// A new epoch whose leader is not known. A voter whose election timer is running keeps the remaining time; a follower
+    /// draws a new election timeout (`QuorumState.transitionToUnattached`).
     pub(super) fn become_unattached(&mut self, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let until = match &self.role {
             _ if !self.is_voter() => Time::NEVER,
-            Role::Unattached { until } | Role::Follower { until, .. } | Role::Resigned { until, .. }
-                if *until > env.now =>
-            {
-                *until
-            }
+            Role::Unattached { until } | Role::Resigned { until, .. } if *until > env.now => *until,
             Role::Prospective(campaign) | Role::Candidate(campaign) if campaign.until > env.now => {
                 campaign.until
             }
