@@ -66,9 +66,8 @@ impl QuorumController {
 
     pub(super) fn check_epoch(&self, broker: BrokerId, epoch: BrokerEpoch) -> Result<(), KafkaError> {
         match self.state.brokers.get(&broker) {
-            None => Err(KafkaError::BrokerIdNotRegistered),
-            Some(registration) if registration.epoch != epoch => Err(KafkaError::StaleBrokerEpoch),
-            Some(_) => Ok(()),
+            Some(registration) if registration.epoch == epoch => Ok(()),
+            _ => Err(KafkaError::StaleBrokerEpoch),
         }
     }
 
@@ -129,8 +128,10 @@ impl QuorumController {
             ..RegisterBrokerRecord::default()
         };
         records.push(register.into());
-        let contact = Contact { last: env.now, metadata_offset: Offset::NONE, shutdown_offset: None };
-        self.contacts.0.insert(broker, contact);
+        if !is_same {
+            // The session of a new incarnation begins with its first heartbeat.
+            self.contacts.0.remove(&broker);
+        }
         self.look_for_stale_brokers(false, env.now);
         Decision { records, response: BrokerRegistrationResponse { epoch: Ok(epoch) }.into() }
     }
