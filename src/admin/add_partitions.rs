@@ -6,11 +6,15 @@
 //!    partitions had been placed at once.
 //! 3. Write `/brokers/topics/<topic>`; the controller is watching.
 //!
-//! Left out: `--disable-rack-aware`; from 3.0 on the tool asks a broker, which does the same.
+//! From 3.0 on the real tool asks a broker (`ZkAdminManager.createPartitions`). Here the tool makes that broker's additional checks
+//! itself: the topic is not being deleted or reassigned, and an assignment names live brokers and has a list for each new partition.
+//!
+//! Left out: `--disable-rack-aware`.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
-    Next, Step, assignment, broker_ids, children_of, data_of, failed, listed, names, only, unexpected,
+    Next, Step, assignment, broker_ids, children_of, data_of, exists, failed, found, listed, names, only,
+    unexpected,
 };
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
@@ -18,12 +22,17 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic};
 use crate::messages::zookeeper::{Op, OpResult};
 use crate::zookeeper::session::Outcome;
-use crate::zookeeper::znode::{BROKER_IDS, ReplicaAssignment, ZnodeData, broker_path, topic_path};
+use crate::zookeeper::znode::{
+    BROKER_IDS, DELETE_TOPICS, ReplicaAssignment, ZnodeData, broker_path, topic_path,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// From 1.0 on refusals have error codes of their own (KIP-195).
 const OWN_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
+
+/// From 3.0 on the tool has no `--zookeeper` option (KIP-604).
+const ASKS_A_BROKER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
 /// Partitions in the making.
 #[derive(Clone, Debug)]
@@ -54,10 +63,16 @@ impl AddPartitions {
         match &mut self.stage {
             Stage::Begin => {
                 self.stage = Stage::Topic;
-                Ok(Next::Ask(vec![data_of(topic_path(self.topic))]))
+                let mark =
+                    asks_a_broker(era).then(|| exists(format!("{DELETE_TOPICS}/{}", self.topic).into()));
+                Ok(Next::Ask([data_of(topic_path(self.topic))].into_iter().chain(mark).collect()))
             }
             Stage::Topic => {
-                self.existing = assignment(only(outcome));
+                let mut results = outcome.into_iter();
+                self.existing = results.next().map(assignment).unwrap_or_default();
+                if asks_a_broker(era) {
+                    self.check_topic(found(results.collect()))?;
+                }
                 self.look_at_count(era)?;
                 self.stage = Stage::BrokerIds;
                 Ok(Next::Ask(vec![children_of(BROKER_IDS.into())]))
@@ -88,6 +103,18 @@ impl AddPartitions {
                 Err(error) => Err(unexpected(error, &topic_path(self.topic))),
             },
         }
+    }
+
+    fn check_topic(&self, is_being_deleted: bool) -> Result<(), OperatorError> {
+        if is_being_deleted {
+            return refuse(KafkaError::InvalidTopic, "The topic is queued for deletion.");
+        }
+        if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
+            // Kafka answers REASSIGNMENT_IN_PROGRESS, a code that `KafkaError` does not have.
+            let message = format!("A partition reassignment is in progress for the topic '{}'.", self.topic);
+            return refuse(KafkaError::InvalidRequest, message);
+        }
+        Ok(())
     }
 
     fn look_at_count(&self, era: &Era) -> Result<(), OperatorError> {
@@ -122,6 +149,9 @@ impl AddPartitions {
         let new: BTreeMap<i32, Vec<BrokerId>> = match &self.given {
             Some(lists) => {
                 let alive = brokers.iter().map(|broker| broker.id).collect();
+                if asks_a_broker(era) {
+                    check_request(lists, self.count - known, &alive)?;
+                }
                 let new = (known..self.count).zip(lists.iter().cloned()).collect();
                 look_at(&new, first.replicas.len(), &alive, era)?;
                 new
@@ -141,6 +171,23 @@ impl AddPartitions {
         let (path, data) = (topic_path(self.topic), ZnodeData::Topic(Arc::new(all)));
         Ok(Next::Ask(vec![Op::SetData { path, data, version: None }]))
     }
+}
+
+/// Refuses an assignment that names unknown brokers, or does not have one list for each of the `added` partitions.
+fn check_request(
+    lists: &[Vec<BrokerId>],
+    added: i32,
+    alive: &BTreeSet<BrokerId>,
+) -> Result<(), OperatorError> {
+    let unknown: BTreeSet<&BrokerId> = lists.iter().flatten().filter(|id| !alive.contains(id)).collect();
+    let message = if !unknown.is_empty() {
+        format!("Unknown broker(s) in replica assignment: {}.", listed(unknown, ", "))
+    } else if lists.len() as i32 != added {
+        format!("Increasing the number of partitions by {added} but {} assignments provided.", lists.len())
+    } else {
+        return Ok(());
+    };
+    refuse(KafkaError::InvalidReplicaAssignment, message)
 }
 
 /// Refuses an assignment of new partitions that cannot be (`validateReplicaAssignment`; up to 0.11
@@ -205,6 +252,10 @@ fn look_at(
              the topic {factor}"
         ),
     )
+}
+
+fn asks_a_broker(era: &Era) -> bool {
+    era.release.look_up(ASKS_A_BROKER) == Some(&true)
 }
 
 fn has_own_errors(era: &Era) -> bool {

@@ -109,9 +109,7 @@ impl ControllerRequest {
             }
             other => unreachable!("not for an operator: {other:?}"),
         };
-        // Unclean elections came with a new version of a request that was there (KIP-460).
-        let is_new = matches!(&request, Request::ElectLeaders(elect) if elect.unclean);
-        if request.api().newest_version(era.release).is_none_or(|version| is_new && version == 0) {
+        if !request.api().newest_version(era.release).is_some_and(|version| can_carry(version, &request)) {
             let message = format!("Kafka {era} has no {} for this", request.api().name());
             return refuse(KafkaError::UnsupportedVersion, message);
         }
@@ -171,7 +169,8 @@ impl ControllerRequest {
                     (Whom::Controller, None) => MetadataRequest { topics: Some(Vec::new()) }.into(),
                     _ => self.request.clone(),
                 };
-                let Some(version) = client.version(node, request.api()) else {
+                let version = client.version(node, request.api());
+                let Some(version) = version.filter(|version| can_carry(*version, &request)) else {
                     let message = format!("The node does not support {}", request.api().name());
                     return Progress::Done(refuse(KafkaError::UnsupportedVersion, message));
                 };
@@ -210,6 +209,11 @@ impl ControllerRequest {
             self.controller = None;
         }
     }
+}
+
+/// Whether this version of its API can carry a request. Version 0 of ElectLeaders has only preferred elections (KIP-460).
+fn can_carry(version: i16, request: &Request) -> bool {
+    version > 0 || !matches!(request, Request::ElectLeaders(elect) if elect.unclean)
 }
 
 /// Whether a tool speaks to brokers, in a cluster with ZooKeeper, too.

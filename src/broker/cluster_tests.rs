@@ -3,6 +3,8 @@
 
 mod groups;
 mod kraft;
+mod refusals;
+mod requests;
 mod transactions;
 
 use crate::broker::Broker;

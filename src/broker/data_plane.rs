@@ -156,7 +156,7 @@ impl DataPlane {
             | Request::OffsetCommit(_)
             | Request::OffsetFetch(_) => self.on_group_request(reply_to, version, request, env),
             Request::InitProducerId(InitProducerIdRequest { transactional_id: None, .. }) => {
-                let wanted = Wanted::ByProducer(reply_to);
+                let wanted = Wanted::ByProducer(reply_to, self.config.transactions.first_producer_epoch);
                 self.producer_ids.on_request(wanted, self.config.request_timeout, env);
             }
             Request::InitProducerId(_)

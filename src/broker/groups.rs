@@ -3,8 +3,8 @@
 //!
 //! 1. FindCoordinator: the leader of the group's partition of `__consumer_offsets`, as this broker's metadata has it. If
 //!    there is no such topic it is made (rule `offsets-topic`), compacted; meanwhile COORDINATOR_NOT_AVAILABLE.
-//! 2. All other requests of members are the coordinator's ([`crate::group`]). Commits for partitions that this broker's
-//!    metadata does not know (rule `committed-partition`) are UNKNOWN_TOPIC_OR_PARTITION, and the rest is carried out.
+//! 2. All other requests of members are the coordinator's ([`crate::group`]). Commits, transactional or not, for partitions that
+//!    this broker's metadata does not know (rule `committed-partition`) are UNKNOWN_TOPIC_OR_PARTITION; the rest is carried out.
 //! 3. What the coordinator wants written is appended as `acks=all`; when the high watermark has passed it, or it was
 //!    refused, the coordinator is told.
 //! 4. Leadership of a partition of `__consumer_offsets` that comes: its groups are read from the log, in the next turn.
@@ -21,8 +21,7 @@ use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::Request;
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
-use crate::messages::offset_commit::OffsetCommitRequest;
-use crate::messages::txn_offset_commit::TxnOffsetCommitRequest;
+use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
 use crate::node::{Env, ReplyTo};
 use crate::time::Time;
 use crate::transaction::TRANSACTION_STATE_TOPIC;
@@ -104,8 +103,17 @@ impl DataPlane {
     }
 
     fn on_offset_commit(&mut self, asker: Asker, mut request: OffsetCommitRequest, env: &mut Env<'_>) {
+        let unknown = self.remove_unknown(&mut request.partitions);
+        self.groups.make_mut().on_offset_commit(asker, request, unknown, env);
+    }
+
+    /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their error.
+    pub(super) fn remove_unknown(
+        &self,
+        partitions: &mut Vec<OffsetCommitPartition>,
+    ) -> Vec<(TopicPartition, KafkaError)> {
         let mut unknown = Vec::new();
-        request.partitions.retain(|committed| {
+        partitions.retain(|committed| {
             let metadata = &self.replicas.metadata;
             let knows_topic = metadata.partitions_of(committed.partition.topic).is_some();
             let knows_it = metadata.contains(committed.partition);
@@ -115,7 +123,7 @@ impl DataPlane {
             }
             known
         });
-        self.groups.make_mut().on_offset_commit(asker, request, unknown, env);
+        unknown
     }
 
     /// How many partitions the topic of groups has, if it is known.
@@ -258,18 +266,6 @@ impl DataPlane {
             from = last.header.next_offset();
             reading.buffers.push(read);
         }
-    }
-
-    /// The coordinator takes offsets that are committed with a transaction. `refused`: why that does not know of them.
-    pub(super) fn commit_txn_offsets(
-        &mut self,
-        asker: Asker,
-        request: TxnOffsetCommitRequest,
-        refused: Option<KafkaError>,
-        env: &mut Env<'_>,
-    ) {
-        self.count_offsets_partitions();
-        self.groups.make_mut().on_txn_offset_commit(asker, request, refused, env);
     }
 
     /// Writes what the coordinator wants written, and tells it what became of it.

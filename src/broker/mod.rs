@@ -20,6 +20,7 @@ pub mod data_plane;
 pub mod follower;
 mod groups;
 mod phases;
+mod produce_checks;
 pub mod replica;
 mod transactions;
 mod txn_markers;

@@ -21,9 +21,7 @@ use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordSet};
-use crate::messages::add_partitions_to_txn::{
-    AddPartitionsToTxnRequest, AddPartitionsToTxnResponse, LAST_OF_PRODUCERS,
-};
+use crate::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use crate::messages::{ApiKey, Request, Response};
@@ -133,9 +131,9 @@ impl DataPlane {
             Request::AddPartitionsToTxn(request) => {
                 let metadata = &self.replicas.metadata;
                 let is_known = |partition: &TopicPartition| metadata.contains(*partition);
-                match version <= LAST_OF_PRODUCERS && !request.partitions.iter().all(is_known) {
-                    true => env.reply(reply_to, refuse_unknown(&request, is_known).into()),
-                    false => coordinator.on_add_partitions(asker, &request, env),
+                match request.partitions.iter().all(is_known) {
+                    true => coordinator.on_add_partitions(asker, &request, env),
+                    false => env.reply(reply_to, refuse_unknown(&request, is_known).into()),
                 }
             }
             Request::AddOffsetsToTxn(request) => {
@@ -204,7 +202,7 @@ impl DataPlane {
         if let Some(transactions) = &mut self.transactions {
             transactions.retry_at = Time::NEVER;
             transactions.network.poll(env);
-            transactions.coordinator.on_wake(env);
+            transactions.coordinator.run_tasks(&mut self.producer_ids, env);
         }
     }
 

@@ -6,6 +6,7 @@
 //! |----------------------------------------|--------------------------------------------------------------------------|
 //! | the partition is in the transaction    | what comes of the append                                                 |
 //! | it is not                              | INVALID_TXN_STATE, or TRANSACTION_ABORTABLE from Produce version 11 on   |
+//! | it does not know the partition         | UNKNOWN_TOPIC_OR_PARTITION: it sends the records again                   |
 //! | another epoch                          | INVALID_PRODUCER_EPOCH                                                   |
 //! | it is busy, loads, or is another one   | NOT_ENOUGH_REPLICAS: it sends the records again                          |
 //!
@@ -43,13 +44,16 @@ const KNOWS_ABORTABLE: i16 = 11;
 /// Whether a transaction that the producer has open in another epoch counts as another one.
 const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
+/// Partitions of a request, each with its error.
+type Refused = Vec<(TopicPartition, KafkaError)>;
+
 /// What waits for an answer.
 #[derive(Clone, Debug)]
 pub(super) enum Held {
-    /// Records of a producer.
-    Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest },
-    /// Offsets of a group.
-    Offsets { asker: Asker, request: TxnOffsetCommitRequest },
+    /// Records of a producer, and the partitions of the request that were refused before verification.
+    Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest, invalid: Refused },
+    /// Offsets of a group, and the partitions that were removed from the request because they do not exist.
+    Offsets { asker: Asker, request: TxnOffsetCommitRequest, unknown: Refused },
 }
 
 impl Held {
@@ -132,8 +136,9 @@ impl DataPlane {
         request: ProduceRequest,
         env: &mut Env<'_>,
     ) {
+        let invalid = self.invalid_partitions(&request, version);
         let Some(id) = request.transactional_id.clone() else {
-            return self.replicas.on_produce(reply_to, from, version, request, env);
+            return self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env);
         };
         let adds = version >= ADDS_PARTITIONS;
         let asks = self.era.rules.transaction_verification.asks(false);
@@ -145,7 +150,8 @@ impl DataPlane {
                 continue;
             };
             producer = Some((header.producer_id, header.producer_epoch));
-            if self.is_first_of(*partition, (header.producer_id, header.producer_epoch)) {
+            let is_valid = invalid.iter().all(|(refused, _)| refused != partition);
+            if is_valid && self.is_first_of(*partition, (header.producer_id, header.producer_epoch)) {
                 partitions.push(*partition);
             }
         }
@@ -153,10 +159,10 @@ impl DataPlane {
             .filter(|_| !partitions.is_empty() && asks && (adds || self.config.transactions.verifies))
         {
             Some(producer) => {
-                let held = Held::Produce { reply_to, from, version, request };
+                let held = Held::Produce { reply_to, from, version, request, invalid };
                 self.verify(held, id, producer, partitions, adds, env);
             }
-            None => self.replicas.on_produce(reply_to, from, version, request, env),
+            None => self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env),
         }
     }
 
@@ -164,7 +170,7 @@ impl DataPlane {
     pub(super) fn on_txn_offset_commit(
         &mut self,
         asker: Asker,
-        request: TxnOffsetCommitRequest,
+        mut request: TxnOffsetCommitRequest,
         env: &mut Env<'_>,
     ) {
         let adds = asker.version >= ADDS_PARTITION;
@@ -172,12 +178,16 @@ impl DataPlane {
         self.count_offsets_partitions();
         let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group.group));
         let partition = TopicPartition { topic, partition };
+        let unknown = self.remove_unknown(&mut request.partitions);
+        // A request that the group coordinator refuses as a whole does not add its partition to the transaction.
+        let is_served =
+            !request.partitions.is_empty() && self.groups.check_status(&request.group.group).is_ok();
         let is_first = self.is_first_of(partition, request.producer);
-        if is_first && asks && (adds || self.config.transactions.verifies) {
+        if is_served && is_first && asks && (adds || self.config.transactions.verifies) {
             let (id, producer) = (request.transactional_id.clone(), request.producer);
-            self.verify(Held::Offsets { asker, request }, id, producer, vec![partition], adds, env);
+            self.verify(Held::Offsets { asker, request, unknown }, id, producer, vec![partition], adds, env);
         } else {
-            self.commit_txn_offsets(asker, request, None, env);
+            self.groups.make_mut().commit_txn_offsets(asker, request, unknown, None, env);
         }
     }
 
@@ -325,11 +335,13 @@ impl DataPlane {
             refused.push((partition, error));
         }
         match held {
-            Held::Produce { reply_to, from, version, request } => {
+            Held::Produce { reply_to, from, version, request, invalid } => {
+                refused.extend(invalid);
                 self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
             }
-            Held::Offsets { asker, request } => {
-                self.commit_txn_offsets(asker, request, refused.first().map(|(_, error)| *error), env);
+            Held::Offsets { asker, request, unknown } => {
+                let unverified = refused.first().map(|(_, error)| *error);
+                self.groups.make_mut().commit_txn_offsets(asker, request, unknown, unverified, env);
             }
         }
     }
@@ -356,7 +368,7 @@ fn of_produce(error: KafkaError, version: i16, adds: bool) -> KafkaError {
 fn of_offsets(error: KafkaError) -> KafkaError {
     match error {
         KafkaError::ProducerFenced => KafkaError::InvalidProducerEpoch,
-        KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable => {
+        KafkaError::NotCoordinator | KafkaError::UnknownTopicOrPartition => {
             KafkaError::CoordinatorNotAvailable
         }
         KafkaError::ConcurrentTransactions => KafkaError::CoordinatorLoadInProgress,

@@ -5,11 +5,21 @@
 //! 'x'; 2.6-: 'y'`). The releases of one line share its value, but for what came with a patch release: such a run names
 //! releases (`4.2.2: 'x'; 4.3.2-: 'x'`).
 //!
+//! Settings whose names begin with `trial.` are not Kafka's. [`Definition::find`] knows them; [`Definition::all`] does not list them.
+//!
 //! Left out: importance, documentation, validators that exist only as code or that list protocol versions.
 
 use super::ConfigKind;
 use crate::era::{Release, ReleaseRange};
 use std::sync::OnceLock;
+
+/// Settings that only Trial has, in the format of the `.tsv` files. They let a run begin close to a limit that a real cluster
+/// reaches after days or months.
+pub(super) const OF_TRIAL: [(ConfigKind, &str); 2] = [
+    (ConfigKind::Broker, "trial.first.producer.epoch\tSHORT\t0.11.0-: 0\t[0,...,32766]"),
+    // Before 2.5 a partition leader requires the first batch of a producer to have sequence number 0.
+    (ConfigKind::Producer, "trial.first.sequence\tINT\t2.5-: 0\t[0,...,2147483647]"),
+];
 
 /// One setting, as every release since 0.10.2 knows it.
 #[derive(Clone, Debug)]
@@ -184,7 +194,7 @@ fn between(text: &'static str) -> Option<(Option<&'static str>, Option<&'static 
 }
 
 impl Definition {
-    /// Every setting of a kind, by name.
+    /// Every setting of a kind that Kafka has, by name.
     pub fn all(kind: ConfigKind) -> &'static [Definition] {
         static READ: [OnceLock<Vec<Definition>>; 4] = [const { OnceLock::new() }; 4];
         let (slot, text) = match kind {
@@ -210,7 +220,13 @@ impl Definition {
         let wanted = checksum(name);
         let from = all.partition_point(|(known, _)| *known < wanted);
         let alike = all[from..].iter().take_while(|(known, _)| *known == wanted);
-        alike.map(|(_, one)| *one).find(|one| one.name == name)
+        alike.map(|(_, one)| *one).find(|one| one.name == name).or_else(|| Self::of_trial(kind, name))
+    }
+
+    fn of_trial(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
+        static READ: OnceLock<[(ConfigKind, Definition); OF_TRIAL.len()]> = OnceLock::new();
+        let all = READ.get_or_init(|| OF_TRIAL.map(|(kind, line)| (kind, Self::parse(line))));
+        all.iter().find(|(of, one)| *of == kind && one.name == name).map(|(_, one)| one)
     }
 
     fn parse(line: &'static str) -> Definition {

@@ -255,7 +255,8 @@ mod tests {
                 ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
                 ConfigKind::Consumer => consumer::effective().count() - 2,
             };
-            assert_eq!(effective, listed, "{kind:?}: every effective name is one of Kafka's");
+            let of_trial = definition::OF_TRIAL.iter().filter(|(of, _)| *of == kind).count();
+            assert_eq!(effective + of_trial, listed, "{kind:?}: every effective name has a definition");
         }
     }
 

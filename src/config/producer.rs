@@ -69,6 +69,9 @@ pub struct ProducerConfig {
     pub transaction_timeout: Micros,
     /// `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
+    /// `trial.first.sequence`, which is not a setting of Kafka: the sequence number of the first batch for each partition, while
+    /// an idempotent producer without transactions has its first producer id and epoch. In Kafka it is always 0.
+    pub first_sequence: i32,
 }
 
 const ACKS: &str = "acks";
@@ -107,6 +110,7 @@ settings! {
         transactional_id: text("transactional.id") else None,
         transaction_timeout: span("transaction.timeout.ms") else Micros::ZERO,
         recovery: text("metadata.recovery.strategy") else None,
+        first_sequence: number("trial.first.sequence") else 0,
         ..
     }
 }
@@ -122,6 +126,10 @@ impl ProducerConfig {
         config.delivery_timeout = config.configure_delivery_timeout(&values)?;
         config.buffer_memory = config.buffer_memory.filter(|_| values.is_given("buffer.memory"));
         config.configure_idempotence(era, &values)?;
+        if config.first_sequence != 0 && (!config.idempotence || config.transactional_id.is_some()) {
+            let expected = "0, unless the producer is idempotent and has no `transactional.id`";
+            return Err(values.refuse("trial.first.sequence", expected));
+        }
         Ok(config)
     }
 

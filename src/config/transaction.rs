@@ -28,6 +28,9 @@ pub struct TransactionConfig {
     /// `producer.id.expiration.ms`: a partition forgets a producer that has been silent for so long. Up to 3.3 the time of
     /// `transactional.id.expiration.ms`.
     pub producer_expiration: Micros,
+    /// `trial.first.producer.epoch`, which is not a setting of Kafka: the epoch that InitProducerId returns to a new idempotent
+    /// producer or a new transactional id. In Kafka it is always 0.
+    pub first_producer_epoch: i16,
 }
 
 settings! {
@@ -42,6 +45,7 @@ settings! {
         log_segment_bytes: number("transaction.state.log.segment.bytes") else 0,
         verifies: boolean("transaction.partition.verification.enable") else true,
         producer_expiration: span("producer.id.expiration.ms", "transactional.id.expiration.ms") else Micros::ZERO,
+        first_producer_epoch: number("trial.first.producer.epoch") else 0,
         ..
     }
 }

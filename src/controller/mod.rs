@@ -64,7 +64,7 @@ pub use replica_state_machine::ReplicaState;
 
 use crate::config::BrokerConfig;
 use crate::era::Era;
-use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId, Topic};
+use crate::ids::{BrokerEpoch, BrokerId, CallId, ControllerEpoch, NodeId, Topic};
 use crate::messages::alter_partition::AlterPartitionRequest;
 use crate::messages::controlled_shutdown::ControlledShutdownRequest;
 use crate::messages::zookeeper::WatchEvent;
@@ -314,6 +314,11 @@ impl KafkaController {
     /// Whether it knows a broker as alive and not shutting down.
     pub fn knows_live(&self, broker: BrokerId) -> bool {
         self.context.is_live(broker)
+    }
+
+    /// The broker epoch of a broker that is registered in ZooKeeper, as far as this controller knows.
+    pub(crate) fn registered_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
+        self.context.brokers.get(&broker).map(|registered| registered.epoch)
     }
 
     /// Its epoch while it is the active controller.

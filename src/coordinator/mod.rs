@@ -21,6 +21,16 @@ pub fn partition_for(name: &str, partitions: i32) -> i32 {
     positive % partitions.max(1)
 }
 
+/// Whether a text fits into a string field of a request or of a coordinator's record.
+pub(crate) fn fits_string_field(text: &str) -> bool {
+    i16::try_from(text.len()).is_ok()
+}
+
+/// Whether a text can be a group id or a transactional id.
+pub(crate) fn is_valid_id(id: &str) -> bool {
+    !id.is_empty() && fits_string_field(id)
+}
+
 /// Whether a topic is Kafka's own (`Topic.isInternal`).
 pub fn is_internal(topic: &str) -> bool {
     [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC].contains(&topic)

@@ -15,6 +15,7 @@ use super::records::{Key, OffsetAndMetadata};
 use super::transactions::TxnCommit;
 use super::{Name, OFFSETS_TOPIC, partition_for, sync};
 use crate::config::BrokerConfig;
+use crate::coordinator::is_valid_id;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -217,6 +218,14 @@ impl GroupCoordinator {
             Some(Ownership::Loading | Ownership::Stuck) => Err(self.era.rules.loading_group.error(asks)),
             None => Err(Some(KafkaError::NotCoordinator)),
         }
+    }
+
+    /// Checks that the group id is valid, and that this broker is the group's coordinator and has loaded it.
+    pub(crate) fn check_status(&self, group: &str) -> Result<(), KafkaError> {
+        if !is_valid_id(group) {
+            return Err(KafkaError::InvalidGroupId);
+        }
+        self.refuse(group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))
     }
 
     /// A group, and what it needs to act.

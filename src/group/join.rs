@@ -16,18 +16,21 @@ use super::Name;
 use super::coordinator::{Asker, GroupCoordinator, Then, Turn};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
+use crate::coordinator::fits_string_field;
 use crate::error::KafkaError;
 use crate::messages::join_group::{ID_FIRST, JoinGroupRequest, JoinGroupResponse, SKIPS_ASSIGNMENT};
 use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::{Entropy, Env, Purpose};
 use crate::note::GroupNote;
-use crate::rules::loading_group::Asks;
 use crate::rules::static_rejoin::{Phase, Rejoin};
 use crate::time::Micros;
 use bytes::Bytes;
 
 /// `NewMemberJoinTimeoutMs`.
 pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Micros = Micros::from_millis(5 * 60 * 1000);
+
+/// The length of the dash and the UUID at the end of a member id.
+const MEMBER_ID_SUFFIX: usize = 37;
 
 /// A static member that is back, and what it had before.
 #[derive(Clone, Debug)]
@@ -73,11 +76,12 @@ impl GroupCoordinator {
     }
 
     fn accept_join(&self, request: &JoinGroupRequest) -> Result<(), KafkaError> {
-        if request.group.is_empty() {
-            return Err(KafkaError::InvalidGroupId);
+        self.check_status(&request.group)?;
+        let prefix = request.instance.as_ref().unwrap_or(&request.client);
+        if prefix.len() + MEMBER_ID_SUFFIX > i16::MAX as usize || !fits_string_field(&request.client) {
+            // Kafka throws when it serializes the member.
+            return Err(KafkaError::UnknownServerError);
         }
-        self.refuse(&request.group, Asks::Other)
-            .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
         let allowed = self.config.group_min_session_timeout..=self.config.group_max_session_timeout;
         if allowed.contains(&request.session_timeout) {
             Ok(())

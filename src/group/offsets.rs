@@ -17,6 +17,7 @@ use super::Name;
 use super::coordinator::{Asker, GroupCoordinator, Then};
 use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
+use crate::coordinator::fits_string_field;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
@@ -46,13 +47,12 @@ impl GroupCoordinator {
         }
         let mut refused = unknown;
         let accepted = self.accept_commit(&request, env);
-        let limit = self.config.offset_metadata_max_bytes as usize;
         let mut offsets = Vec::with_capacity(request.partitions.len());
         for committed in request.partitions {
             let partition = committed.partition;
             match accepted {
                 Err(error) => refused.push((partition, error)),
-                Ok(()) if committed.metadata.encode_utf16().count() > limit => {
+                Ok(()) if self.is_metadata_too_large(&committed) => {
                     refused.push((partition, KafkaError::OffsetMetadataTooLarge));
                 }
                 Ok(()) => offsets.push((partition, self.committed(committed, request.retention, env.wall))),
@@ -68,6 +68,12 @@ impl GroupCoordinator {
         let (group, mut turn) = self.turn(&request.group, env).expect("a commit is taken by a group that is");
         group.pending_commits.extend(offsets.iter().cloned());
         turn.store(&group.name, records, Then::Commit { asker, offsets, refused });
+    }
+
+    /// Whether the metadata of a commit is longer than `offset.metadata.max.bytes`, or than its record can hold.
+    pub(super) fn is_metadata_too_large(&self, committed: &OffsetCommitPartition) -> bool {
+        let limit = self.config.offset_metadata_max_bytes as usize;
+        committed.metadata.encode_utf16().count() > limit || !fits_string_field(&committed.metadata)
     }
 
     pub(super) fn committed(
@@ -89,6 +95,10 @@ impl GroupCoordinator {
 
     /// Every reason to refuse a commit. A group that nobody is in is made for it.
     fn accept_commit(&mut self, request: &OffsetCommitRequest, env: &mut Env<'_>) -> Result<(), KafkaError> {
+        // OffsetCommit accepts an empty group id, for compatibility with old clients.
+        if !fits_string_field(&request.group) {
+            return Err(KafkaError::InvalidGroupId);
+        }
         self.refuse(&request.group, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
         if !self.groups.contains_key(&request.group) {
@@ -132,7 +142,7 @@ impl GroupCoordinator {
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let error = stored.err().map(of_commit);
+        let error = stored.err().map(|error| of_commit(error, &self.era));
         if let Some(group) = self.groups.get_mut(group) {
             for (partition, committed) in &offsets {
                 group.on_commit_stored(*partition, stored.ok(), committed);
@@ -182,13 +192,23 @@ fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> Committ
     }
 }
 
+/// Whether commits fail with the error codes of `GroupCoordinatorService`, the group coordinator from 4.0 on.
+pub(super) fn has_new_errors(era: &Era) -> bool {
+    const NEW_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
+    era.release.look_up(NEW_ERRORS) == Some(&true)
+}
+
 fn expire_by_themselves(era: &Era) -> bool {
     era.release.look_up(EXPIRE_BY_THEMSELVES) == Some(&true)
 }
 
 /// What who commits is told when the log refuses.
-pub(super) fn of_commit(error: KafkaError) -> KafkaError {
+pub(super) fn of_commit(error: KafkaError, era: &Era) -> KafkaError {
     match error {
+        KafkaError::RequestTimedOut if has_new_errors(era) => KafkaError::CoordinatorNotAvailable,
+        KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge if has_new_errors(era) => {
+            KafkaError::UnknownServerError
+        }
         KafkaError::UnknownTopicOrPartition
         | KafkaError::NotEnoughReplicas
         | KafkaError::NotEnoughReplicasAfterAppend => KafkaError::CoordinatorNotAvailable,

@@ -4,15 +4,17 @@
 //! 2. The marker of the transaction decides: they count, unless something newer was committed meanwhile, or they are forgotten.
 //! 3. Whoever asks for offsets that are stable waits for that (KIP-447).
 //!
-//! Who commits need not be a member, unless it says which one it is (rule `offsets-of-members`).
+//! Who commits need not be a member, unless it says which one it is (rule `offsets-of-members`). A commit without a generation
+//! to a group without members follows rule `simple-commit`, as in OffsetCommit.
 //!
 //! In some releases the decision is taken on the thread that also loads groups, after the marker was answered (KAFKA-17507). Here a
 //! step is atomic: it is taken with the marker.
 
 use super::coordinator::{Asker, GroupCoordinator, Then};
-use super::metadata::{CommittedRecord, Group};
+use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use super::{Name, offsets};
+use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
 use crate::messages::txn_offset_commit::{
@@ -20,7 +22,9 @@ use crate::messages::txn_offset_commit::{
 };
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
-use crate::rules::loading_group::Asks;
+
+/// Whether a `group.instance.id` that the group does not know makes a commit one of an unknown member (PR 9958).
+const INSTANCE_NAMES_MEMBER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
 /// A commit on its way into the log.
 #[derive(Clone, Debug)]
@@ -28,6 +32,8 @@ pub(super) struct TxnCommit {
     asker: Asker,
     producer_id: i64,
     offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
+    /// The other partitions of the request, each with its error.
+    refused: Vec<(TopicPartition, KafkaError)>,
 }
 
 impl GroupCoordinator {
@@ -39,19 +45,41 @@ impl GroupCoordinator {
         refused: Option<KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let partitions: Vec<TopicPartition> =
-            request.partitions.iter().map(|committed| committed.partition).collect();
-        let accepted = refused.map_or(Ok(()), Err).and_then(|()| self.accept_txn_commit(&request.group, env));
-        if let Err(error) = accepted {
-            let error =
-                env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, asker.version));
-            return answer(asker, &partitions, Some(error), env);
+        self.commit_txn_offsets(asker, request, Vec::new(), refused, env);
+    }
+
+    /// Handles TxnOffsetCommit. `refused` has the partitions that were removed from the request because they do not exist;
+    /// `unverified` is the error with which the verification of the transaction has failed.
+    pub(crate) fn commit_txn_offsets(
+        &mut self,
+        asker: Asker,
+        request: TxnOffsetCommitRequest,
+        mut refused: Vec<(TopicPartition, KafkaError)>,
+        unverified: Option<KafkaError>,
+        env: &mut Env<'_>,
+    ) {
+        if request.partitions.is_empty() {
+            return answer(asker, &[], None, refused, env);
         }
-        let (group, producer) = (request.group.group.clone(), request.producer);
-        let committed = request.partitions.into_iter();
-        let offsets: Vec<(TopicPartition, OffsetAndMetadata)> = committed
-            .map(|committed| (committed.partition, self.committed(committed, None, env.wall)))
-            .collect();
+        let accepted = unverified.map_or_else(|| self.accept_txn_commit(&request.group, env), Err);
+        let accepted = accepted.map_err(|error| {
+            env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, asker.version))
+        });
+        let mut offsets = Vec::with_capacity(request.partitions.len());
+        for committed in request.partitions {
+            let partition = committed.partition;
+            match accepted {
+                Err(error) => refused.push((partition, error)),
+                Ok(()) if self.is_metadata_too_large(&committed) => {
+                    refused.push((partition, KafkaError::OffsetMetadataTooLarge));
+                }
+                Ok(()) => offsets.push((partition, self.committed(committed, None, env.wall))),
+            }
+        }
+        if offsets.is_empty() {
+            return answer(asker, &[], None, refused, env);
+        }
+        let (group, producer) = (request.group.group, request.producer);
         let key = |partition| Key::Offset { group: group.clone(), partition }.write();
         let records =
             offsets.iter().map(|(partition, of)| (key(*partition), Some(of.write(&self.era)))).collect();
@@ -62,7 +90,7 @@ impl GroupCoordinator {
             let record = CommittedRecord { appended_at: Offset::NONE, committed: committed.clone() };
             pending.insert(*partition, record);
         }
-        let then = Then::TxnCommit(TxnCommit { asker, producer_id: producer.0, offsets });
+        let then = Then::TxnCommit(TxnCommit { asker, producer_id: producer.0, offsets, refused });
         turn.store_in_transaction(&group, records, producer, then);
     }
 
@@ -71,19 +99,28 @@ impl GroupCoordinator {
         who: &ConsumerGroupMetadata,
         env: &mut Env<'_>,
     ) -> Result<(), KafkaError> {
-        self.refuse(&who.group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
-        let says_who = who.generation >= 0 || !who.member.is_empty() || who.instance.is_some();
-        if !self.groups.contains_key(&who.group) {
-            if who.generation >= 0 && self.era.rules.offsets_of_members.is_checked() {
-                return Err(KafkaError::IllegalGeneration);
-            }
-            self.get_or_add(&who.group, env);
+        self.check_status(&who.group)?;
+        let is_unknown = !self.groups.contains_key(&who.group);
+        if is_unknown && who.generation >= 0 && offsets::has_new_errors(&self.era) {
+            return Err(KafkaError::IllegalGeneration);
         }
-        let group = &self.groups[&who.group];
-        let is_checked = says_who && env.decide(self.era.rules.offsets_of_members, |rule| rule.is_checked());
+        self.get_or_add(&who.group, env);
+        let (group, rules) = (&self.groups[&who.group], &self.era.rules);
+        let names_member = !who.member.is_empty() || who.instance.is_some();
+        if who.generation < 0
+            && group.state == GroupState::Empty
+            && env.decide(rules.simple_commit, |rule| rule.is_taken(names_member))
+        {
+            return Ok(());
+        }
+        let is_fenced = group.is_fenced(&who.member, who.instance.as_ref());
+        let instance_counts = is_fenced || self.era.release.look_up(INSTANCE_NAMES_MEMBER) == Some(&true);
+        let says_who =
+            who.generation >= 0 || !who.member.is_empty() || who.instance.is_some() && instance_counts;
+        let is_checked = says_who && env.decide(rules.offsets_of_members, |rule| rule.is_checked());
         if !is_checked {
             Ok(())
-        } else if group.is_fenced(&who.member, who.instance.as_ref()) {
+        } else if is_fenced {
             Err(KafkaError::FencedInstanceId)
         } else if !group.has(&who.member) {
             Err(KafkaError::UnknownMemberId)
@@ -102,7 +139,7 @@ impl GroupCoordinator {
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let TxnCommit { asker, producer_id, offsets } = commit;
+        let TxnCommit { asker, producer_id, offsets, refused } = commit;
         if let Some(group) = self.groups.get_mut(name)
             && let Some(pending) = group.pending_txn_offsets.get_mut(&producer_id)
         {
@@ -118,7 +155,8 @@ impl GroupCoordinator {
             }
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        answer(asker, &partitions, stored.err().map(offsets::of_commit), env);
+        let error = stored.err().map(|error| offsets::of_commit(error, &self.era));
+        answer(asker, &partitions, error, refused, env);
     }
 
     /// The transaction of a producer has ended in a partition of groups.
@@ -165,7 +203,14 @@ impl Group {
     }
 }
 
-fn answer(asker: Asker, partitions: &[TopicPartition], error: Option<KafkaError>, env: &mut Env<'_>) {
-    let partitions = partitions.iter().map(|partition| (*partition, error)).collect();
+fn answer(
+    asker: Asker,
+    stored: &[TopicPartition],
+    error: Option<KafkaError>,
+    refused: Vec<(TopicPartition, KafkaError)>,
+    env: &mut Env<'_>,
+) {
+    let refused = refused.into_iter().map(|(partition, error)| (partition, Some(error)));
+    let partitions = stored.iter().map(|partition| (*partition, error)).chain(refused).collect();
     env.reply(asker.to, TxnOffsetCommitResponse { partitions }.into());
 }

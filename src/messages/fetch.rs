@@ -192,10 +192,12 @@ impl FetchMetadata {
     pub const NO_SESSION: i32 = 0;
     /// Names all partitions, and would like a session.
     pub const INITIAL: FetchMetadata = FetchMetadata { session: FetchMetadata::NO_SESSION, epoch: 0 };
+    /// The epoch of a request that closes its session, if it has one, and does not want a new one.
+    pub const FINAL_EPOCH: i32 = -1;
 
     /// Whether the request names all its partitions.
     pub fn is_full(self) -> bool {
-        self.epoch == 0
+        self.epoch == 0 || self.epoch == FetchMetadata::FINAL_EPOCH
     }
 
     /// Of the next request in the same fetch session.

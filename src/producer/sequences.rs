@@ -48,6 +48,8 @@ pub(super) struct Sequences {
     is_transactional: bool,
     id: ProducerId,
     partitions: PartitionMap<Numbers>,
+    /// The sequence number of the first batch for a partition: `trial.first.sequence` until the id or epoch changes, then 0.
+    first: i32,
     /// Whether some of them may be unresolved: nearly always none is.
     any_unresolved: bool,
     /// Partitions whose batches are to be numbered from 0 again.
@@ -95,6 +97,7 @@ impl Sequences {
                 refused_id: era.rules.refused_producer_id,
                 id: ProducerId::None(Time::ZERO),
                 partitions: PartitionMap::default(),
+                first: config.first_sequence,
                 any_unresolved: false,
                 restarts: Vec::new(),
             })
@@ -135,14 +138,14 @@ impl Sequences {
         if self.is_transactional {
             batch.make_transactional();
         }
-        let next_epoch = self.next_epoch;
+        let (next_epoch, first) = (self.next_epoch, self.first);
         let numbers = self.numbers(batch.partition);
         if next_epoch.goes_on() && numbers.identity.is_some_and(|(id, _)| id == identity.0) {
             numbers.identity = Some(identity);
         }
         if numbers.identity != Some(identity) {
-            let last_offset = numbers.last_offset;
-            *numbers = Numbers { identity: Some(identity), last_offset, ..Numbers::default() };
+            let (identity, last_offset) = (Some(identity), numbers.last_offset);
+            *numbers = Numbers { identity, next: first, acked: first, last_offset, unresolved: None };
         }
         batch.renumber(identity, numbers.next);
         numbers.next = sequence_after(numbers.next, batch.records.count() as i32);
@@ -171,7 +174,7 @@ impl Sequences {
     fn take_a_new_id(&mut self, now: Time, env: &mut Env<'_>) {
         let decided = Decided::by(self.rule);
         env.note(|| Note::Client(ClientNote::ProducerIdGivenUp { decided }));
-        self.id = ProducerId::None(now);
+        (self.id, self.first) = (ProducerId::None(now), 0);
         self.partitions = PartitionMap::default();
         self.restarts.clear();
     }
@@ -452,7 +455,7 @@ impl Producer {
             true => (id, epoch + 1),
             false => (id, epoch),
         };
-        sequences.id = ProducerId::Known(identity);
+        (sequences.id, sequences.first) = (ProducerId::Known(identity), 0);
         for partition in restarts {
             let mut next = 0;
             for batch in self.numbered(partition) {

@@ -118,7 +118,9 @@ impl QuorumController {
             if *wanted < present {
                 return refuse("Can't downgrade the version of this feature.");
             }
-            raft.free_voters(env)?;
+            if *wanted > present {
+                raft.free_voters(env)?;
+            }
             // So that there is something to wait for.
             return Ok(vec![NoOpRecord {}.into()]);
         }

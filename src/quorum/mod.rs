@@ -37,7 +37,6 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic};
 use crate::log::batch::RecordBatch;
 use crate::log::records::CONTROL;
-use crate::messages::create_topics::CreateTopicsRequest;
 use crate::messages::{ApiKey, Request, Response};
 use crate::metadata::image::{BrokerRegistration, Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, NoOpRecord};
@@ -256,13 +255,22 @@ impl QuorumController {
         env: &mut Env<'_>,
     ) {
         let api = request.api();
+        if api.newest_version(self.era.release).is_none() {
+            return env.reply(reply_to, unsupported(api));
+        }
         if self.active.is_none() {
             return env.reply(reply_to, refused(api, KafkaError::NotController));
         }
-        if let Request::CreateTopics(CreateTopicsRequest { placement, .. }) = &request
-            && placement.partitions() >= MAX_RECORDS
-        {
-            // The topic is a record, too. None of them has to be made to know that they are too many.
+        if !self.is_enabled(api) {
+            return env.reply(reply_to, unsupported(api));
+        }
+        // The number of partitions is checked before any is placed. A new topic takes one more record for itself.
+        let is_oversized = match &request {
+            Request::CreateTopics(request) => request.placement.partitions() >= MAX_RECORDS,
+            Request::CreatePartitions(request) => self.adds_too_many(request),
+            _ => false,
+        };
+        if is_oversized {
             return self.on_oversized(reply_to, api, raft, env);
         }
         let decision = match request {
@@ -297,6 +305,17 @@ impl QuorumController {
             env.reply(reply_to, decision.response);
         } else {
             self.waiting.push_back(Waiting { until, reply_to, response: decision.response });
+        }
+    }
+
+    /// Whether the cluster's `metadata.version` has the records that a request of this API writes.
+    fn is_enabled(&self, api: ApiKey) -> bool {
+        match api {
+            ApiKey::ControllerRegistration => {
+                self.state.metadata_version().is_controller_registration_supported()
+            }
+            ApiKey::AssignReplicasToDirs => self.state.metadata_version().is_directory_assignment_supported(),
+            _ => true,
         }
     }
 
@@ -434,6 +453,11 @@ pub(crate) fn image_of(snapshot: &[RecordBatch]) -> MetadataImage {
 /// The answer of who is not the controller.
 pub(crate) fn refused(api: ApiKey, error: KafkaError) -> Response {
     refused_with(api, error, "This server is not the controller.")
+}
+
+/// The answer to a request of an API that the controller's release, or the cluster's `metadata.version`, does not have.
+fn unsupported(api: ApiKey) -> Response {
+    refused_with(api, KafkaError::UnsupportedVersion, &format!("The node does not support {}", api.name()))
 }
 
 /// The answer that refuses a request as a whole.

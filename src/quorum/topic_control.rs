@@ -5,8 +5,10 @@ use super::placement::{UsableBroker, place};
 use super::{Decision, QuorumController};
 use crate::admin::topic_name;
 use crate::command::{OperatorError, Placement, refuse};
+use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, PartitionEpoch, Topic, TopicId, TopicPartition};
+use crate::log::log_manager::METADATA_TOPIC;
 use crate::messages::Response;
 use crate::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
@@ -22,6 +24,10 @@ use crate::metadata::fields::LeaderRecoveryState;
 use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
 use crate::node::{Env, Purpose};
+use crate::rules::quorum::oversized_change::MAX_RECORDS;
+
+/// Whether CreateTopics refuses the name of the metadata log.
+const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 4, 0), true)];
 
 /// Records to write, or why not.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
@@ -43,6 +49,11 @@ impl QuorumController {
 
     fn new_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Outcome {
         let CreateTopicsRequest { topic, placement, settings } = request;
+        if topic.name() == METADATA_TOPIC && self.era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true)
+        {
+            let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
+            return refuse(KafkaError::InvalidRequest, message);
+        }
         topic_name::validate(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
@@ -77,7 +88,8 @@ impl QuorumController {
         let topic_id = TopicId(draw() << 64 | draw());
         let record = TopicRecord { name: topic, topic_id }.into();
         let mut records = self.era.rules.topic_records.arrange(record, settings);
-        records.extend(self.new_partitions(topic_id, 0, &assignment)?);
+        let replicas = assignment.first().map_or(0, Vec::len);
+        records.extend(self.new_partitions(topic_id, 0, replicas, &assignment)?);
         Ok(records)
     }
 
@@ -94,12 +106,17 @@ impl QuorumController {
     }
 
     /// The ISR of a new partition is whoever of its replicas is alive; the first of them leads.
-    fn new_partitions(&self, id: TopicId, first: i32, assignment: &[Vec<BrokerId>]) -> Outcome {
-        let replicas_of_first = assignment.first().map_or(0, Vec::len);
+    fn new_partitions(
+        &self,
+        id: TopicId,
+        first: i32,
+        replication_factor: usize,
+        assignment: &[Vec<BrokerId>],
+    ) -> Outcome {
         let version = self.state.metadata_version();
         let mut records = Vec::new();
         for (number, replicas) in (first..).zip(assignment) {
-            self.validate_assignment(replicas, Some(replicas_of_first))?;
+            self.validate_assignment(replicas, Some(replication_factor))?;
             let isr: Vec<BrokerId> =
                 replicas.iter().copied().filter(|replica| self.state.is_active(*replica)).collect();
             let Some(leader) = isr.first().copied() else {
@@ -171,6 +188,13 @@ impl QuorumController {
         decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
     }
 
+    /// Whether a request for this number of partitions needs more records than one batch of the metadata log can hold.
+    pub(super) fn adds_too_many(&self, request: &CreatePartitionsRequest) -> bool {
+        let existing = self.find(request.topic).map(|id| self.state.topics[&id].partitions.len());
+        let wanted = usize::try_from(request.count).unwrap_or(0);
+        request.assignment.is_none() && existing.is_ok_and(|has| wanted.saturating_sub(has) > MAX_RECORDS)
+    }
+
     pub(super) fn create_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Decision {
         decide(self.more_partitions(request, env), |outcome| CreatePartitionsResponse { outcome }.into())
     }
@@ -201,7 +225,7 @@ impl QuorumController {
             Some(given) => given,
             None => place(&self.usable_brokers(), wanted - has, replicas as i16, env.entropy)?,
         };
-        self.new_partitions(id, has, &assignment)
+        self.new_partitions(id, has, replicas, &assignment)
     }
 
     pub(super) fn elect_leaders(&self, request: &ElectLeadersRequest) -> Decision {

@@ -425,6 +425,7 @@ rules! {
     timed_out_transaction: timed_out_transaction::TimedOutTransaction,
     failed_fence: failed_fence::FailedFence,
     coordinators_abort: coordinators_abort::CoordinatorsAbort,
+    last_epoch: last_epoch::LastEpoch,
     late_marker: late_marker::LateMarker,
     marker_answer: marker_answer::MarkerAnswer,
     unhosted_marker: unhosted_marker::UnhostedMarker,

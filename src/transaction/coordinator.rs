@@ -14,7 +14,7 @@ use super::records::{TransactionState, write_key};
 use super::timers::Task;
 use super::{TRANSACTION_STATE_TOPIC, requests};
 use crate::config::BrokerConfig;
-use crate::coordinator::{Asker, Store, partition_for};
+use crate::coordinator::{Asker, Store, is_valid_id, partition_for};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
@@ -97,7 +97,7 @@ pub struct TransactionCoordinator {
     /// That transactions are complete, which the log did not take.
     refused: Vec<(Name, LeaderEpoch, TransitMetadata)>,
     tickets: u64,
-    /// New ids that wait for a producer id, by ticket.
+    /// InitProducerId requests that wait for a producer id, by ticket.
     pub(super) unnamed: BTreeMap<u64, (Asker, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
@@ -173,9 +173,10 @@ impl TransactionCoordinator {
     /// The epoch in which it coordinates an id.
     ///
     /// # Errors
-    /// If it does not, or not yet.
+    /// If the transactional id is not valid, or this broker is not its coordinator, or is still loading it.
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
         match self.owned.get(&partition_for(id, self.partitions)) {
+            _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
             None => Err(KafkaError::NotCoordinator),
             Some(Owned { stage: Stage::Loading | Stage::Stuck, .. }) => {
                 Err(KafkaError::CoordinatorLoadInProgress)
@@ -245,7 +246,7 @@ impl TransactionCoordinator {
             (Err(error), Some(next)) => {
                 let fences = matches!(tells, Tells::Successor(_) | Tells::Nobody)
                     && next.state == TransactionState::PrepareAbort;
-                if fences {
+                if fences && self.era.rules.coordinators_abort.raises_before_writing(next.client_version) {
                     // Nobody was given that epoch: it is the next try's.
                     (known.now.producer, known.has_failed_fence) = (next.producer, true);
                 }

@@ -184,6 +184,8 @@ impl TransactionMetadata {
                 let last_epoch = if known.is_some() { epoch } else { NO_EPOCH };
                 Ok(TransitMetadata { producer: (new, 0), last_epoch, previous_id: Some(id), ..empty })
             }
+            // `prepareIncrementProducerEpoch` throws for an exhausted epoch, even if the request is only a retry.
+            _ if self.now.is_exhausted() => Err(KafkaError::UnknownServerError),
             _ => {
                 let (epoch, last_epoch) = match known {
                     None => (epoch + 1, NO_EPOCH),
@@ -283,7 +285,7 @@ impl TransactionMetadata {
         let has_own_epochs = bumps && by_producer;
         let rotated =
             has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
-        let repeats = has_own_epochs && (rotated || id == own_id && own_epoch == epoch + 1);
+        let repeats = has_own_epochs && (rotated || id == own_id && epoch.checked_add(1) == Some(own_epoch));
         if id != own_id && !rotated {
             return Err(KafkaError::InvalidProducerIdMapping);
         }
@@ -316,6 +318,8 @@ impl TransactionMetadata {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
             // Nobody was given that epoch.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
+            // The commit marker would need a higher epoch, and Kafka throws.
+            true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
             true => {
                 let next_id = match self.now.is_exhausted() {
                     true => Some(new_id().ok_or(KafkaError::CoordinatorLoadInProgress)?),
@@ -323,7 +327,7 @@ impl TransactionMetadata {
                 };
                 let client_version = next.client_version.max(2);
                 TransitMetadata {
-                    producer: (id, epoch + 1),
+                    producer: (id, epoch.saturating_add(1)),
                     last_epoch: epoch,
                     next_id,
                     client_version,

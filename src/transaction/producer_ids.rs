@@ -4,7 +4,11 @@
 //! A broker has a block of a thousand, which the control plane has given to nobody else. Who asks while none is left waits for
 //! the next block, or is told after `request.timeout.ms` that there is none (rule `missing-producer-ids`).
 //!
-//! Kafka claims its first block when a broker starts; here when somebody asks.
+//! EndTxn, and an abort by the coordinator, do not wait: they fail with COORDINATOR_LOAD_IN_PROGRESS while the broker requests a
+//! block, and succeed when they are retried (`RPCProducerIdManager.generateProducerId`).
+//!
+//! Left out: up to 2.8 a broker claims its first block when it starts, and from 3.0 on it requests the next block when 90 percent of
+//! the current one are used. Here a broker requests a block when it needs an id and has none.
 
 use crate::error::KafkaError;
 use crate::messages::init_producer_id::InitProducerIdResponse;
@@ -15,8 +19,8 @@ use std::ops::Range;
 /// Who wants an id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Wanted {
-    /// A producer without transactions: it is answered with the id, and epoch 0.
-    ByProducer(ReplyTo),
+    /// A producer without transactions: it is answered with the id, and this epoch.
+    ByProducer(ReplyTo, i16),
     /// The coordinator of transactions, by its ticket.
     ByCoordinator(u64),
 }
@@ -27,6 +31,8 @@ pub(crate) struct ProducerIds {
     free: Range<i64>,
     /// Who waits for an id.
     waiting: Vec<Wanted>,
+    /// Whether [`ProducerIds::take`] has found no id since the control plane last answered.
+    was_empty: bool,
     /// Since when the control plane has not answered that was asked for a block.
     asked: Option<Time>,
     /// When somebody asked, or the control plane answered, last.
@@ -51,8 +57,11 @@ impl ProducerIds {
         self.give(env);
     }
 
-    /// An id for whoever cannot wait; none if there is none left.
-    pub(crate) fn take(&mut self) -> Option<i64> {
+    /// An id for a request that cannot wait. If the block is used up it returns none, and the broker requests the next block.
+    pub(crate) fn take(&mut self, now: Time) -> Option<i64> {
+        if self.free.is_empty() {
+            (self.was_empty, self.looked_at) = (true, now);
+        }
         self.free.next()
     }
 
@@ -63,7 +72,7 @@ impl ProducerIds {
 
     /// Whether a new block is wanted: true once, until it has come.
     pub(crate) fn take_wish(&mut self) -> bool {
-        let wants = !self.waiting.is_empty() && self.asked.is_none();
+        let wants = (self.was_empty || !self.waiting.is_empty()) && self.asked.is_none();
         if wants {
             self.asked = Some(self.looked_at);
         }
@@ -84,17 +93,30 @@ impl ProducerIds {
             return;
         }
         self.asked = Some(env.now);
-        for wanted in std::mem::take(&mut self.waiting) {
-            self.answer(wanted, Err(error), env);
-        }
+        self.fail_waiting(error, env);
     }
 
     /// The control plane has given this broker a block, or could not.
     pub(crate) fn on_block(&mut self, block: Option<Range<i64>>, env: &mut Env<'_>) {
-        (self.asked, self.looked_at) = (None, env.now);
+        (self.asked, self.looked_at, self.was_empty) = (None, env.now, false);
         if let Some(block) = block {
             self.free = block;
             self.give(env);
+        }
+    }
+
+    /// The controller has answered AllocateProducerIds. After an error the waiting producers are told to retry, and their next
+    /// InitProducerId makes the broker ask again.
+    pub(crate) fn on_allocated(&mut self, block: Result<Range<i64>, KafkaError>, env: &mut Env<'_>) {
+        if block.is_err() {
+            self.fail_waiting(KafkaError::CoordinatorLoadInProgress, env);
+        }
+        self.on_block(block.ok(), env);
+    }
+
+    fn fail_waiting(&mut self, error: KafkaError, env: &mut Env<'_>) {
+        for wanted in std::mem::take(&mut self.waiting) {
+            self.answer(wanted, Err(error), env);
         }
     }
 
@@ -109,8 +131,8 @@ impl ProducerIds {
 
     fn answer(&mut self, wanted: Wanted, id: Result<i64, KafkaError>, env: &mut Env<'_>) {
         match wanted {
-            Wanted::ByProducer(reply_to) => {
-                env.reply(reply_to, InitProducerIdResponse { producer: id.map(|id| (id, 0)) }.into());
+            Wanted::ByProducer(reply_to, epoch) => {
+                env.reply(reply_to, InitProducerIdResponse { producer: id.map(|id| (id, epoch)) }.into());
             }
             Wanted::ByCoordinator(ticket) => self.for_coordinator.push((ticket, id)),
         }

@@ -8,7 +8,7 @@
 //! | AddPartitionsToTxn, to verify       | 4               | 5     | INVALID_TXN_STATE became TRANSACTION_ABORTABLE (KIP-890)   |
 
 use super::coordinator::{Name, Tells, TransactionCoordinator};
-use super::metadata::{Ended, Ending, TransactionMetadata, TransitMetadata};
+use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
 use crate::coordinator::Asker;
@@ -58,7 +58,7 @@ impl TransactionCoordinator {
         let id = request.transactional_id.clone().unwrap_or_default();
         let longest = self.config.transactions.max_timeout;
         let accepted = match self.epoch_for(&id) {
-            _ if id.is_empty() => Err(KafkaError::InvalidRequest),
+            Err(KafkaError::InvalidRequest) => Err(KafkaError::InvalidRequest),
             _ if request.timeout == Micros::ZERO || request.timeout > longest => {
                 Err(KafkaError::InvalidTransactionTimeout)
             }
@@ -67,15 +67,15 @@ impl TransactionCoordinator {
         if let Err(error) = accepted {
             return answer_init(asker, Err(error), env);
         }
-        if self.ids.contains_key(&id) {
-            return self.init(asker, &request, ids, env);
+        if self.ids.contains_key(&id) && self.init(asker, &request, None, ids, env) {
+            return;
         }
         let ticket = self.ticket();
         self.unnamed.insert(ticket, (asker, request));
         ids.on_request(Wanted::ByCoordinator(ticket), self.config.request_timeout, env);
     }
 
-    /// A new id has its producer id, or there is none.
+    /// The producer id that an InitProducerId has waited for is there, or could not be allocated.
     pub(crate) fn on_producer_id(
         &mut self,
         ticket: u64,
@@ -90,48 +90,78 @@ impl TransactionCoordinator {
             Ok(given) => {
                 let new = || TransactionMetadata::new(given, request.timeout, env.wall);
                 self.ids.entry(id).or_insert_with(new);
-                self.init(asker, &request, ids, env);
+                self.init(asker, &request, Some(given), ids, env);
             }
         }
     }
 
+    /// Handles InitProducerId for a known transactional id. Returns false, and does nothing, if the epochs are exhausted and there
+    /// is no `new_id`.
     fn init(
         &mut self,
         asker: Asker,
         request: &InitProducerIdRequest,
+        new_id: Option<i64>,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
-    ) {
+    ) -> bool {
         let id = request.transactional_id.clone().unwrap_or_default();
-        let Some(known) = self.ids.get(&id) else { return };
-        let next = known.init(request.producer, request.timeout, env.wall, || ids.take());
+        let Some(known) = self.ids.get(&id) else { return false };
+        let mut next = known.init(request.producer, request.timeout, env.wall, || new_id);
+        if let (Ok(next), NO_EPOCH) = (&mut next, known.now.producer.1) {
+            next.producer.1 = self.config.transactions.first_producer_epoch;
+        }
         match (next, self.epoch_for(&id)) {
+            (Err(KafkaError::CoordinatorLoadInProgress), _) => return false,
             (Err(error), _) | (_, Err(error)) => answer_init(asker, Err(error), env),
             (Ok(next), _) if next.state == TransactionState::PrepareEpochFence => {
                 env.note(|| Note::Transaction(id.clone(), TransactionNote::TakenOver));
-                self.abort(&id, true, Tells::Successor(asker), env);
+                if let Err(error) = self.abort(&id, true, Tells::Successor(asker), ids, env) {
+                    answer_init(asker, Err(error), env);
+                }
             }
             (Ok(next), Ok(epoch)) => self.store(&id, epoch, next, Tells::Init(asker)),
         }
+        true
     }
 
     /// Aborts an open transaction without being asked by its producer, who is fenced or not.
-    pub(super) fn abort(&mut self, id: &Name, fences: bool, tells: Tells, env: &mut Env<'_>) {
-        let (Some(known), Ok(epoch)) = (self.ids.get(id), self.epoch_for(id)) else { return };
+    ///
+    /// # Errors
+    /// If the producer epoch cannot be raised, or a new producer id is needed and the broker has none yet.
+    pub(super) fn abort(
+        &mut self,
+        id: &Name,
+        fences: bool,
+        tells: Tells,
+        ids: &mut ProducerIds,
+        env: &mut Env<'_>,
+    ) -> Result<(), KafkaError> {
+        let epoch = self.epoch_for(id)?;
+        let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
         let rule = self.era.rules.failed_fence;
         let mut producer = known.now.producer;
         // No client asks, so the level of the cluster counts.
         let version = self.transaction_version;
+        let mut next_id = None;
         if fences {
+            let last_epoch = self.era.rules.last_epoch;
+            if !env.decide(last_epoch, |rule| rule.can_abort(producer.1)) {
+                return Err(KafkaError::UnknownServerError);
+            }
+            if env.decide(last_epoch, |rule| rule.rotates_id(known.now.is_exhausted(), version)) {
+                next_id = Some(ids.take(env.now).ok_or(KafkaError::CoordinatorLoadInProgress)?);
+            }
             producer = known.fence(|epoch, failed| rule.next(epoch, failed));
             producer.1 =
                 env.decide(self.era.rules.coordinators_abort, |rule| rule.epoch(producer.1, version));
         }
         let ending = Ending { producer, committed: false, by_producer: false, bumps: false };
-        if let Ok(Ended::Prepare(next)) = known.end(ending, env.wall, || None) {
+        if let Ended::Prepare(next) = known.end(ending, env.wall, || None)? {
             let client_version = if version >= 2 { version } else { 0 };
-            self.store(id, epoch, TransitMetadata { client_version, ..next }, tells);
+            self.store(id, epoch, TransitMetadata { client_version, next_id, ..next }, tells);
         }
+        Ok(())
     }
 
     /// Partitions are to join a transaction, or it is asked whether they are in it.
@@ -244,7 +274,12 @@ impl TransactionCoordinator {
         let ending = Ending { producer: *producer, committed: *committed, by_producer: true, bumps };
         let ended = self.epoch_for(id).and_then(|epoch| {
             let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
-            Ok((epoch, known.end(ending, env.wall, || ids.take())?))
+            let ended = known.end(ending, env.wall, || ids.take(env.now))?;
+            let raises = bumps && matches!(ended, Ended::Prepare(_));
+            match raises && !env.decide(self.era.rules.last_epoch, |rule| rule.can_abort(producer.1)) {
+                true => Err(KafkaError::UnknownServerError),
+                false => Ok((epoch, ended)),
+            }
         });
         match ended {
             Ok((epoch, Ended::Prepare(next))) => self.store(id, epoch, next, Tells::End(asker)),

@@ -3,6 +3,7 @@
 //! Both are looked for every so often, and not when their time is over: a transaction of a minute may last nearly two.
 
 use super::coordinator::{Name, Tells, TransactionCoordinator};
+use super::producer_ids::ProducerIds;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
@@ -33,13 +34,19 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Time has passed.
+    /// Runs the periodic tasks of a coordinator that has no source of producer ids. A timed-out transaction whose abort needs a new
+    /// producer id stays open.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
+        self.run_tasks(&mut ProducerIds::default(), env);
+    }
+
+    /// Runs the periodic tasks that are due.
+    pub(crate) fn run_tasks(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         while let Some(task) = self.timers.pop_due(env.now) {
             match task {
                 // Its broker has done that before.
                 Task::Load => {}
-                Task::AbortTimedOut => self.abort_timed_out(env),
+                Task::AbortTimedOut => self.abort_timed_out(ids, env),
                 Task::RemoveExpired => self.remove_expired(env),
                 Task::WriteAgain => self.write_again(),
             }
@@ -49,13 +56,14 @@ impl TransactionCoordinator {
         }
     }
 
-    fn abort_timed_out(&mut self, env: &mut Env<'_>) {
+    fn abort_timed_out(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         let late = self.ids.iter().filter(|(_, known)| known.is_timed_out(env.wall));
         let late: Vec<Name> = late.map(|(id, _)| id.clone()).collect();
         for id in late {
             env.note(|| Note::Transaction(id.clone(), TransactionNote::TimedOut));
             let fences = env.decide(self.era.rules.timed_out_transaction, |rule| rule.fences());
-            self.abort(&id, fences, Tells::Nobody, env);
+            // If the abort fails, the transaction is found again in the next interval.
+            let _ = self.abort(&id, fences, Tells::Nobody, ids, env);
         }
     }
 

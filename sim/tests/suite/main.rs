@@ -49,6 +49,7 @@ mod probe;
 mod reference;
 mod reference_pages;
 mod replica_placement;
+mod request_checks;
 mod rules_decide;
 mod shrink;
 mod slow_link;

@@ -24,7 +24,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-enum Process {
+pub(super) enum Process {
     Broker(Box<Broker>),
     Controller(Box<ControllerServer>),
 }
@@ -46,8 +46,8 @@ impl Node for Process {
 }
 
 /// Brokers 1 to 3 are nodes 1 to 3, controllers 101 to 103 nodes 4 to 6.
-struct Cluster {
-    network: Network<Process>,
+pub(super) struct Cluster {
+    pub network: Network<Process>,
     quorum: Arc<QuorumConfig>,
 }
 
@@ -55,12 +55,12 @@ const CONTROLLERS: std::ops::RangeInclusive<usize> = 4..=6;
 const RELEASES: [&str; 6] = ["3.3", "3.6", "3.7", "3.9", "4.0", "4.1"];
 
 impl Cluster {
-    fn new(release: &str) -> Cluster {
+    pub fn new(release: &str) -> Cluster {
         Cluster::formatted(release, None)
     }
 
     /// With this `metadata.version`, if not with that of the release.
-    fn formatted(release: &str, level: Option<i16>) -> Cluster {
+    pub fn formatted(release: &str, level: Option<i16>) -> Cluster {
         let voter = |node: usize| Voter::fixed(BrokerId(97 + node as i32), NodeId(node as u16));
         let mut quorum = QuorumConfig::new(CONTROLLERS.map(voter).collect());
         quorum.features.extend(level.map(|level| ("metadata.version".into(), level)));
@@ -107,7 +107,7 @@ impl Cluster {
         self.network.start(node, process);
     }
 
-    fn broker(&self, node: usize) -> &Broker {
+    pub fn broker(&self, node: usize) -> &Broker {
         match &self.network.nodes[node] {
             Some(Process::Broker(broker)) => broker,
             _ => panic!("broker {node} does not run"),
@@ -115,7 +115,7 @@ impl Cluster {
     }
 
     /// The node whose controller is active.
-    fn controller(&self) -> Option<usize> {
+    pub fn controller(&self) -> Option<usize> {
         (1..self.network.nodes.len()).find(|node| match &self.network.nodes[*node] {
             Some(Process::Controller(server)) => server.controller().active_epoch().is_some(),
             Some(Process::Broker(broker)) => {
@@ -132,7 +132,7 @@ impl Cluster {
         self.network.replies.pop()
     }
 
-    fn create_topic(&mut self, topic: &str, replicas: &[i32]) {
+    pub fn create_topic(&mut self, topic: &str, replicas: &[i32]) {
         let replicas = replicas.iter().map(|id| BrokerId(*id)).collect();
         let held = ReplicaAssignment { replicas, ..ReplicaAssignment::default() };
         let placement = Placement::Assigned(BTreeMap::from([(0, held)]));

@@ -1,7 +1,7 @@
 //! An operator deletes the records below an offset (KIP-107; `ReplicaManager.deleteRecords`, `Partition.deleteRecordsOnLeader`,
 //! `DelayedDeleteRecords`).
 //!
-//! 1. The leader looks at each partition, and refuses: not its own; an offset below zero or above the high watermark;
+//! 1. The leader looks at each partition, and refuses: an internal topic; not its own; an offset below zero or above the high watermark;
 //!    a topic whose records are not to be deleted (rule `deletion-policy` says when that is looked at).
 //! 2. It raises its log start offset, and with it the beginning of its leader epoch cache. -1 is the high watermark.
 //! 3. The *low watermark* is the smallest log start offset of the live replicas. A follower is told its leader's log start
@@ -10,10 +10,11 @@
 //!    time is up: REQUEST_TIMED_OUT, though the leader has deleted already.
 //!
 //! As in Kafka, nobody looks again when a follower dies and so is waited for no more, nor when leadership is lost: then
-//! time runs out. Left out: internal topics; the answer of another replica of the same broker (KIP-113).
+//! time runs out. Left out: the answer of another replica of the same broker (KIP-113).
 
 use crate::broker::purgatory::Delayed;
 use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::coordinator::is_internal;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::log::partition_log::LogError;
@@ -95,6 +96,9 @@ impl ReplicaManager {
     ) -> Result<Offset, KafkaError> {
         if !self.metadata.contains(tp) {
             return Err(KafkaError::UnknownTopicOrPartition);
+        }
+        if is_internal(tp.topic.name()) {
+            return Err(KafkaError::InvalidTopic);
         }
         let rule = self.era.rules.deletion_policy;
         let partition = self.hosted(tp)?;

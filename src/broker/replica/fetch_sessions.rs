@@ -2,7 +2,7 @@
 //! (`FetchManager`, `FetchSessionCache`, KIP-227).
 //!
 //! 1. A request that names all its partitions ends the session that it came from, and begins one when it is answered, if
-//!    there is room (`max.incremental.fetch.session.cache.slots`).
+//!    there is room (`max.incremental.fetch.session.cache.slots`) and its epoch is not -1.
 //! 2. A request of a session says what is new, what has changed and what is to be forgotten. The session then reads all
 //!    that it knows. A request out of turn is refused, and so is one of an unknown session: all are after a restart.
 //! 3. An answer leaves out what has no records, no error, and the same high watermark and log start as last time.
@@ -31,6 +31,9 @@ use std::sync::Arc;
 
 /// `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`.
 const IDLE: Micros = Micros::from_millis(120_000);
+
+/// An upper bound on the number of partitions of one topic in a simulated cluster.
+const MAX_PARTITIONS: i32 = 1 << 20;
 
 /// The sessions of a broker.
 ///
@@ -136,7 +139,10 @@ impl FetchSessions {
             let context = match request.session {
                 Some(metadata) => {
                     self.end(metadata.session);
-                    FetchContext::Full
+                    match metadata.epoch {
+                        FetchMetadata::FINAL_EPOCH => FetchContext::Sessionless,
+                        _ => FetchContext::Full,
+                    }
                 }
                 None => FetchContext::Sessionless,
             };
@@ -156,7 +162,7 @@ impl FetchSessions {
                     None => {
                         let heard = session.requests;
                         session.partitions.push(CachedPartition { heard, ..CachedPartition::new(asked) });
-                        self.readers.get_or_insert_with(asked.partition, Vec::new).push(metadata.session);
+                        enter(&mut self.readers, asked.partition, metadata.session);
                     }
                 }
             }
@@ -206,8 +212,7 @@ impl FetchSessions {
                 let partitions: Vec<CachedPartition> = partitions.collect();
                 answer.session = self.new_id(env.entropy);
                 for known in &partitions {
-                    let readers = self.readers.get_or_insert_with(known.asked.partition, Vec::new);
-                    readers.push(answer.session);
+                    enter(&mut self.readers, known.asked.partition, answer.session);
                 }
                 let session = FetchSession {
                     is_privileged,
@@ -434,6 +439,14 @@ impl CachedPartition {
             || fetched.error.is_some()
             || fetched.preferred_replica.is_some()
             || fetched.diverging_epoch.is_some()
+    }
+}
+
+/// Records that a session reads a partition. The map allocates a slot for every number up to the highest, so a number that no
+/// partition can have is left out. Such a partition is always answered with an error, and is therefore never settled.
+fn enter(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
+    if (0..MAX_PARTITIONS).contains(&partition.partition) {
+        readers.get_or_insert_with(partition, Vec::new).push(session);
     }
 }
 

@@ -14,6 +14,7 @@ use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, Lis
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::time::Timestamp;
+use std::collections::BTreeSet;
 
 /// The first version whose answer carries the offset's leader epoch (KIP-320).
 const CARRIES_EPOCH: i16 = 4;
@@ -49,8 +50,14 @@ impl ReplicaManager {
         let replica = request.replica;
         let committed_only = request.isolation == IsolationLevel::ReadCommitted;
         let mut partitions = Vec::with_capacity(request.partitions.len());
+        let mut seen = BTreeSet::new();
+        let named = request.partitions.iter().map(|(tp, ..)| *tp);
+        let duplicates: BTreeSet<TopicPartition> = named.filter(|tp| !seen.insert(*tp)).collect();
         for (tp, query, epoch) in request.partitions {
-            let listed = self.list_offset(tp, query, epoch, (replica, committed_only), version, env);
+            let listed = match duplicates.contains(&tp) {
+                true => Err(KafkaError::InvalidRequest),
+                false => self.list_offset(tp, query, epoch, (replica, committed_only), version, env),
+            };
             if let Err(error) = listed {
                 let note = ReplicaNote::ReadRefused { from, replica, offset: Offset::NONE, error };
                 env.note(|| Note::Replica(tp, note));

@@ -12,7 +12,7 @@
 //!
 //! Coordinators of this broker append likewise, as with `acks=all`, and are told instead of answered.
 //!
-//! Left out: record errors (KIP-467), internal topics, conversion of old formats.
+//! Left out: record errors (KIP-467), conversion of old formats.
 
 use crate::broker::partition::Partition;
 use crate::broker::purgatory::Delayed;
@@ -116,7 +116,8 @@ impl ReplicaManager {
         }
     }
 
-    /// The same of records whose transaction was asked about: some partitions are refused for that.
+    /// Like [`ReplicaManager::on_produce`], for a request of which some partitions have failed a check or the verification of
+    /// their transaction.
     pub(in crate::broker) fn on_produce_verified(
         &mut self,
         reply_to: ReplyTo,
@@ -130,6 +131,16 @@ impl ReplicaManager {
             self.produce(reply_to, from, version, request, refused, env);
             self.settle(env);
         }
+    }
+
+    /// Checks that the metadata cache contains a partition that a Produce or Fetch names. With ZooKeeper a broker can lead a
+    /// partition before UpdateMetadata has added it to the cache, and after UpdateMetadata has removed it.
+    #[inline]
+    pub(in crate::broker) fn check_exists(&self, tp: TopicPartition) -> Result<(), KafkaError> {
+        let has_topic = || self.metadata.partitions_of(tp.topic).is_some();
+        let exists =
+            self.metadata.contains(tp) || self.era.rules.not_hosted.checks_only_topic() && has_topic();
+        if exists { Ok(()) } else { Err(KafkaError::UnknownTopicOrPartition) }
     }
 
     /// What became of appends of somebody in this broker since this was asked last.
@@ -233,8 +244,7 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> Appended {
         let rules = &self.era.rules;
-        let accepted = self.hosted(tp).and_then(|hosted| {
-            refused.map_or(Ok(()), Err)?;
+        let accepted = refused.map_or_else(|| self.hosted(tp), Err).and_then(|hosted| {
             Self::refuse_produce(hosted, rules, acks)?;
             match Self::refuse_keyless(hosted, &records) {
                 true => Err(rules.compacted_topic.refusal(version)),

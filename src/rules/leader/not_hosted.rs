@@ -21,6 +21,11 @@ impl NotHosted {
             NotHosted::NotLeader | NotHosted::Unknown => KafkaError::UnknownTopicOrPartition,
         }
     }
+
+    /// Whether Produce and Fetch pass the check against the metadata cache if the cache has the topic but not the partition.
+    pub(crate) fn checks_only_topic(self) -> bool {
+        self == NotHosted::Unknown
+    }
 }
 
 #[cfg(test)]

@@ -27,6 +27,11 @@ impl CoordinatorsAbort {
             fenced
         }
     }
+
+    /// Whether the coordinator keeps the raised epoch in memory although it could not write the abort to its log.
+    pub(crate) fn raises_before_writing(self, transaction_version: i16) -> bool {
+        self == CoordinatorsAbort::TwoEpochs || transaction_version < 2
+    }
 }
 
 #[cfg(test)]
@@ -38,5 +43,8 @@ mod tests {
         let epochs = |rule: CoordinatorsAbort| [0, 1, 2].map(|version| rule.epoch(4, version));
         assert_eq!(epochs(CoordinatorsAbort::OneEpoch), [4, 4, 4]);
         assert_eq!(epochs(CoordinatorsAbort::TwoEpochs), [4, 4, 5]);
+        let raises = |rule: CoordinatorsAbort| [1, 2].map(|version| rule.raises_before_writing(version));
+        assert_eq!(raises(CoordinatorsAbort::OneEpoch), [true, false]);
+        assert_eq!(raises(CoordinatorsAbort::TwoEpochs), [true, true]);
     }
 }

@@ -18,7 +18,7 @@ rule! {
 impl FailedFence {
     /// The epoch of the next try, where the last one is `epoch` and has `failed` or not.
     pub fn next(self, epoch: i16, failed: bool) -> i16 {
-        if failed && self == FailedFence::OneEpoch { epoch } else { epoch + 1 }
+        if failed && self == FailedFence::OneEpoch { epoch } else { epoch.saturating_add(1) }
     }
 }
 

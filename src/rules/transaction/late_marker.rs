@@ -24,7 +24,9 @@ impl LateMarker {
     /// Whether a marker of `epoch` is refused, where the producer has a transaction `open` in that epoch. `version`: the
     /// `transaction.version` of the marker's transaction.
     pub fn refuses(self, version: i16, epoch: i16, open: Option<i16>) -> bool {
-        self == LateMarker::Refused && version >= 2 && open.is_some_and(|open| epoch <= open)
+        // The largest epoch cannot be raised, so a marker with that epoch is never taken for a late one.
+        let is_late = |open: i16| epoch <= open && epoch < i16::MAX;
+        self == LateMarker::Refused && version >= 2 && open.is_some_and(is_late)
     }
 }
 
@@ -39,6 +41,7 @@ mod tests {
             (2, 3, Some(3), true),
             (2, 4, Some(3), false),
             (2, 3, None, false),
+            (2, i16::MAX, Some(i16::MAX), false),
             (1, 3, Some(3), false),
             (0, 3, Some(3), false),
         ] {

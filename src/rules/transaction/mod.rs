@@ -6,6 +6,7 @@ pub mod earlier_start;
 pub mod ended_meanwhile;
 pub mod failed_expiry;
 pub mod failed_fence;
+pub mod last_epoch;
 pub mod late_marker;
 pub mod lost_verification;
 pub mod marker_answer;

@@ -232,6 +232,7 @@ const CHAPTERS: &[Chapter] = &[
             "all-or-nothing",
             "done-but-not-yet",
             "clock-decides",
+            "last-epoch",
             "closed-in-the-middle",
             "coordinator-dies",
             "failed-and-committed",

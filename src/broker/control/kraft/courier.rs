@@ -86,7 +86,9 @@ impl<T> Courier<T> {
         self.is_connecting = readiness == Readiness::Waiting;
         match readiness {
             Readiness::Ready => {
-                let version = network.version(route, next.request.api()).expect("a controller knows it");
+                // A controller of a release without this API answers UNSUPPORTED_VERSION. In Kafka it refuses the Envelope of
+                // a forwarded request; the client then reconnects, misses the API in ApiVersions, and fails with that error.
+                let version = network.version(route, next.request.api()).unwrap_or(0);
                 let request = next.request.clone();
                 self.in_flight = Some(match next.timeout {
                     None => network.send(route, version, request, true, env),

@@ -49,9 +49,13 @@ impl ZooKeeperControl {
         reply_to: ReplyTo,
         env: &mut Env<'_>,
     ) {
-        if self.controller.active_epoch().is_none() {
-            let block = Err(KafkaError::NotController);
-            return env.reply(reply_to, AllocateProducerIdsResponse { block }.into());
+        let refusal = match self.controller.registered_epoch(request.broker) {
+            _ if self.controller.active_epoch().is_none() => Some(KafkaError::NotController),
+            None => Some(KafkaError::BrokerIdNotRegistered),
+            Some(epoch) => (epoch != request.epoch).then_some(KafkaError::StaleBrokerEpoch),
+        };
+        if let Some(error) = refusal {
+            return env.reply(reply_to, AllocateProducerIdsResponse { block: Err(error) }.into());
         }
         self.claimants.push_back((request.broker, reply_to));
         self.claim_for_next(env);

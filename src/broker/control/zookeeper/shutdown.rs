@@ -186,7 +186,7 @@ impl ZooKeeperControl {
             Some(Heard::Altered(response)) => {
                 data.replicas.on_alter_partition_answer(Ok(response), env);
             }
-            Some(Heard::ProducerIds(answer)) => data.producer_ids.on_block(answer.block.ok(), env),
+            Some(Heard::ProducerIds(answer)) => data.producer_ids.on_allocated(answer.block, env),
             Some(Heard::ShutDown(answer)) => self.on_shutdown_answer(answer, data, env),
             None => {}
         }

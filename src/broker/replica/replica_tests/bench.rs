@@ -13,7 +13,9 @@ use crate::log::batch::RecordBatch;
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
 use crate::messages::fetch::{FetchPartition, FetchRequest, FetchedPartition};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
+use crate::messages::metadata::MetadataRequest;
 use crate::messages::produce::{Acks, ProduceRequest};
+use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::messages::zookeeper::{
     Op, OpResult, SessionId, Stat, ZkError, ZooKeeperAnswer, ZooKeeperRequest, ZooKeeperResponse,
 };
@@ -109,9 +111,25 @@ impl Bench {
         }
     }
 
+    /// Adds a partition to the metadata cache, and leaves the live brokers as they are.
+    fn add_to_metadata(&mut self, state: &LeaderAndIsrPartition) {
+        let request = MetadataRequest { topics: Some(Vec::new()) };
+        let known = self.manager.metadata.answer(&request, 0, BrokerId(1), &self.era.rules);
+        self.manager.metadata.update(UpdateMetadataRequest {
+            controller: BrokerId(1),
+            controller_epoch: ControllerEpoch(1),
+            broker_epoch: None,
+            partitions: vec![state.clone()],
+            topic_ids: Vec::new(),
+            live_brokers: known.brokers,
+            racks: known.racks,
+        });
+    }
+
     /// The controller makes broker 1 leader of a partition on brokers 1, 2, 3.
     pub fn lead(&mut self, tp: TopicPartition, epoch: i32, isr: &[i32]) {
         let state = self.state(tp, 1, epoch, isr);
+        self.add_to_metadata(&state);
         let mut env = self.test.env();
         self.manager.make_leader(&state, &self.topic, &mut env).unwrap();
         self.submit();
@@ -120,6 +138,7 @@ impl Bench {
     /// The controller makes broker 1 a follower.
     pub fn follow(&mut self, tp: TopicPartition, leader: i32, epoch: i32) {
         let state = self.state(tp, leader, epoch, &[leader]);
+        self.add_to_metadata(&state);
         let mut env = self.test.env();
         self.manager.make_follower(&state, &self.topic, &mut env).unwrap();
         self.submit();

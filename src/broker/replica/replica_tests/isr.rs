@@ -371,6 +371,8 @@ fn a_replica_that_the_controller_never_named_loses_its_high_watermark() {
 fn a_deleted_replica_answers_nobody_and_its_files_go() {
     let (mut broker, produce) = waiting("2.4.1");
     let fetch = broker.fetch(-1, t(0), 0);
+    // UpdateMetadata removes a deleted topic from the cache before StopReplica arrives.
+    broker.manager.metadata = Default::default();
     broker.manager.stop_replica(t(0), true, &mut broker.test.env());
     assert_eq!(broker.produced(produce), Some(Err(KafkaError::UnknownTopicOrPartition)));
     let fetched = broker.fetched(fetch).expect("nothing to wait for");

@@ -1,0 +1,512 @@
+//! For every API, the requests that Kafka's handler refuses before it changes anything, and the error of each (`KafkaApis`,
+//! `ControllerApis`, and the validation at the entry of the replica manager, the coordinators and the controllers).
+//!
+//! The table is a `match` over [`ApiKey`], so a new API does not compile until it has a row. Every case runs against clusters with
+//! ZooKeeper and with KRaft. Each cluster has the topics `t`, `a.b` and the two internal topics, with one partition each. Broker 1 leads
+//! them all, broker 2 follows, and broker 3 has no replica.
+//!
+//! Not in the table: authorization, quotas and policies; fields that Trial's requests do not have; and refusals that depend on the
+//! members of a group, which `group::tests` covers.
+
+use super::requests::*;
+use super::{Cluster, kraft, tp};
+use crate::era::Era;
+use crate::error::KafkaError;
+use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, ProducerIdAndEpoch, Topic, TopicPartition};
+use crate::log::records::{CONTROL, TRANSACTIONAL};
+use crate::messages::*;
+use crate::node::Node;
+use crate::testing::network::Network;
+use crate::time::Micros;
+use crate::zookeeper::znode::{ZnodeData, broker_path};
+use KafkaError::*;
+use To::*;
+use std::collections::BTreeSet;
+
+const TOPICS: [&str; 4] = ["t", "a.b", "__consumer_offsets", "__transaction_state"];
+
+/// The receiver of a request. A case is skipped in a cluster that has no such node.
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum To {
+    /// Broker 1: the leader of all partitions, and the coordinator of all groups and transactions.
+    Leader,
+    /// Broker 2.
+    Follower,
+    /// Broker 3.
+    NoReplica,
+    /// Broker 2 of a cluster with ZooKeeper.
+    ZkBroker,
+    /// The controller of a cluster with ZooKeeper.
+    ZkController,
+    /// The active KRaft controller.
+    Quorum,
+    /// The active controller of either kind.
+    Controller,
+    /// A node that could be the controller, and is not.
+    Standby,
+    /// A KRaft controller that is not active.
+    Voter,
+}
+
+/// Values that differ between clusters.
+struct Facts {
+    era: Era,
+    /// The producer of the transactional id `known`. Its transaction contains the partition of `__consumer_offsets`.
+    producer: ProducerIdAndEpoch,
+    /// The broker epoch of broker 1.
+    broker_epoch: BrokerEpoch,
+    quorum_epoch: LeaderEpoch,
+}
+
+/// What is wrong with a request, its receiver, the request, and the error that Kafka answers.
+type Case = (&'static str, To, Request, KafkaError);
+
+#[rustfmt::skip]
+fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
+    let Facts { producer, broker_epoch, quorum_epoch, .. } = *facts;
+    let (t, new) = (tp("t-0"), (0, 0));
+    let numbered = |partition| TopicPartition { partition, ..t };
+    let (other_id, other_epoch) = ((producer.0 + 1, producer.1), (producer.0, producer.1 + 5));
+    let assignment = |what, request| (what, Quorum, request, InvalidReplicaAssignment);
+    match api {
+        ApiKey::Produce => vec![
+            ("unknown topic", Leader, produce_to("none-0", |_| ()), UnknownTopicOrPartition),
+            ("unknown partition", Leader, produce_to("t-1", |_| ()), UnknownTopicOrPartition),
+            ("offsets topic", Leader, produce_to("__consumer_offsets-0", |_| ()), InvalidTopic),
+            ("transaction topic", Follower, produce_to("__transaction_state-0", |_| ()), InvalidTopic),
+            ("follower", Follower, produce_to("t-0", |_| ()), NotLeaderOrFollower),
+            ("no replica", NoReplica, produce_to("t-0", |_| ()), NotLeaderOrFollower),
+            ("control batch", Leader, produce_to("t-0", |it| it.attributes |= CONTROL), InvalidRecord),
+            ("no sequence", Leader, produce_to("t-0", |it| it.producer_id = 5), InvalidRecord),
+            ("unknown codec", Leader, produce_to("t-0", |it| it.attributes |= 5), UnknownServerError),
+            // Kafka: TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+            ("no transactional id", Leader, produce_to("t-0", |it| it.attributes |= TRANSACTIONAL), InvalidRequest),
+        ],
+        ApiKey::Fetch => vec![
+            ("unknown topic", Leader, fetch_from(tp("none-0"), 0, None, new), UnknownTopicOrPartition),
+            ("negative partition", Leader, fetch_from(numbered(-1), 0, None, new), UnknownTopicOrPartition),
+            ("huge partition", Leader, fetch_from(numbered(i32::MAX), 0, None, new), UnknownTopicOrPartition),
+            ("no replica", NoReplica, fetch_from(t, 0, None, new), NotLeaderOrFollower),
+            ("newer epoch", Leader, fetch_from(t, 0, Some(9), new), UnknownLeaderEpoch),
+            ("offset, without a session", Leader, fetch_from(t, 99, None, (0, -1)), OffsetOutOfRange),
+            ("unknown session", Leader, fetch_from(t, 0, None, (-5, 1)), FetchSessionIdNotFound),
+            ("metadata log, older epoch", Quorum, fetch_from(tp("__cluster_metadata-0"), 0, Some(0), new), FencedLeaderEpoch),
+        ],
+        ApiKey::ListOffsets => vec![
+            ("unknown partition", Leader, list_offsets_of(&["t-1"], None), UnknownTopicOrPartition),
+            ("partition twice", Leader, list_offsets_of(&["t-0", "t-0"], None), InvalidRequest),
+            ("follower", Follower, list_offsets_of(&["t-0"], None), NotLeaderOrFollower),
+            ("newer epoch", Leader, list_offsets_of(&["t-0"], Some(9)), UnknownLeaderEpoch),
+        ],
+        ApiKey::Metadata => {
+            let request = metadata::MetadataRequest { topics: Some(vec![Topic::new("none")]) };
+            vec![("unknown topic", Leader, request.into(), UnknownTopicOrPartition)]
+        }
+        ApiKey::LeaderAndIsr | ApiKey::StopReplica | ApiKey::UpdateMetadata => vec![
+            ("older controller", ZkBroker, control(api, 0, None), StaleControllerEpoch),
+            ("older broker epoch", ZkBroker, control(api, 1, Some(0)), StaleBrokerEpoch),
+        ],
+        ApiKey::ControlledShutdown => vec![
+            ("not the controller", Standby, of_broker(api, 1), StaleControllerEpoch),
+            ("older broker epoch", ZkController, of_broker(api, 1), StaleBrokerEpoch),
+            // Kafka throws when it looks up the broker's epoch, before it would answer BROKER_NOT_AVAILABLE.
+            ("unknown broker", ZkController, of_broker(api, 9), UnknownServerError),
+        ],
+        // Both kinds of commit have the same checks, except for the empty group id.
+        ApiKey::OffsetCommit | ApiKey::TxnOffsetCommit => {
+            let by = (api == ApiKey::TxnOffsetCommit).then_some(producer);
+            let (simple, long) = (("g", -1, ""), "g".repeat(40_000));
+            let mut cases = vec![
+                ("unknown topic", Leader, commit(by, simple, "none-0", 0), UnknownTopicOrPartition),
+                ("unknown partition", Follower, commit(by, simple, "t-1", 0), UnknownTopicOrPartition),
+                ("not the coordinator", Follower, commit(by, simple, "t-0", 0), NotCoordinator),
+                ("metadata size", Leader, commit(by, simple, "t-0", 4097), OffsetMetadataTooLarge),
+                ("unknown member", Leader, commit(by, ("g", 1, "member"), "t-0", 0), UnknownMemberId),
+                ("group id too long", Leader, commit(by, (&long, -1, ""), "t-0", 0), InvalidGroupId),
+            ];
+            // Kafka answers GROUP_ID_NOT_FOUND to OffsetCommit version 9 and later, from 4.0 on.
+            let of_unknown = if by.is_some() && facts.era.has_zookeeper() { UnknownMemberId } else { IllegalGeneration };
+            cases.push(("unknown group", Leader, commit(by, ("none", 1, "member"), "t-0", 0), of_unknown));
+            cases.extend(by.map(|_| ("empty group id", Leader, commit(by, ("", -1, ""), "t-0", 0), InvalidGroupId)));
+            cases
+        }
+        ApiKey::OffsetFetch => {
+            let request = offset_fetch::OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false };
+            vec![("not the coordinator", Follower, request.into(), NotCoordinator)]
+        }
+        // Its refusal needs a cluster without the internal topics: see `run_in_an_empty_cluster`.
+        ApiKey::FindCoordinator => {
+            let request = find_coordinator::FindCoordinatorRequest::of_group(&"g".into());
+            vec![("no offsets topic", Leader, request.into(), CoordinatorNotAvailable)]
+        }
+        ApiKey::JoinGroup => vec![
+            ("empty group id", Leader, join(|it| it.group = "".into()), InvalidGroupId),
+            ("not the coordinator", Follower, join(|_| ()), NotCoordinator),
+            ("session timeout", Leader, join(|it| it.session_timeout = Micros(1000)), InvalidSessionTimeout),
+            ("unknown member", Leader, join(|it| it.member = "member".into()), UnknownMemberId),
+            ("no protocol", Leader, join(|it| it.protocols.clear()), InconsistentGroupProtocol),
+            ("member id too long", Leader, join(|it| it.client = "c".repeat(32_760).into()), UnknownServerError),
+            ("no member id", Leader, join(|_| ()), MemberIdRequired),
+        ],
+        ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::SyncGroup => vec![
+            ("empty group id", Leader, of_member(api, ""), InvalidGroupId),
+            ("not the coordinator", Follower, of_member(api, "g"), NotCoordinator),
+            ("unknown member", Leader, of_member(api, "g"), UnknownMemberId),
+        ],
+        ApiKey::CreateTopics => vec![
+            ("not the controller", Voter, create("n", counted(1, 1), &[]), NotController),
+            ("metadata log", Quorum, create("__cluster_metadata", counted(1, 1), &[]), InvalidRequest),
+            ("illegal name", Quorum, create("a b", counted(1, 1), &[]), InvalidTopic),
+            ("colliding name", Quorum, create("a_b", counted(1, 1), &[]), InvalidTopic),
+            ("existing name", Quorum, create("t", counted(1, 1), &[]), TopicAlreadyExists),
+            ("bad setting", Quorum, create("n", counted(1, 1), &[("segment.ms", "x")]), InvalidConfig),
+            ("no partition", Quorum, create("n", counted(0, 1), &[]), InvalidPartitions),
+            ("too many partitions", Quorum, create("n", counted(i32::MAX, 1), &[]), PolicyViolation),
+            ("no replica", Quorum, create("n", counted(1, 0), &[]), InvalidReplicationFactor),
+            ("too many replicas", Quorum, create("n", counted(1, 4), &[]), InvalidReplicationFactor),
+            assignment("empty list", create("n", assigned(&[(0, &[])]), &[])),
+            assignment("unknown broker", create("n", assigned(&[(0, &[9])]), &[])),
+            assignment("broker twice", create("n", assigned(&[(0, &[1, 1])]), &[])),
+            assignment("replication factor", create("n", assigned(&[(0, &[1]), (1, &[1, 2])]), &[])),
+            assignment("gap", create("n", assigned(&[(1, &[1])]), &[])),
+        ],
+        ApiKey::DeleteTopics => {
+            let request = delete_topics::DeleteTopicsRequest { topic: Topic::new("none") };
+            vec![("unknown topic", Quorum, request.into(), UnknownTopicOrPartition)]
+        }
+        ApiKey::DeleteRecords => vec![
+            ("unknown partition", Leader, delete_before("t-1", 0), UnknownTopicOrPartition),
+            ("offsets topic", Leader, delete_before("__consumer_offsets-0", 0), InvalidTopic),
+            ("transaction topic", Follower, delete_before("__transaction_state-0", 0), InvalidTopic),
+            ("follower", Follower, delete_before("t-0", 0), NotLeaderOrFollower),
+            ("negative offset", Leader, delete_before("t-0", -2), OffsetOutOfRange),
+            ("above the high watermark", Leader, delete_before("t-0", 99), OffsetOutOfRange),
+        ],
+        ApiKey::InitProducerId => vec![
+            ("empty id", Leader, init("", MINUTE, None), InvalidRequest),
+            ("id too long", Leader, init(&"a".repeat(40_000), MINUTE, None), InvalidRequest),
+            ("no timeout", Leader, init("known", Micros::ZERO, None), InvalidTransactionTimeout),
+            ("long timeout", Leader, init("known", Micros(MINUTE.0 * 16), None), InvalidTransactionTimeout),
+            ("not the coordinator", Follower, init("known", MINUTE, None), NotCoordinator),
+            ("other producer id", Leader, init("known", MINUTE, Some(other_id)), ProducerFenced),
+        ],
+        ApiKey::OffsetsForLeaderEpoch => vec![
+            ("unknown partition", Leader, epoch_end("t-1", 0), UnknownTopicOrPartition),
+            ("follower", Follower, epoch_end("t-0", 0), NotLeaderOrFollower),
+            ("newer epoch", Leader, epoch_end("t-0", 9), UnknownLeaderEpoch),
+        ],
+        ApiKey::AddPartitionsToTxn | ApiKey::AddOffsetsToTxn | ApiKey::EndTxn => {
+            let mut cases = vec![
+                ("empty id", Leader, of_transaction(api, "", producer), InvalidRequest),
+                ("not the coordinator", Follower, of_transaction(api, "known", producer), NotCoordinator),
+                ("unknown id", Leader, of_transaction(api, "none", producer), InvalidProducerIdMapping),
+                ("other producer id", Leader, of_transaction(api, "known", other_id), InvalidProducerIdMapping),
+                ("other epoch", Leader, of_transaction(api, "known", other_epoch), ProducerFenced),
+                ("largest epoch", Leader, of_transaction(api, "known", (producer.0, i16::MAX)), ProducerFenced),
+            ];
+            if api == ApiKey::AddPartitionsToTxn {
+                cases.push(("unknown partition", Leader, add_to_txn("known", producer, "t-1", false), UnknownTopicOrPartition));
+                cases.push(("unknown, verified", Leader, add_to_txn("known", producer, "t-1", true), UnknownTopicOrPartition));
+            }
+            cases
+        }
+        ApiKey::WriteTxnMarkers => vec![
+            ("follower", Follower, marker("t-0", 5, 5), NotLeaderOrFollower),
+            ("unknown partition", Leader, marker("t-1", 5, 5), UnknownTopicOrPartition),
+            ("older producer epoch", Leader, marker("t-0", 4, 5), InvalidProducerEpoch),
+            ("older coordinator", Leader, marker("t-0", 5, 4), TransactionCoordinatorFenced),
+        ],
+        ApiKey::CreatePartitions => vec![
+            ("unknown topic", Quorum, add_partitions("none", 2, None), UnknownTopicOrPartition),
+            ("as many", Quorum, add_partitions("t", 1, None), InvalidPartitions),
+            ("fewer", Quorum, add_partitions("t", -1, None), InvalidPartitions),
+            ("too many", Quorum, add_partitions("t", i32::MAX, None), PolicyViolation),
+            assignment("too few lists", add_partitions("t", 3, Some(&[1, 2]))),
+            assignment("empty list", add_partitions("t", 2, Some(&[]))),
+            assignment("unknown broker", add_partitions("t", 2, Some(&[1, 9]))),
+            assignment("broker twice", add_partitions("t", 2, Some(&[1, 1]))),
+            assignment("replication factor", add_partitions("t", 2, Some(&[1]))),
+        ],
+        ApiKey::ElectLeaders => vec![
+            ("not the controller", Standby, elect("t-0"), NotController),
+            ("unknown partition", Controller, elect("t-1"), UnknownTopicOrPartition),
+            ("has a leader", Controller, elect("t-0"), ElectionNotNeeded),
+        ],
+        ApiKey::IncrementalAlterConfigs => vec![
+            ("unknown topic", Quorum, set(Some("none"), "segment.ms", "1"), UnknownTopicOrPartition),
+            ("unknown setting", Quorum, set(Some("t"), "none", "1"), InvalidConfig),
+            ("bad value", Quorum, set(Some("t"), "segment.ms", "x"), InvalidConfig),
+            ("static setting", Quorum, set(None, "broker.rack", "a"), InvalidRequest),
+        ],
+        ApiKey::AlterPartitionReassignments => vec![
+            ("not the controller", Standby, reassign("t-0", None), NotController),
+            ("nothing to cancel", Controller, reassign("t-0", None), NoReassignmentInProgress),
+            ("unknown partition", Quorum, reassign("t-1", Some(&[1])), UnknownTopicOrPartition),
+            assignment("empty list", reassign("t-0", Some(&[]))),
+            assignment("unknown broker", reassign("t-0", Some(&[9]))),
+            assignment("broker twice", reassign("t-0", Some(&[1, 1]))),
+        ],
+        ApiKey::ListPartitionReassignments => {
+            let request = list_partition_reassignments::ListPartitionReassignmentsRequest {};
+            vec![("not the controller", Standby, request.into(), NotController)]
+        }
+        ApiKey::Vote | ApiKey::BeginQuorumEpoch | ApiKey::EndQuorumEpoch => {
+            vec![("older epoch", Voter, of_voter(api, LeaderEpoch(0)), FencedLeaderEpoch)]
+        }
+        ApiKey::FetchSnapshot => vec![
+            ("older epoch", Quorum, of_voter(api, LeaderEpoch(0)), FencedLeaderEpoch),
+            ("not the leader", Voter, of_voter(api, quorum_epoch), NotLeaderOrFollower),
+            ("unknown snapshot", Quorum, of_voter(api, quorum_epoch), SnapshotNotFound),
+        ],
+        ApiKey::AlterPartition => vec![
+            ("not the controller", Standby, alter_isr(broker_epoch, "t-0", (0, 0), &[1]), NotController),
+            ("older broker epoch", Controller, alter_isr(BrokerEpoch(0), "t-0", (0, 0), &[1]), StaleBrokerEpoch),
+            ("unknown partition", Controller, alter_isr(broker_epoch, "t-1", (0, 0), &[1]), UnknownTopicOrPartition),
+            ("older leader epoch", Controller, alter_isr(broker_epoch, "t-0", (-1, 0), &[1]), FencedLeaderEpoch),
+            ("older partition epoch", Quorum, alter_isr(broker_epoch, "t-0", (0, -1), &[1]), InvalidUpdateVersion),
+            ("without the leader", Quorum, alter_isr(broker_epoch, "t-0", (0, 0), &[2]), InvalidRequest),
+            ("not a replica", Quorum, alter_isr(broker_epoch, "t-0", (0, 0), &[1, 3]), InvalidRequest),
+        ],
+        ApiKey::UpdateFeatures => vec![
+            ("negative level", Quorum, feature("metadata.version", -1), InvalidUpdateVersion),
+            ("unsupported level", Quorum, feature("metadata.version", 999), InvalidUpdateVersion),
+            ("lower level", Quorum, feature("metadata.version", 8), InvalidUpdateVersion),
+            ("unknown feature", Quorum, feature("none", 1), InvalidUpdateVersion),
+        ],
+        ApiKey::DescribeProducers => {
+            let request = |partition| describe_producers::DescribeProducersRequest { partitions: vec![tp(partition)] }.into();
+            vec![
+                ("unknown topic", Leader, request("none-0"), UnknownTopicOrPartition),
+                ("follower", Follower, request("t-0"), NotLeaderOrFollower),
+            ]
+        }
+        ApiKey::BrokerRegistration => vec![
+            ("not the controller", Voter, register(9), NotController),
+            ("valid session", Quorum, register(1), DuplicateBrokerRegistration),
+            ("unsupported feature", Quorum, register(9), UnsupportedVersion),
+        ],
+        ApiKey::BrokerHeartbeat | ApiKey::AssignReplicasToDirs => vec![
+            ("not the controller", Voter, of_broker(api, 1), NotController),
+            ("older broker epoch", Quorum, of_broker(api, 1), StaleBrokerEpoch),
+            ("unknown broker", Quorum, of_broker(api, 9), StaleBrokerEpoch),
+        ],
+        ApiKey::DescribeTransactions => {
+            let request = |id: &str| describe_transactions::DescribeTransactionsRequest { transactional_id: id.into() }.into();
+            vec![
+                ("empty id", Leader, request(""), InvalidRequest),
+                ("not the coordinator", Follower, request("known"), NotCoordinator),
+                ("unknown id", Leader, request("none"), TransactionalIdNotFound),
+            ]
+        }
+        // Its refusal needs a coordinator that is loading: see `run_in_an_empty_cluster`.
+        ApiKey::ListTransactions => {
+            vec![("loading", Leader, list_transactions::ListTransactionsRequest.into(), CoordinatorLoadInProgress)]
+        }
+        ApiKey::AllocateProducerIds => vec![
+            ("not the controller", Standby, of_broker(api, 1), NotController),
+            ("older broker epoch", Controller, of_broker(api, 1), StaleBrokerEpoch),
+            ("unknown broker", ZkController, of_broker(api, 9), BrokerIdNotRegistered),
+            ("unknown broker", Quorum, of_broker(api, 9), StaleBrokerEpoch),
+        ],
+        ApiKey::ControllerRegistration => vec![("not the controller", Voter, register_controller(), NotController)],
+        ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter => vec![
+            ("not the leader", Voter, change_voter(api), NotLeaderOrFollower),
+            ("kraft.version 0", Quorum, change_voter(api), UnsupportedVersion),
+        ],
+        // ZooKeeper's protocol is not an API of Kafka.
+        ApiKey::ZooKeeper => Vec::new(),
+    }
+}
+
+/// The APIs whose cases run in `run_in_an_empty_cluster`.
+const OF_AN_EMPTY_CLUSTER: [ApiKey; 2] = [ApiKey::FindCoordinator, ApiKey::ListTransactions];
+
+/// Sends a request in the newest version of its API, and returns the response.
+fn ask<N: Node>(network: &mut Network<N>, node: usize, request: Request) -> Option<Response> {
+    let version = request.api().newest_version(network.era.release).unwrap_or(0);
+    network.replies.clear();
+    network.ask(node, version, request);
+    network.run(50);
+    network.replies.pop()
+}
+
+/// All error codes in a response, whatever its API.
+fn errors(response: &Option<Response>) -> Vec<KafkaError> {
+    let text = format!("{response:?}");
+    let words: BTreeSet<&str> = text.split(|letter: char| !letter.is_alphanumeric()).collect();
+    KafkaError::ALL.iter().copied().filter(|error| words.contains(format!("{error:?}").as_str())).collect()
+}
+
+/// Creates the transaction and the marker that some cases need, and returns the transaction's producer.
+fn prepare<N: Node>(network: &mut Network<N>) -> ProducerIdAndEpoch {
+    let Some(Response::InitProducerId(answer)) = ask(network, 1, init("known", MINUTE, None)) else {
+        panic!("InitProducerId is not answered")
+    };
+    let producer = answer.producer.expect("a producer id");
+    for request in [of_transaction(ApiKey::AddOffsetsToTxn, "known", producer), marker("t-0", 5, 5)] {
+        assert_eq!(errors(&ask(network, 1, request)), []);
+    }
+    producer
+}
+
+/// Runs the cases whose API and receiver the cluster has. Returns a line for each wrong response.
+fn run<N: Node>(
+    network: &mut Network<N>,
+    facts: &Facts,
+    node_of: impl Fn(To) -> Option<usize>,
+) -> Vec<String> {
+    let mut wrong = Vec::new();
+    for api in ApiKey::ALL.iter().filter(|api| !OF_AN_EMPTY_CLUSTER.contains(api)) {
+        let cases = cases(*api, facts);
+        assert!(!cases.is_empty() || *api == ApiKey::ZooKeeper, "{api:?} has no case");
+        for (what, to, request, error) in cases {
+            assert_eq!(request.api(), *api, "{what}");
+            let node = match to {
+                Leader => Some(1),
+                Follower => Some(2),
+                NoReplica => Some(3),
+                Standby if *api == ApiKey::ControlledShutdown => node_of(ZkBroker).and(node_of(to)),
+                _ => node_of(to),
+            };
+            let Some(node) = node.filter(|_| api.newest_version(facts.era.release).is_some()) else {
+                continue;
+            };
+            let response = ask(network, node, request);
+            if errors(&response) != [error] {
+                wrong.push(format!("{} {api:?}, {what}: expected {error}, got {response:?}", facts.era));
+            }
+        }
+    }
+    wrong
+}
+
+fn with_zookeeper(release: &str) -> Cluster {
+    let mut cluster = Cluster::of(release);
+    TOPICS.iter().for_each(|topic| cluster.create_topic(topic, &[1, 2]));
+    cluster
+}
+
+fn with_kraft(release: &str) -> kraft::Cluster {
+    let mut cluster = kraft::Cluster::new(release);
+    TOPICS.iter().for_each(|topic| cluster.create_topic(topic, &[1, 2]));
+    cluster
+}
+
+#[test]
+fn clusters_with_zookeeper_refuse_what_kafka_refuses() {
+    for release in ["2.8", "3.9"] {
+        let mut cluster = with_zookeeper(release);
+        let is_active =
+            |node: &usize| cluster.broker(*node).is_some_and(|it| it.controller_epoch().is_some());
+        let active = (1..=3).find(is_active).expect("a controller");
+        let Some((ZnodeData::Broker { .. }, stat)) = cluster.zookeeper().get(&broker_path(BrokerId(1)))
+        else {
+            panic!("broker 1 is not registered")
+        };
+        let (era, broker_epoch) = (cluster.era.clone(), BrokerEpoch(stat.czxid));
+        let facts = Facts {
+            era,
+            producer: prepare(&mut cluster.network),
+            broker_epoch,
+            quorum_epoch: LeaderEpoch::NONE,
+        };
+        let wrong = run(&mut cluster.network, &facts, |to| match to {
+            ZkBroker => Some(2),
+            ZkController | Controller => Some(active),
+            Standby => Some(active % 3 + 1),
+            _ => None,
+        });
+        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    }
+}
+
+#[test]
+fn clusters_with_kraft_refuse_what_kafka_refuses() {
+    for release in ["3.9", "4.0", "4.3"] {
+        let mut cluster = with_kraft(release);
+        let active = cluster.controller().expect("a controller");
+        let broker_epoch = cluster.broker(1).metadata_image().expect("KRaft").brokers[&BrokerId(1)].epoch;
+        let (era, quorum_epoch) =
+            (cluster.network.era.clone(), LeaderEpoch(cluster.broker(1).obeyed_controller().0));
+        let facts = Facts { era, producer: prepare(&mut cluster.network), broker_epoch, quorum_epoch };
+        let wrong = run(&mut cluster.network, &facts, |to| match to {
+            Quorum | Controller => Some(active),
+            Standby | Voter => (4..=6).find(|node| *node != active),
+            _ => None,
+        });
+        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    }
+}
+
+/// FindCoordinator is refused before the offsets topic exists, and ListTransactions while the new transaction topic is loaded.
+#[test]
+fn run_in_an_empty_cluster() {
+    let mut cluster = kraft::Cluster::new("4.3");
+    let era = cluster.network.era.clone();
+    let facts =
+        Facts { era, producer: (0, 0), broker_epoch: BrokerEpoch(0), quorum_epoch: LeaderEpoch::NONE };
+    let [find, list] = OF_AN_EMPTY_CLUSTER.map(|api| cases(api, &facts).remove(0));
+    assert_eq!(errors(&ask(&mut cluster.network, 1, find.2)), [find.3]);
+    cluster.network.run(1_000);
+    cluster.network.ask(2, 7, create("__transaction_state", assigned(&[(0, &[1])]), &[]));
+    let has_replica =
+        |cluster: &kraft::Cluster| cluster.broker(1).replica(tp("__transaction_state-0")).is_some();
+    for _ in 0..2_000 {
+        if !has_replica(&cluster) {
+            cluster.network.run(1);
+        }
+    }
+    assert_eq!(errors(&ask(&mut cluster.network, 1, list.2)), [list.3]);
+}
+
+#[test]
+fn a_leader_refuses_produce_and_fetch_for_a_partition_that_its_metadata_cache_lacks() {
+    let mut cluster = with_zookeeper("2.8");
+    let Some(super::Process::Broker(broker)) = &mut cluster.nodes[1] else { panic!("broker 1 runs") };
+    broker.data.replicas.metadata = Default::default();
+    for request in [produce_to("t-0", |_| ()), fetch_from(tp("t-0"), 0, None, (0, 0))] {
+        assert_eq!(errors(&ask(&mut cluster.network, 1, request)), [UnknownTopicOrPartition]);
+    }
+}
+
+#[test]
+fn old_versions_have_their_own_refusals() {
+    let mut cluster = with_kraft("3.9");
+    let producer = prepare(&mut cluster.network);
+    for (version, request, error) in [
+        (6, produce_to("t-0", |header| header.attributes |= 4), UnsupportedCompressionType),
+        (3, add_to_txn("known", producer, "t-1", false), UnknownTopicOrPartition),
+        (1, add_to_txn("known", (producer.0, 5), "t-0", false), InvalidProducerEpoch),
+    ] {
+        cluster.network.ask(1, version, request);
+        assert_eq!(errors(&cluster.network.replies.pop()), [error]);
+    }
+}
+
+#[test]
+fn a_controller_refuses_what_its_release_or_the_metadata_version_lacks() {
+    for (release, level) in [("3.6", None), ("3.9", Some(11))] {
+        let mut cluster = kraft::Cluster::formatted(release, level);
+        let active = cluster.controller().expect("a controller");
+        for request in [
+            register_controller(),
+            of_broker(ApiKey::AssignReplicasToDirs, 1),
+            change_voter(ApiKey::RemoveRaftVoter),
+        ] {
+            assert_eq!(
+                errors(&ask(&mut cluster.network, active, request)),
+                [UnsupportedVersion],
+                "{release}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_upgrade_of_kraft_version_to_its_present_level_changes_nothing() {
+    let mut cluster = kraft::Cluster::new("4.3");
+    let active = cluster.controller().expect("a controller");
+    assert_eq!(errors(&ask(&mut cluster.network, active, feature("kraft.version", 0))), []);
+    let refused = ask(&mut cluster.network, active, change_voter(ApiKey::RemoveRaftVoter));
+    assert_eq!(errors(&refused), [UnsupportedVersion]);
+}

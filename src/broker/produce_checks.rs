@@ -1,0 +1,60 @@
+//! Checks of a Produce request before any replica is involved (`KafkaApis.handleProduceRequest`, `ProduceRequest.validateRecords`, and
+//! `LogValidator` as far as it reads the header of a batch from a client).
+//!
+//! Left out: the records of a batch are not decoded, and its largest timestamp is taken from its header.
+
+use crate::broker::data_plane::DataPlane;
+use crate::coordinator::is_internal;
+use crate::error::KafkaError;
+use crate::ids::TopicPartition;
+use crate::log::batch::{BatchHeader, RecordSet};
+use crate::log::compression::CompressionType;
+use crate::log::records::{CONTROL, TRANSACTIONAL};
+use crate::messages::produce::{CARRIES_ZSTD, ProduceRequest};
+
+impl DataPlane {
+    /// The partitions of a request whose records must not be appended, each with its error.
+    pub(super) fn invalid_partitions(
+        &self,
+        request: &ProduceRequest,
+        version: i16,
+    ) -> Vec<(TopicPartition, KafkaError)> {
+        let check = |partition: TopicPartition, records: &RecordSet| {
+            self.replicas.check_exists(partition)?;
+            if is_internal(partition.topic.name()) {
+                return Err(KafkaError::InvalidTopic);
+            }
+            match records {
+                RecordSet::Batch(batch) => self.check_header(&batch.header, request, version),
+                RecordSet::Messages(_) => Ok(()),
+            }
+        };
+        let partitions = request.partitions.iter();
+        partitions
+            .filter_map(|(partition, records)| Some((*partition, check(*partition, records).err()?)))
+            .collect()
+    }
+
+    fn check_header(
+        &self,
+        header: &BatchHeader,
+        request: &ProduceRequest,
+        version: i16,
+    ) -> Result<(), KafkaError> {
+        let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
+        match CompressionType::of(header.attributes) {
+            // Kafka answers TRANSACTIONAL_ID_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
+            _ if header.attributes & TRANSACTIONAL != 0 && request.transactional_id.is_none() => {
+                Err(KafkaError::InvalidRequest)
+            }
+            None => Err(KafkaError::UnknownServerError),
+            Some(CompressionType::Zstd) if version < CARRIES_ZSTD => {
+                Err(KafkaError::UnsupportedCompressionType)
+            }
+            Some(_) if header.attributes & CONTROL != 0 || lacks_sequence => {
+                Err(self.era.rules.compacted_topic.refusal(version))
+            }
+            Some(_) => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! What happens when a coordinator aborts a transaction whose producer has the last epoch, 32766.
+//!
+//! The abort fences the producer with epoch 32767, the largest that the protocol can carry. Up to 4.2 a transaction can still be open
+//! in that epoch, in two ways. With `transaction.version` 2 the producer's own abort returns 32767, and the producer goes on with it.
+//! With older versions the coordinator keeps 32767 in memory if it could not write the abort to its log.
+
+use crate::era::Release;
+
+rule! {
+    /// What happens when a coordinator aborts a transaction whose producer has the last epoch, 32766.
+    LastEpoch("last-epoch", Transactions) {
+        /// The producer id stays, with epoch 32767. The coordinator cannot end a transaction that is open in that epoch.
+        KeepsId("keeps-id", "KIP-98", [(Release::FIRST, Release::new(4, 3, 0))]),
+        /// With `transaction.version` 2 the transactional id gets a new producer id. A transaction in epoch 32767 can be aborted.
+        NewId("new-id", "KAFKA-20090", [(Release::new(4, 3, 0), Release::NEXT)]),
+    }
+}
+
+impl LastEpoch {
+    /// Whether a transaction that is open in this epoch can be aborted.
+    pub fn can_abort(self, epoch: i16) -> bool {
+        self == LastEpoch::NewId || epoch < i16::MAX
+    }
+
+    /// Whether an abort by the coordinator gives the transactional id a new producer id.
+    pub fn rotates_id(self, is_exhausted: bool, transaction_version: i16) -> bool {
+        self == LastEpoch::NewId && is_exhausted && transaction_version >= 2
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn situations() {
+        assert_eq!([32766, 32767].map(|epoch| LastEpoch::KeepsId.can_abort(epoch)), [true, false]);
+        assert_eq!([32766, 32767].map(|epoch| LastEpoch::NewId.can_abort(epoch)), [true, true]);
+        for (is_exhausted, version, rotates) in [(true, 2, true), (true, 1, false), (false, 2, false)] {
+            assert!(!LastEpoch::KeepsId.rotates_id(is_exhausted, version));
+            assert_eq!(LastEpoch::NewId.rotates_id(is_exhausted, version), rotates);
+        }
+    }
+}
