@@ -317,6 +317,7 @@ impl ReplicaManager {
     /// What a partition has for this asker. Every reason to refuse is here.
     fn look(&self, fetch: &DelayedFetch, asked: &FetchPartition) -> Result<Look, KafkaError> {
         let rules = &self.era.rules;
+        self.check_exists(asked.partition)?;
         let partition = self.hosted(asked.partition)?;
         let follower = fetch.follower();
         let leader_only = follower.is_some() || !rules.follower_reads.served_by_follower(fetch.version);
