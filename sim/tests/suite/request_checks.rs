@@ -208,15 +208,15 @@ fn no_verb_of_an_operator_stops_a_broker_when_the_controller_is_older() {
     for line in &lines {
         let older = Era::parse(line).expect("a release line");
         for has_zookeeper in [true, false] {
-            let mut cluster = json!({
-                "brokers": 3,
-                "settings": { "transaction.state.log.num.partitions": 1 },
-                "topics": { "orders": { "assignment": [[0, 1]] } },
-                "clients": { "producer-1": { "transactional.id": "shop" } }
-            });
+            let mut cluster = json!({ "brokers": 3, "topics": { "orders": { "assignment": [[0, 1]] } } });
+            let has_transactions = line != "0.10.2";
+            if has_transactions {
+                cluster["settings"] = json!({ "transaction.state.log.num.partitions": 1 });
+                cluster["clients"] = json!({ "producer-1": { "transactional.id": "shop" } });
+            }
             if has_zookeeper && older.has_zookeeper() {
                 // Brokers of 0.10.2 do not mix with later ones.
-                let who = if line == "0.10.2" { "brokers" } else { "broker-0" };
+                let who = if has_transactions { "broker-0" } else { "brokers" };
                 cluster["eras"] = json!({ who: line });
             } else if !has_zookeeper
                 && kafka::metadata::version::MetadataVersion::supported_by(older.release).is_some()
@@ -228,6 +228,7 @@ fn no_verb_of_an_operator_stops_a_broker_when_the_controller_is_older() {
             let steps =
                 operator_steps().into_iter().filter(|(_, needs)| needs.is_none_or(|it| it == has_zookeeper));
             let mut steps: Vec<Value> = steps.map(|(step, _)| step).collect();
+            steps.retain(|step| has_transactions || step.get("describe_transaction").is_none());
             steps.iter_mut().for_each(|step| step["may_miss"] = json!(true));
             let alive = ["broker-0", "broker-1", "broker-2"].map(|broker| json!({ "alive": broker }));
             steps.extend([json!({ "run_for": "2s" }), json!({ "expect": alive })]);
