@@ -174,6 +174,7 @@ pub const FLAWS: &[Flaw] = &[
     flaw!("quorum/answer-from-another-age", Rule("stale-fetch-answer", "dropped")),
     flaw!("quorum/forgotten-proposal", Never("isr-from-log")),
     flaw!("transactions/clock-decides", Rule("timed-out-transaction", "next-epoch")),
+    flaw!("transactions/last-epoch", Rule("last-epoch", "new-id")),
     flaw!("transactions/two-results", Rule("offsets-of-members", "members")),
     flaw!("transactions/another-place", Rule("transaction-verification", "records")),
     flaw!("transactions/yesterdays-decision", Never("late-end")),

@@ -230,8 +230,11 @@ fn no_verb_of_an_operator_stops_a_broker_when_the_controller_is_older() {
             let mut steps: Vec<Value> = steps.map(|(step, _)| step).collect();
             steps.retain(|step| has_transactions || step.get("describe_transaction").is_none());
             steps.iter_mut().for_each(|step| step["may_miss"] = json!(true));
+            // The controller finishes one operation before the next begins.
+            let mut steps: Vec<Value> =
+                steps.into_iter().flat_map(|step| [step, json!({ "run_for": "300ms" })]).collect();
             let alive = ["broker-0", "broker-1", "broker-2"].map(|broker| json!({ "alive": broker }));
-            steps.extend([json!({ "run_for": "2s" }), json!({ "expect": alive })]);
+            steps.push(json!({ "expect": alive }));
             holds(&[if has_zookeeper { "3.9" } else { "4.4" }], &cluster, &json!(steps));
         }
     }
