@@ -45,6 +45,7 @@ use crate::node::{Channel, ChannelEvent, Command, Disconnected, Effect, Env, Inp
 use crate::quorum::QuorumController;
 use crate::raft::QuorumConfig;
 use crate::raft::client::RaftClient;
+use crate::rules::isr_writer::IsrWriter;
 use crate::time::{Micros, Time, Timestamp};
 use crate::transaction::coordinator::TransactionCoordinator;
 use control::ControlPlane;
@@ -83,7 +84,8 @@ impl Broker {
     }
 
     /// A broker that has not started, of a cluster with this quorum of controllers.
-    pub fn in_quorum(config: BrokerConfig, era: Era, node: NodeId, quorum: &Arc<QuorumConfig>) -> Broker {
+    pub fn in_quorum(config: BrokerConfig, mut era: Era, node: NodeId, quorum: &Arc<QuorumConfig>) -> Broker {
+        era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::KRaft(Box::new(KRaftControl::new(&config, &era, quorum)));
         Broker { control, data: DataPlane::new(config, era, node), parked: Vec::new() }

@@ -22,6 +22,9 @@ pub enum IsrWriteStep {
 }
 
 impl IsrWriter {
+    /// The value that a KRaft broker uses even if the rule is overridden: it has no ZooKeeper to write to.
+    pub const WITH_KRAFT: IsrWriter = IsrWriter::AlterPartition;
+
     /// What a leader does with a change of its ISR.
     pub fn step(self) -> IsrWriteStep {
         match self {
