@@ -67,20 +67,7 @@ fn main() -> std::process::ExitCode {
 
 /// The seeds asked for by the environment.
 fn seeds() -> Result<RangeInclusive<u64>, String> {
-    let number = |name: &str| match std::env::var(name) {
-        Ok(text) => text.parse::<u64>().map(Some).map_err(|_| format!("{name}={text} is no number")),
-        Err(_) => Ok(None),
-    };
-    if let Some(seeds) = trial::library::seeds::asked().map_err(|problem| problem.to_string())? {
-        return Ok(seeds);
-    }
-    match (number("MADSIM_TEST_SEED")?, number("MADSIM_TEST_NUM")?) {
-        (None, None) => Ok(SEEDS),
-        (seed, count) => {
-            let first = seed.unwrap_or(0);
-            Ok(first..=first + count.unwrap_or(1).saturating_sub(1))
-        }
-    }
+    Ok(trial::library::seeds::asked().map_err(|problem| problem.to_string())?.unwrap_or(SEEDS))
 }
 
 fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<(), Failed> {
@@ -101,6 +88,10 @@ fn one_era(ready: &Ready, index: usize, seeds: RangeInclusive<u64>) -> Result<()
             result = run(ready, era, seed, false).map_err(|problem| problem.render(false))?;
         }
         as_written(ready, &result)?;
+        // The scenarios of the repository are examples, so they must have no warnings.
+        if let Some(warning) = ready.warnings().into_iter().chain(result.warnings()).next() {
+            return Err(warning.into());
+        }
     }
     Ok(())
 }

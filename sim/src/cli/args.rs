@@ -412,12 +412,19 @@ pub struct Explore {
 It takes what `trial explore` finds: a line that it printed, or a file that it wrote \
 (`found/2.8.0-elections-4711.json`). A replay line recreates the plan: one version of Trial recreates the same plan on every machine; a file \
 lists what happened and does not \
-depend on how plans are drawn. Both come to the same hash. Exit codes: 0 it holds, 1 a property is violated, 2 bad \
-input, such as a line whose plan this version draws otherwise.")]
+depend on how plans are drawn. Both come to the same hash.
+
+A line with `plan=`, and a file whose verdict is a violation, record a failure. If this version does not reproduce it, `replay` \
+says so, and runs the same plan with other seeds to find those that still fail.
+Exit codes: 0 it holds, 1 a property is violated or a recorded failure is not reproduced, 2 bad input, such as a line whose plan \
+this version draws otherwise.")]
 pub struct Replay {
     /// The words of a line that `trial explore` printed, or a scenario file.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
+    /// Run the same plan with this seed. (`seed=` in a line draws another plan.)
+    #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
+    pub seed: Option<u64>,
     /// Tell the story up to this event; to the first violation if left out.
     #[arg(long, value_name = "EVENT", allow_negative_numbers = true, value_parser = event)]
     pub until: Option<u64>,

@@ -29,7 +29,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
         return Err(Problem::new("`trial eras` needs a scenario file, or a directory of them")
             .help("`trial eras --list` prints what changed from release to release"));
     }
-    if let Some(releases) = upgrade::releases(&arguments.files[0]) {
+    if let Some(releases) = upgrade::releases(&arguments.files) {
         let (from, to) = releases?;
         return upgrade::upgrade(from, to, arguments, out);
     }
@@ -37,7 +37,9 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
         return Err(Problem::new("`--format json` and `--all` are for an upgrade")
             .help("`trial eras 2.8.0..3.9.2 --format json`, or `trial run FILE --format json` for the runs of a scenario"));
     }
-    match &read_all(&arguments.files, None, &[], &arguments.settings.set)?[..] {
+    let all = read_all(&arguments.files, None, &[], &arguments.settings.set)?;
+    all.iter().for_each(|ready| out.warnings(&ready.warnings()));
+    match &all[..] {
         [one] => single(one, out),
         many => matrix(arguments, many, out),
     }
@@ -64,6 +66,7 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(aborted) = failed {
         return Err(aborted.into());
     }
+    out.warnings(&results[0].warnings());
     let table = jobs::meanwhile("which rules make the difference?", || era_table(ready, &results));
     out.text(&table);
     let mut total = Outcome::AsExpected;

@@ -19,6 +19,7 @@ mod new;
 mod options;
 mod out;
 mod replay;
+mod reproduce;
 mod run;
 mod seeds;
 mod shrink;

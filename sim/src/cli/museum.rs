@@ -5,6 +5,7 @@ use super::jobs::{Jobs, Meter, Processors, side_by_side, timed};
 use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::builtin;
+use crate::explore::found::is_stream;
 use crate::museum::book::{Book, Catch, Mutation, Shrunk};
 use crate::museum::fingerprint::fingerprint;
 use crate::museum::flaws::{FLAWS, Flaw};
@@ -47,6 +48,7 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     let mut book = match file.exists() {
         false if arguments.file.is_none() => Book::carried(),
         false if works => Book::default(),
+        true if works && is_stream(file) => Book::default(),
         _ => Book::read(file)?,
     };
     let mut hall = Hall { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
@@ -69,14 +71,16 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             hall.keep_more(&book, &wanted, trials as u64)?;
         }
-        if arguments.anew {
-            // A release that stands on no rung any more cannot be counted anew.
+        if arguments.anew && !arguments.planted {
+            // A release that is no longer a rung cannot be counted again. Its counts are removed only if this call covers it.
             book.rungs.retain(|rung| {
-                Era::parse(&rung.era).is_ok_and(|era| rung.wing.rung_of(era.release) == Some(era.release))
+                let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
+                let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
+                !is_covered || rung.wing.rung_of(release) == Some(release)
             });
         }
         // What cannot be written is known before the work.
-        book.write(file)?;
+        hall.save(&book)?;
         book.version = env!("CARGO_PKG_VERSION").to_owned();
         if let Some(trials) = arguments.trials {
             if arguments.planted {
@@ -126,6 +130,11 @@ struct Hall<'a> {
 impl Hall<'_> {
     fn fingerprint(&mut self, wing: Wing, release: Release) -> String {
         self.fingerprints.entry((wing, release)).or_insert_with(|| fingerprint(wing, release)).clone()
+    }
+
+    /// Saves the counts so far. A pipe or a device cannot be rewritten, so it gets only the final counts.
+    fn save(&self, book: &Book) -> Result<(), Problem> {
+        if is_stream(self.file) { Ok(()) } else { book.write(self.file) }
     }
 
     fn stopped(&self) -> bool {
@@ -209,14 +218,14 @@ impl Hall<'_> {
                 ));
                 if bar.elapsed() > saved + SAVE {
                     saved = bar.elapsed();
-                    failed = book.write(self.file).err();
+                    failed = self.save(book).err();
                 }
                 failed.is_none()
             },
         );
         self.done += done;
         failed.map_or(Ok(()), Err)?;
-        book.write(self.file)
+        self.save(book)
     }
 
     /// Shrinks one trial of each flaw that was found and has none shrunk yet.
@@ -242,7 +251,7 @@ impl Hall<'_> {
             let shrunk = self.shrunk(book, flaw, with, budget);
             let fingerprint = self.fingerprint(wing, with);
             book.continued(wing, with, &fingerprint).0.find_mut(&flaw.key()).shrunk = shrunk;
-            book.write(self.file)?;
+            self.save(book)?;
         }
         Ok(())
     }
@@ -327,7 +336,7 @@ impl Hall<'_> {
             }
             self.done += mutation.trials - from;
             book.planted.push(mutation);
-            book.write(self.file)?;
+            self.save(book)?;
         }
         Ok(())
     }

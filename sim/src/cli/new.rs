@@ -3,7 +3,7 @@
 use super::Outcome;
 use super::incident::{Incident, text};
 use super::out::Out;
-use crate::explore::found::write_whole;
+use crate::explore::found::{is_stream, write_whole};
 use crate::scenario::file::schema;
 use crate::scenario::problem::Problem;
 use clap::Args;
@@ -35,7 +35,7 @@ pub struct New {
 }
 
 /// A name as a shell takes it.
-fn quoted(name: &str) -> String {
+pub fn quoted(name: &str) -> String {
     let plain =
         |c: char| c.is_alphanumeric() || matches!(c, '/' | '.' | '-' | '_' | '+' | ',' | '=' | ':' | '@');
     match !name.is_empty() && name.chars().all(plain) {
@@ -60,7 +60,7 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
         path.as_mut_os_string().push(".json");
     }
     let shown = path.display();
-    if path.symlink_metadata().is_ok() {
+    if path.exists() && !is_stream(&path) {
         return Err(Problem::new(format!("{shown} exists already")));
     }
     let (schema_file, schema_name) = schema_for(&path);

@@ -1,9 +1,11 @@
 //! Where output goes: colour only for a terminal. A reader who leaves early is no error; output that is lost is one.
 
 use super::args::When;
+use crate::explore::found::is_stream;
 use crate::scenario::problem::Problem;
 use crate::trace::layout::harmless_page;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
+use std::path::Path;
 
 /// Standard output and error.
 pub struct Out {
@@ -67,6 +69,16 @@ impl Out {
     /// Writes a line.
     pub fn line(&mut self, text: &str) {
         self.text(&format!("{text}\n"));
+    }
+
+    /// Writes notes and warnings to standard error, one on each line.
+    pub fn warnings(&self, lines: &[String]) {
+        lines.iter().for_each(|line| self.error(&format!("{line}\n")));
+    }
+
+    /// Writes a line about an output file: to standard error if the file is a pipe or a device, which may be standard output.
+    pub fn about_file(&mut self, file: &Path, line: &str) {
+        if is_stream(file) { self.error(&format!("{line}\n")) } else { self.line(line) }
     }
 
     /// Writes to standard error.

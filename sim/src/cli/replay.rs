@@ -1,10 +1,11 @@
 //! `trial replay`: a found trial again, by its line or by its file: the same hash, the same violation, and the story of the
-//! last moments before it.
+//! last moments before it. If the failure is gone, `reproduce` says so and looks for it with other seeds.
 
 use super::Outcome;
 use super::args::Replay;
 use super::disks::Disks;
 use super::out::Out;
+use super::reproduce::{Recorded, with_seed};
 use super::run::identity;
 use crate::checkers::Violation;
 use crate::explore::line::{self, Asked};
@@ -26,12 +27,21 @@ const LAST: usize = 60;
 pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     check_properties(&arguments.property)?;
     let mut properties = arguments.property.clone();
-    let (ready, expected) = if line::is_line(&arguments.what) {
+    let (ready, expected, recorded) = if line::is_line(&arguments.what) {
         let mut asked = line::read(&arguments.what)?;
+        let recorded = Recorded::of_line(&asked, &arguments.what);
         properties.append(&mut asked.question.properties);
-        from_line(&asked)?
+        let (ready, expected) = from_line(&asked)?;
+        (ready, expected, recorded)
     } else {
-        (parse::read(Path::new(&arguments.what[0]), None, &[])?, None)
+        let ready = parse::read(Path::new(&arguments.what[0]), None, &[])?;
+        let recorded = Recorded::of_file(&ready);
+        (ready, None, recorded)
+    };
+    out.warnings(&ready.warnings());
+    let (ready, expected, recorded) = match arguments.seed.filter(|seed| *seed != seed_of(&ready, None)) {
+        Some(seed) => (Ready::of(with_seed(&ready, seed)?.1, &ready.parsed.source.name)?, None, None),
+        None => (ready, expected, recorded),
     };
     let (era, seed) = (first_era(&ready), seed_of(&ready, None));
     let run = |record: bool, until: Option<u64>| -> Result<RunResult, Problem> {
@@ -86,7 +96,9 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
         result.virtual_millis(),
         report::in_full(&result),
     ));
-    Ok(if report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
+    let is_lost =
+        recorded.is_some_and(|recorded| recorded.report_if_lost(&ready, &result, &arguments.what, out));
+    Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
 }
 
 /// The realised plan of a line, and the hash that it must come to.

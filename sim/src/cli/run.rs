@@ -32,6 +32,7 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
             out.error(&format!("note: {}: nothing here depends on {names}\n", ready.parsed.source.name));
         }
     }
+    all.iter().for_each(|ready| out.warnings(&ready.warnings()));
     if arguments.timings {
         return timings::run(arguments, &all, out);
     }
@@ -159,6 +160,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     if why_not(ready, wanted, &result).is_some() {
         outcome = Outcome::AsExpected;
     }
+    out.warnings(&result.warnings());
     out.line(&identity(ready, era, seed));
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];

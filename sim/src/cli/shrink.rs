@@ -6,7 +6,7 @@ use super::options::{Overrides, Which};
 use super::out::Out;
 use super::replay::from_line;
 use super::{Outcome, interrupt};
-use crate::explore::found::write_whole;
+use crate::explore::found::{is_stream, link_target, write_whole};
 use crate::explore::line;
 use crate::scenario::eras;
 use crate::scenario::parse;
@@ -27,7 +27,7 @@ const STOPPED: &str = "stopped: what there is so far is now run in every era and
 
 /// Runs `trial shrink`.
 pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
-    let (case, failure, steps) = subject(&arguments.failing)?;
+    let (case, failure, steps) = subject(&arguments.failing, out)?;
     let place = arguments.output.as_deref().map(probe).transpose()?;
     let mut meter = Meter::new(arguments.budget);
     let stop = interrupt::flag()?;
@@ -62,8 +62,8 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     match place {
         Some(place) => {
             write_whole(place, &text)?;
-            lines.iter().for_each(|line| out.line(line));
-            out.line(&format!("written to {}", place.display()));
+            lines.iter().for_each(|line| out.about_file(place, line));
+            out.about_file(place, &format!("written to {}", place.display()));
         }
         None => {
             lines.iter().for_each(|line| out.error(&format!("{line}\n")));
@@ -82,7 +82,7 @@ impl Failing {
 
 /// The case that is asked about: of a file, or of a line that `trial explore` printed; how it must fail, if that was
 /// said; and how many steps it has.
-pub fn subject(failing: &Failing) -> Result<(Case, Option<Failure>, usize), Problem> {
+pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
     let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;
     let ready = if line::is_line(what) {
@@ -99,6 +99,7 @@ pub fn subject(failing: &Failing) -> Result<(Case, Option<Failure>, usize), Prob
         let asked = era.as_deref().map(eras::read).transpose()?;
         parse::read(Path::new(&what[0]), asked.as_ref(), rule)?
     };
+    out.warnings(&ready.warnings());
     let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
     case.rules = rule.clone();
     Ok((case, failure, ready.scenario().steps.len()))
@@ -106,12 +107,16 @@ pub fn subject(failing: &Failing) -> Result<(Case, Option<Failure>, usize), Prob
 
 /// Makes the file that will be written, and takes it away again: one that cannot be is known before the work.
 fn probe(path: &Path) -> Result<&Path, Problem> {
+    if is_stream(path) {
+        return Ok(path);
+    }
     if path.exists() {
         return Err(Problem::new(format!("{} is there already", path.display()))
             .help("nothing is overwritten; choose another name"));
     }
-    let made = OpenOptions::new().write(true).create_new(true).open(path);
-    made.and_then(|_| std::fs::remove_file(path)).map(|()| path).map_err(|error| {
+    let target = link_target(path);
+    let made = OpenOptions::new().write(true).create_new(true).open(&target);
+    made.and_then(|_| std::fs::remove_file(&target)).map(|()| path).map_err(|error| {
         Problem::new(format!("{} cannot be written: {error}", path.display()))
             .help("the directory must be there, and may be written to")
     })

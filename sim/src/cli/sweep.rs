@@ -25,6 +25,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     let points = grid(&arguments.set)?;
     // What no other era of the file knows can be asked of this one.
     let as_written = read_with(&arguments.file, asked.as_ref(), &arguments.overrides.rule, &[])?;
+    out.warnings(&as_written.warnings());
     let era = Some(eras::read(&first_era(&as_written).to_string())?);
     // All are read before one is run: a value that cannot be is said at once.
     let read = |point: &Vec<given::Given>| {

@@ -3,6 +3,7 @@
 use super::args::{Eras, Format};
 use super::out::Out;
 use super::{Outcome, jobs};
+use crate::builtin;
 use crate::scenario::decisive;
 use crate::scenario::eras;
 use crate::scenario::parse;
@@ -13,19 +14,43 @@ use crate::scenario::source::Source;
 use crate::scenario::validate::validate_with;
 use crate::trace::layout::{page, wrapped};
 use crate::upgrade::{Upgrade, effect, json, stories, text};
-use kafka::era::{Era, Release};
-use std::path::Path;
+use kafka::era::{Era, RELEASES, Release};
+use std::path::{Path, PathBuf};
 
-/// The releases that `2.8.0..3.9.2` names; nothing if it is the name of a file.
-pub fn releases(given: &Path) -> Option<Result<(Release, Release), Problem>> {
-    let (from, to) = given.to_str()?.split_once("..")?;
-    let is_version =
-        |text: &str| text.starts_with(|first: char| first.is_ascii_digit()) && !text.contains(['/', '\\']);
-    if !is_version(from) || !is_version(to) || given.exists() {
+/// The releases that a first argument such as `2.8.0..3.9.2` names; nothing if it is the name of a file.
+pub fn releases(arguments: &[PathBuf]) -> Option<Result<(Release, Release), Problem>> {
+    let given = arguments.first()?.to_str()?;
+    let located = builtin::locate(Path::new(given));
+    if located.exists() || located != Path::new(given) {
         return None;
     }
-    let read = || Ok((eras::read(from)?.release, eras::read(to)?.release));
-    Some(read())
+    let is_version =
+        |text: &str| text.starts_with(|first: char| first.is_ascii_digit()) && !text.contains(['/', '\\']);
+    if let Some((from, to)) = given.split_once("..").filter(|(from, to)| is_version(from) && is_version(to)) {
+        let read = || Ok((eras::read(from)?.release, eras::read(to)?.release));
+        return Some(read());
+    }
+    let mut named = release_names(given)?;
+    named.extend(arguments.get(1).and_then(|second| release_names(second.to_str()?)).unwrap_or_default());
+    let newest = RELEASES.last()?.line();
+    let (from, to) = match named[..] {
+        [only] if given.starts_with('.') => ("2.8", only),
+        [only] => (only, newest.as_str()),
+        [from, to, ..] => (from, to),
+        [] => return None,
+    };
+    Some(Err(Problem::new(format!("`{given}` is neither a file nor a range of releases"))
+        .help(format!("write two releases with two dots between them, as in `{from}..{to}`"))))
+}
+
+/// The releases in an argument that consists of releases, separators and the words `latest` or `newest`.
+fn release_names(argument: &str) -> Option<Vec<&str>> {
+    let words = argument.split("..").flat_map(|part| part.split(['-', ':', ',', '=', '>', ' ']));
+    let words =
+        words.map(|word| word.trim_matches('.')).filter(|word| !["", "latest", "newest"].contains(word));
+    let is_release =
+        |word: &str| word.contains('.') && word.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    words.map(|word| is_release(word).then_some(word)).collect()
 }
 
 /// Runs `trial eras FROM..TO`.
@@ -56,6 +81,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         Ok((ready, result))
     };
     let ((old, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
+    out.warnings(&ready.warnings());
     let both = [before, after];
     let found = jobs::meanwhile("which rules make the difference?", || decisive::differences(&ready, &both));
     // Where verdicts are alike, clients may still fare otherwise.

@@ -4,7 +4,7 @@ use super::Outcome;
 use super::options::{Overrides, Settings, Which};
 use super::out::Out;
 use super::replay::from_line;
-use crate::explore::found::write_whole;
+use crate::explore::found::{is_stream, write_whole};
 use crate::explore::line;
 use crate::recording::compare::play_kept;
 use crate::recording::file::Recording;
@@ -14,6 +14,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{first_era, run_kept, seed_of};
 use crate::scenario::source::Source;
 use crate::scenario::validate::Ready;
+use crate::trace::layout::harmless;
 use crate::view::beside::side_by_side;
 use crate::view::{Picture, mermaid, page, perfetto, trace};
 use clap::{Args, ValueEnum};
@@ -93,11 +94,16 @@ impl Format {
         };
         match self {
             Format::Html => page::page(&data()),
-            Format::Trace => data().to_string() + "\n",
-            Format::Perfetto => perfetto::perfetto(picture).to_string() + "\n",
+            Format::Trace => json_line(&data()),
+            Format::Perfetto => json_line(&perfetto::perfetto(picture)),
             Format::Mermaid => mermaid::mermaid(picture),
         }
     }
+}
+
+/// JSON on one line, with control characters and bidirectional overrides as escapes.
+fn json_line(data: &serde_json::Value) -> String {
+    format!("{}\n", harmless(&data.to_string()))
 }
 
 /// Runs `trial view`.
@@ -130,9 +136,12 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         let source = Source::read(Path::new(&what[0]))?;
         match recording(&source)? {
             Some(recording) => of_recording(arguments, &recording, is_plain)?,
-            None => of_scenario(arguments, source)?,
+            None => of_scenario(arguments, source, out)?,
         }
     };
+    if *format == Format::Mermaid {
+        out.warnings(mermaid::size_warning(&text).as_slice());
+    }
     let how = if *format == Format::Html { ": open it in a browser" } else { "" };
     written(&text, place.as_deref(), how, out)?;
     Ok(Outcome::AsExpected)
@@ -144,7 +153,7 @@ pub fn written(text: &str, place: Option<&Path>, how: &str, out: &mut Out) -> Re
         None => out.raw(text),
         Some(place) => {
             write_whole(place, text)?;
-            out.line(&format!("written to {}{how}", place.display()));
+            out.about_file(place, &format!("written to {}{how}", place.display()));
         }
     }
     Ok(())
@@ -161,14 +170,16 @@ fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Resu
     Ok(arguments.format.write(&Picture::of_recording(recording, &played), None))
 }
 
-fn of_scenario(arguments: &View, source: Arc<Source>) -> Result<String, Problem> {
+fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<String, Problem> {
     let View { which: Which { era, seed }, overrides, settings, beside, format, .. } = arguments;
     let parsed = parse::to_run(source)?;
     let asked = era.as_deref().map(eras::read).transpose()?;
     let (ready, other) =
         side_by_side(parsed, asked.as_ref(), &overrides.rule, &settings.set, beside.as_deref())?;
     let run = |ready: &Ready| run_kept(ready, first_era(ready), seed_of(ready, *seed), None);
+    out.warnings(&ready.warnings());
     let result = run(&ready)?;
+    out.warnings(&result.warnings());
     let beside = other.as_ref().map(run).transpose()?;
     let beside = other.as_ref().zip(beside.as_ref()).map(|(ready, result)| Picture::of_run(ready, result));
     Ok(format.write(&Picture::of_run(&ready, &result), beside.as_ref()))
@@ -185,9 +196,12 @@ fn name(what: &[String]) -> String {
     if name.is_empty() { "run.html".to_owned() } else { name + ".html" }
 }
 
-/// Whether a file may be written: there is none, or an older one that begins as ours do.
+/// Whether a path may be written: it is new, a pipe or a device, an empty file, or a file that begins as ours do.
 pub fn may_write(place: &Path, begins: &str) -> Result<(), Problem> {
-    let is_ours = |known: &[u8]| known.starts_with(begins.as_bytes());
+    if is_stream(place) {
+        return Ok(());
+    }
+    let is_ours = |known: &[u8]| known.is_empty() || known.starts_with(begins.as_bytes());
     match std::fs::read(place) {
         Ok(known) if !is_ours(&known) => Err(Problem::new(format!("{} is there already", place.display()))
             .help(

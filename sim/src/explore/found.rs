@@ -11,7 +11,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::write::write;
 use std::fs::File;
 use std::hash::{BuildHasher, RandomState};
-use std::io::{Error, Write};
+use std::io::{Error, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
 /// A directory for what is found.
@@ -60,7 +60,9 @@ impl Found {
         let mut path = self.directory.join(format!("{name}.json"));
         let mut number = 1;
         // What is there and cannot be read is what `write_whole` complains of.
-        while let Ok(known) = std::fs::read(&path) {
+        while !is_stream(&path)
+            && let Ok(known) = std::fs::read(&path)
+        {
             if known == text.as_bytes() {
                 return Ok(path);
             }
@@ -79,18 +81,58 @@ fn aside(path: &Path) -> PathBuf {
     path.with_file_name(format!(".{name}.{:016x}.part", RandomState::new().hash_one(std::process::id())))
 }
 
-/// Writes a file, whole or not at all: beside its place, and then renamed.
+/// Writes a text to a path. Every command writes its output files with this function.
+///
+/// A regular file is written whole or not at all: next to its place, and then renamed. A symbolic link is followed and stays a link.
+/// A pipe or a device is opened and written.
 ///
 /// # Errors
 /// If it cannot be written.
 pub fn write_whole(path: &Path, text: &str) -> Result<(), Problem> {
-    let part = aside(path);
-    let fill = |mut file: File| file.write_all(text.as_bytes()).and_then(|()| file.sync_data());
-    let written = File::create(&part).and_then(fill).and_then(|()| std::fs::rename(&part, path));
-    written.map_err(|error| {
+    let target = link_target(path);
+    // The link of an open file descriptor leads to no path if the file was deleted.
+    let is_replaceable = if path.exists() { target.is_file() } else { !target.is_symlink() };
+    let written = if is_replaceable { replace(&target, text) } else { write_in_place(path, text) };
+    written.map_err(|error| Problem::new(format!("{} cannot be written: {error}", path.display())))
+}
+
+fn replace(file: &Path, text: &str) -> Result<(), Error> {
+    let part = aside(file);
+    let fill = |mut new: File| {
+        if let Ok(old) = file.metadata() {
+            new.set_permissions(old.permissions())?;
+        }
+        new.write_all(text.as_bytes()).and_then(|()| new.sync_data())
+    };
+    File::create(&part).and_then(fill).and_then(|()| std::fs::rename(&part, file)).inspect_err(|_| {
         let _ = std::fs::remove_file(&part);
-        Problem::new(format!("{} cannot be written: {error}", path.display()))
     })
+}
+
+fn write_in_place(path: &Path, text: &str) -> Result<(), Error> {
+    match File::options().write(true).open(path)?.write_all(text.as_bytes()) {
+        // As on standard output, the reader of a pipe may stop early.
+        Err(error) if error.kind() == ErrorKind::BrokenPipe => Ok(()),
+        result => result,
+    }
+}
+
+/// The end of a chain of symbolic links, which need not exist. For a loop of links, one of the links.
+pub(crate) fn link_target(path: &Path) -> PathBuf {
+    /// The limit of Linux.
+    const MOST_LINKS: usize = 40;
+    let mut target = path.to_owned();
+    for _ in 0..MOST_LINKS {
+        let Ok(next) = target.read_link() else { break };
+        target.pop();
+        target.push(next);
+    }
+    target
+}
+
+/// Whether a path leads to a pipe or a device. It has no content to protect, and reading it may block.
+pub(crate) fn is_stream(path: &Path) -> bool {
+    path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
 /// What the file of a failing trial is called, without its ending.
@@ -99,12 +141,19 @@ pub fn name(failure: &Failure) -> String {
     format!("{era}-{profile}-{seed}")
 }
 
+/// The replay line of a failing trial. It ends with `fails=` and the first violated property, so that `trial replay` can tell
+/// whether a later version still reproduces this failure.
+pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
+    let fails = outcome.fails_by.first().map(|property| format!(" fails={property}"));
+    format!("{}{}", failure.line, fails.unwrap_or_default())
+}
+
 /// The realised plan of a failing trial, which says where it is from and how it fails.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;
     scenario.title = format!("Found: {} in {}", outcome.fails_by.join(", "), line.era);
-    scenario.about = vec![format!("{line}")];
+    scenario.about = vec![replay_line(outcome, failure)];
     // The first of what was asked for: others may have come before.
     let mut violations = failure.violations.iter();
     if let Some(first) = violations.find(|violation| outcome.fails_by.contains(&violation.property)) {

@@ -41,7 +41,8 @@ pub struct Line {
 }
 
 /// Words of a line.
-const KEYS: [&str; 9] = ["era", "profile", "seed", "rule", "property", "cluster", "set", "version", "plan"];
+const KEYS: [&str; 10] =
+    ["era", "profile", "seed", "rule", "property", "cluster", "set", "version", "plan", "fails"];
 
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -146,6 +147,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 set.push((name.to_owned(), from_a_word(value)));
                 false
             }
+            "fails" => check_properties(&[value.to_owned()]).map(|()| false)?,
             "property" => {
                 properties.push(value.to_owned());
                 false
@@ -226,6 +228,12 @@ impl Asked {
             _ => Ok(()),
         }
     }
+}
+
+/// The property that a line names with `fails=`: the trial violated it when the line was printed.
+pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
+    let words = words.iter().flat_map(|word| word.split_whitespace());
+    words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))
 }
 
 /// Reads a profile's name.

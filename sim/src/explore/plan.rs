@@ -22,7 +22,7 @@ use crate::scenario::eras::Override;
 use crate::scenario::file::{Phases, Scenario, Ties, Verdict};
 use crate::scenario::step::Step;
 use crate::scenario::words::{Span, Table};
-use crate::scenario::write::write;
+use crate::scenario::write::without_format;
 use kafka::era::Era;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
@@ -185,5 +185,5 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
 /// The hash by which a plan is known: of its text. That its steps may come to nothing goes without saying.
 pub fn hash(plan: &Scenario) -> u64 {
     let plan = Scenario { may_miss: false, ..plan.clone() };
-    xxhash_rust::xxh3::xxh3_64(write(&plan).as_bytes())
+    xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())
 }

@@ -1,6 +1,7 @@
 //! What a search says: a line for each trial that fails, and a summary.
 
 use super::coverage::{Coverage, Standing};
+use super::found::replay_line;
 use super::search::Summary;
 use super::trial::{Outcome, Question};
 use crate::checkers::transactions::Count;
@@ -27,9 +28,10 @@ pub fn head(question: &Question, seed: u64, remark: &str) -> String {
 /// The one line of a failing trial, to be copied.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
+    let line = replay_line(outcome, failure);
     Some(match &failure.attribution {
-        Some(attribution) => format!("{}  # {attribution}", failure.line),
-        None => format!("{}  # {}", failure.line, outcome.fails_by.join(", ")),
+        Some(attribution) => format!("{line}  # {attribution}"),
+        None => format!("{line}  # {}", outcome.fails_by.join(", ")),
     })
 }
 
@@ -45,7 +47,7 @@ pub fn failing_json(outcome: &Outcome) -> Option<Value> {
         .collect();
     Some(json!({
         "seed": outcome.seed,
-        "line": failure.line.to_string(),
+        "line": replay_line(outcome, failure),
         "hash": format!("{:016x}", outcome.hash),
         "events": outcome.events,
         "fails_by": outcome.fails_by,

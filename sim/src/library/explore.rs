@@ -2,7 +2,7 @@
 
 use super::aftermath::{Aftermath, Broken, Failed, Finding, InCase, failing};
 use super::seeds;
-use crate::explore::found::{name, titled};
+use crate::explore::found::{name, replay_line, titled};
 use crate::explore::ground::{Ground, Own};
 use crate::explore::search::{FIRST_SEED, Summary};
 use crate::explore::trial::{Outcome, Question};
@@ -222,7 +222,7 @@ impl ExploreCheck {
             fails_by,
             seed: outcome.seed,
             hash: outcome.hash,
-            line: failure.line.to_string(),
+            line: replay_line(outcome, failure),
             name: name(failure),
             scenario: titled(outcome, failure),
             era: era.clone(),

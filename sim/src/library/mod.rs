@@ -6,7 +6,8 @@
 //!    ([`Failed`]); `run()` runs all of it, whatever comes out, and returns what came out.
 //! 3. What fails is dealt with in [`aftermath`]: written beside the test, shrunk, told with the line by which it is run
 //!    again.
-//! 4. `TRIAL_SEED=7` in the environment runs that seed alone, `TRIAL_SEEDS=0..100` those ([`seeds`]).
+//! 4. `TRIAL_SEED=7` in the environment runs that seed alone, `TRIAL_SEEDS=0..100` those. `MADSIM_TEST_SEED` and
+//!    `MADSIM_TEST_NUM` work, too ([`seeds`]).
 //!
 //! Trials run side by side, on all processors, and are looked at in the order of their seeds: a check always fails by the
 //! same one. What may be spent on shrinking is counted in tries, not in seconds, for the same reason.

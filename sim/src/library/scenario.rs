@@ -12,8 +12,10 @@ use crate::scenario::report;
 use crate::scenario::run::{RunResult, run, seed_of};
 use crate::scenario::validate::Ready;
 use crate::scenario::words::Table;
+use crate::trace::layout::harmless;
 use crate::why::failure::Failure;
 use kafka::era::Era;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
@@ -117,6 +119,12 @@ impl ScenarioCheck {
         let asked = asked.map_err(|problem| self.aftermath.bad_input(problem))?;
         let ready = parse::read_with(&self.file, asked.as_ref(), &self.rules, &self.settings)
             .map_err(|problem| self.aftermath.bad_input(problem))?;
+        let mut printed = BTreeSet::new();
+        let mut warn = |lines: Vec<String>| {
+            let new = lines.into_iter().filter(|line| printed.insert(line.clone()));
+            new.for_each(|line| eprintln!("trial: {}", harmless(&line)));
+        };
+        warn(ready.warnings());
         let own = seed_of(&ready, None);
         let seeds = match (seeds::asked()?, &self.seeds) {
             (Some(seeds), _) => seeds,
@@ -132,6 +140,7 @@ impl ScenarioCheck {
             for seed in seeds.clone() {
                 let _in_case = InCase(self.line(era, seed));
                 let result = run(&ready, era, seed, false)?;
+                warn(result.warnings());
                 runs += 1;
                 if !take(&ready, ScenarioRun { differences: self.differences(&ready, era, &result), result })
                 {

@@ -1,4 +1,5 @@
 //! Which seeds a test runs: `TRIAL_SEED=7` or `TRIAL_SEEDS=0..100` in the environment stands above what it says itself.
+//! If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of seeds) do the same.
 
 use crate::explore::line;
 use crate::scenario::problem::Problem;
@@ -15,12 +16,31 @@ pub fn asked() -> Result<Option<RangeInclusive<u64>>, Problem> {
             .map_err(|problem| Problem { what: format!("TRIAL_SEED={text} is not a seed"), ..problem })?;
         return Ok(Some(seed..=seed));
     }
-    let Some(text) = variable("TRIAL_SEEDS")? else { return Ok(None) };
+    let Some(text) = variable("TRIAL_SEEDS")? else { return of_madsim() };
     let range = text.split_once("..").and_then(|(from, until)| Some(from.parse().ok()?..until.parse().ok()?));
     let range = range.filter(|range: &Range<u64>| !range.is_empty());
     let problem =
         || Problem::new(format!("TRIAL_SEEDS={text} is not a range")).help("as in TRIAL_SEEDS=0..100");
     range.map(|range| Some(range.start..=range.end - 1)).ok_or_else(problem)
+}
+
+/// The seeds of madsim's variables. Without `MADSIM_TEST_SEED` they start at 0, not at the current time, so that a test is repeatable.
+fn of_madsim() -> Result<Option<RangeInclusive<u64>>, Problem> {
+    let number = |name: &str| {
+        let read = |text: String| {
+            text.parse::<u64>().map_err(|_| Problem::new(format!("{name}={text} is not a whole number")))
+        };
+        variable(name)?.map(read).transpose()
+    };
+    let (first, count) = match (number("MADSIM_TEST_SEED")?, number("MADSIM_TEST_NUM")?) {
+        (None, None) => return Ok(None),
+        (first, count) => (first.unwrap_or(0), count.unwrap_or(1)),
+    };
+    let last = count.checked_sub(1).and_then(|others| first.checked_add(others)).ok_or_else(|| {
+        Problem::new(format!("MADSIM_TEST_NUM={count} names no range of seeds that starts at {first}"))
+            .help("as in MADSIM_TEST_SEED=7 MADSIM_TEST_NUM=100")
+    })?;
+    Ok(Some(first..=last))
 }
 
 fn variable(name: &str) -> Result<Option<String>, Problem> {

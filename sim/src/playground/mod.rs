@@ -93,6 +93,7 @@ fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
                 "era": first_era(&ready).to_string(),
                 "seed": subject.seed_of(&ready)?.to_string(),
                 "unused": ready.unused,
+                "warnings": ready.warnings(),
             }))
         }
         Question::Run { subject } => {

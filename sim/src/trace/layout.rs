@@ -54,7 +54,8 @@ pub fn harmless(text: &str) -> Cow<'_, str> {
 
 /// Whether a character tells a terminal to do something, or turns the direction of what follows.
 fn commands(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// The same for a whole page of ours: lines end, and with `color` some of it is coloured.

@@ -2,6 +2,7 @@
 
 use super::{Kind, Picture};
 use crate::moments::{Fate, Message};
+use crate::trace::layout::harmless;
 use crate::world::EventId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -10,6 +11,19 @@ use std::fmt::Write;
 pub const MARK: &str = "%% written by trial view";
 /// So many characters of a text are shown.
 const LONGEST: usize = 160;
+/// Mermaid refuses a longer diagram by default (`maxTextSize`, in UTF-16 units).
+const MAX_TEXT_SIZE: usize = 50_000;
+
+/// A warning if Mermaid will not draw this diagram with its default configuration.
+pub(crate) fn size_warning(diagram: &str) -> Option<String> {
+    let size = diagram.encode_utf16().count();
+    (size > MAX_TEXT_SIZE).then(|| {
+        format!(
+            "warning: the diagram has {size} characters, and Mermaid draws at most {MAX_TEXT_SIZE} by default. Raise \
+             `maxTextSize` in Mermaid's configuration, shorten the scenario (`trial shrink`), or use `--format html`."
+        )
+    })
+}
 
 /// The diagram.
 pub fn mermaid(picture: &Picture<'_>) -> String {
@@ -74,5 +88,5 @@ fn plain(text: &str) -> String {
         c if c.is_control() => " ".to_owned(),
         c => c.to_string(),
     };
-    shown.map(one).collect()
+    harmless(&shown.map(one).collect::<String>()).into_owned()
 }

@@ -3,6 +3,7 @@
 //! Browsers load no modules from disk, so the modules become one script: imports between them are left out, and what they
 //! export is simply there. A test sees to it that no two of them use the same name.
 
+use crate::trace::layout::harmless;
 use serde_json::Value;
 
 const PAGE: &str = include_str!("../../page/page.html");
@@ -32,7 +33,7 @@ pub fn page(trace: &Value) -> String {
         ("{{style}}", STYLE.to_owned()),
         ("{{script}}", script()),
         // Nothing in it ends the element that it stands in.
-        ("{{trace}}", trace.to_string().replace('<', "\\u003c")),
+        ("{{trace}}", harmless(&trace.to_string()).replace('<', "\\u003c")),
     ];
     filled(MARK, PAGE, parts)
 }
@@ -57,7 +58,7 @@ fn script() -> String {
     own.map(|line| format!("{}\n", line.strip_prefix("export ").unwrap_or(line))).collect()
 }
 
-/// Text as text of a page, never markup.
+/// Text as text of a page, never markup. Control characters and bidirectional overrides are shown as escapes.
 pub(super) fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+    harmless(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -11,12 +11,12 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Value, json};
 
-/// The track of a node's life.
-const LIFE: usize = 0;
+/// The track of a node's life. Tracks start at 1, because older versions of Perfetto merge track 0 with another track.
+const LIFE: usize = 1;
 /// The track of its messages.
-const MESSAGES: usize = 1;
+const MESSAGES: usize = 2;
 /// The track of its first replica.
-const REPLICAS: usize = 2;
+const REPLICAS: usize = 3;
 
 /// The run, as this program reads it.
 pub fn perfetto(picture: &Picture<'_>) -> Value {

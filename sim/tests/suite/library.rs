@@ -112,6 +112,9 @@ fn the_environment_says_which_seeds() {
     assert!(said("TRIAL_SEED", "3").contains("trials: 1"));
     assert!(said("TRIAL_SEED", "18446744073709551615").contains("trials: 1"));
     assert!(said("TRIAL_SEEDS", "3..5").contains("trials: 2"));
+    assert!(said("MADSIM_TEST_SEED", "3").contains("trials: 1"));
+    assert!(said("MADSIM_TEST_NUM", "2").contains("trials: 2"));
+    assert!(said("MADSIM_TEST_NUM", "0").contains("refused: MADSIM_TEST_NUM=0 names no range"));
     assert!(said("TRIAL_SEED", "three").contains("refused: TRIAL_SEED=three is not a seed"));
     assert!(said("TRIAL_SEEDS", "5..3").contains("refused: TRIAL_SEEDS=5..3 is not a range"));
 }

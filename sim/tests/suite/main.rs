@@ -22,6 +22,7 @@ mod documents;
 mod encoding;
 mod errors;
 mod explore;
+mod file_formats;
 mod group_records;
 #[path = "../json_files/mod.rs"]
 mod json_files;
@@ -39,6 +40,8 @@ mod museum;
 mod mutated_scenarios;
 mod network;
 mod noise;
+#[cfg(unix)]
+mod output;
 #[path = "../pages/mod.rs"]
 mod pages;
 mod partitioner;
@@ -48,6 +51,7 @@ mod planted;
 mod probe;
 mod reference;
 mod reference_pages;
+mod release_pairs;
 mod replica_placement;
 mod request_checks;
 mod rules_decide;

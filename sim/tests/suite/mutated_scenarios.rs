@@ -203,6 +203,7 @@ impl Schema {
         let length = |wanted: &Value| wanted.as_u64().expect("a length") as usize;
         match (keyword, value) {
             ("$schema" | "title" | "description" | "$defs" | "format" | "default", _) => true,
+            ("allowComments" | "allowTrailingCommas", _) => true,
             ("$ref", _) => {
                 let pointer = wanted.as_str().expect("a reference").trim_start_matches('#');
                 self.fits(self.root.pointer(pointer).expect("what is referred to"), value)

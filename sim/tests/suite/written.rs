@@ -97,6 +97,7 @@ fn every_form_is_written_as_it_reads() {
 #[test]
 fn the_style_is_that_of_the_files() {
     let text = r#"{
+  "format": 2,
   "title": "t",
   "about": [
     "One line."

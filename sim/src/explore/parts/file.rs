@@ -14,6 +14,7 @@ use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS};
 use crate::scenario::file::DeclaredLoss;
 use crate::scenario::problem::Problem;
 use crate::scenario::validate::note_names;
+use crate::trace::layout::harmless;
 use crate::why::change::Change;
 use crate::why::cure::Cause;
 use crate::why::known::Known;
@@ -28,6 +29,9 @@ use std::sync::LazyLock;
 
 /// How the names of such files begin and end.
 pub(super) const NAMED: (&str, &str) = ("part-", ".result");
+
+/// The format number of these files. A file without a number has format 1.
+const FORMAT: u64 = 1;
 
 /// A part that has finished.
 #[derive(Clone, Debug)]
@@ -57,8 +61,12 @@ impl Finished {
         let Finished { search, number, millis, summary } = self;
         let content =
             json!({ "search": search, "number": number, "millis": millis, "summary": summary.store() });
-        let file = json!({ "trial": BUILD, "checksum": checksum(&content), "content": content });
-        write_whole(&path_of(folder, Part { number: *number, of: search.parts }), &format!("{file}\n"))
+        let file =
+            json!({ "format": FORMAT, "trial": BUILD, "checksum": checksum(&content), "content": content });
+        write_whole(
+            &path_of(folder, Part { number: *number, of: search.parts }),
+            &format!("{}\n", harmless(&file.to_string())),
+        )
     }
 
     /// Reads a file.
@@ -73,6 +81,12 @@ impl Finished {
             std::fs::read(path).map_err(|error| Problem::new(format!("{name} cannot be read: {error}")))?;
         let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
         let file: Value = serde_json::from_slice(text).map_err(|_| damaged())?;
+        if let Some(format) = file["format"].as_u64().filter(|format| *format > FORMAT) {
+            return Err(Problem::new(format!(
+                "{name} has format {format}, and trial {BUILD} reads format {FORMAT}"
+            ))
+            .help("sum up the parts with the version that wrote them"));
+        }
         let build = file["trial"].as_str().ok_or_else(damaged)?;
         if build != BUILD {
             return Err(Problem::new(format!(

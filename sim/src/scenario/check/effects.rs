@@ -11,10 +11,10 @@ use crate::scenario::eras::of_node;
 use crate::scenario::file::Scenario;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
-use crate::scenario::run::may_miss;
+use crate::scenario::run::{is_violated_as_written, may_miss, seed_of};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step};
-
+use crate::scenario::validate::Ready;
 use crate::scenario::words::{Partition, Setting};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
@@ -22,17 +22,34 @@ use std::collections::BTreeSet;
 /// How to allow a step of which nothing comes.
 pub const ALLOW: &str = "if that is meant, say so: `\"may_miss\": true` beside the verb";
 
-/// Checks all steps, for the eras of the verdicts.
+/// Checks all steps, for the eras of the verdicts. A step without effect is accepted in a file that expects a violation and gets it.
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
     let whole = Whole::of(scenario, names, eras);
     who_reads(&whole)?;
     results_of_somebody(&whole)?;
-    if may_miss(scenario) {
-        return Ok(());
+    match first_idle_step(scenario, names, eras) {
+        Some(found) if !gets_its_violation(scenario) => Err(found),
+        _ => Ok(()),
     }
+}
+
+/// The first step that cannot have an effect and has no `may_miss`.
+pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
+    if may_miss(scenario) {
+        return None;
+    }
+    let whole = Whole::of(scenario, names, eras);
     let mut strict = whole.steps.iter().filter(|(step, _)| !matches!(step, Step::MayMiss(_)));
-    strict.try_for_each(|(step, path)| step.effect(&whole, path))?;
-    time_passes(&scenario.steps)
+    strict
+        .try_for_each(|(step, path)| step.effect(&whole, path))
+        .and_then(|()| time_passes(&scenario.steps))
+        .err()
+}
+
+fn gets_its_violation(scenario: &Scenario) -> bool {
+    // `Ready::of` does not call this check again: it is only for scenarios that have a text.
+    let ready = Ready::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
+    ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
 
 /// All that a step can be held against: the other steps, those of triggers too, and who there is.

@@ -17,7 +17,17 @@ pub type Override = (String, String);
 /// What was expected.
 pub fn read_override(text: &str) -> Result<Override, String> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, as in truncation=to-epoch-end")?;
-    Ok((name.trim().to_owned(), value.trim().to_owned()))
+    let mut given = (name.trim().to_owned(), value.trim().to_owned());
+    respell_override(&mut given);
+    Ok(given)
+}
+
+/// Puts a rule and its value into lower case if they exist that way. Unknown names stay as they were typed, for the error.
+pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
+    let lower = (rule.to_ascii_lowercase(), value.to_ascii_lowercase());
+    if Rules::of(RELEASES[0]).set(&lower.0, &lower.1).is_ok() {
+        (*rule, *value) = lower;
+    }
 }
 
 /// Reads an era that can run here.

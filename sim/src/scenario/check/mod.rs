@@ -12,4 +12,5 @@ pub mod settings;
 pub(in crate::scenario) mod size;
 pub(in crate::scenario) mod steps;
 pub mod validate;
+mod warnings;
 pub(in crate::scenario) mod worlds;

@@ -11,6 +11,7 @@ use crate::scenario::cluster::Cluster;
 use crate::scenario::problem::near;
 use crate::scenario::step::Step;
 use crate::scenario::strict::{is_default, objects, words};
+use crate::scenario::text::{format, spelling};
 use crate::scenario::what_if::WhatIf;
 use crate::scenario::words::Table;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -22,6 +23,7 @@ use std::fmt;
 /// A scenario.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(transform = format::add_to_schema)]
 pub struct Scenario {
     /// For editors: where the schema is. Ignored.
     #[serde(rename = "$schema", skip_serializing_if = "Option::is_none")]
@@ -314,11 +316,21 @@ impl JsonSchema for Verdict {
     }
 }
 
-objects!(Scenario, Broken);
+objects!(Broken);
 words!(DeclaredLoss, Phases, Ties);
 
 /// The JSON Schema of scenario files.
 pub fn schema() -> String {
-    let schema = schemars::schema_for!(Scenario);
+    let mut schema = schemars::schema_for!(Scenario);
+    spelling::widen(&mut schema);
+    // Visual Studio Code reads these two keywords.
+    for keyword in ["allowComments", "allowTrailingCommas"] {
+        schema.insert(keyword.to_owned(), true.into());
+    }
     serde_json::to_string_pretty(&schema).expect("a schema is JSON") + "\n"
+}
+
+/// The schema without other spellings: numbers and booleans have no quotes, and each keyword has one case.
+pub(in crate::scenario) fn strict_schema() -> serde_json::Value {
+    schemars::schema_for!(Scenario).to_value()
 }

@@ -4,6 +4,7 @@
 //! that accepts the same texts. Nothing here knows the cluster; whether a broker or topic exists is checked by
 //! [`crate::scenario::validate`].
 
+use crate::scenario::text::spelling::any_case;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -51,34 +52,68 @@ pub use crate::limits::LONGEST_SPAN;
 
 from_text!(Span, "a span of time such as \"500ms\", \"10s\" or \"2m\"", {
     "type": "string",
-    "description": "A span of virtual time, at most 24 hours: 250us, 500ms, 10s, 2m, 1h.",
-    "pattern": "^[0-9]{1,11}(us|ms|s|m|h)$"
+    "description": "A span of virtual time, at most 24 hours: 250us, 500ms, 1.5s, 2m, 1h30m.",
+    "pattern": format!("^{SPAN_PATTERN}$")
 });
 
+/// A span in the schema: numbers with units. [`Span::parse`] checks the units.
+const SPAN_PATTERN: &str = r" *([0-9]*\.?[0-9]+ *[a-zA-Zµμ]+ *)+";
+
+/// The units of a span in microseconds, and their names.
+const UNITS: [(u64, &[&str]); 5] = [
+    (1, &["us", "µs", "μs", "microsecond", "microseconds"]),
+    (1_000, &["ms", "millisecond", "milliseconds"]),
+    (1_000_000, &["s", "sec", "secs", "second", "seconds"]),
+    (60_000_000, &["m", "min", "mins", "minute", "minutes"]),
+    (3_600_000_000, &["h", "hr", "hrs", "hour", "hours"]),
+];
+
 impl Span {
-    /// Reads `250us`, `500ms`, `10s`, `2m` or `1h`.
+    /// Reads `250us`, `500ms`, `1.5s`, `90 s`, `2min` or `1h30m`.
     pub fn parse(text: &str) -> Result<Span, String> {
-        let expected = "expected a whole number and one of us, ms, s, m, h: \"500ms\", \"10s\", \"2m\"";
-        let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-        let (number, unit) = text.split_at(digits);
-        let unit = match unit {
-            "us" => 1,
-            "ms" => 1_000,
-            "s" => 1_000_000,
-            "m" => 60_000_000,
-            "h" => 3_600_000_000,
-            _ => return Err(format!("`{text}` is not a span of time; {expected}")),
+        let not_a_span = || {
+            let expected = "expected a number and one of us, ms, s, m, h: \"500ms\", \"1.5s\", \"1h30m\"";
+            format!("`{text}` is not a span of time; {expected}")
         };
-        if number.is_empty() || number.len() > 11 {
-            return Err(format!("`{text}` is not a span of time; {expected}"));
+        let lower = text.to_ascii_lowercase();
+        let mut rest = lower.trim_matches(' ');
+        let (mut micros, mut last_unit) = (0, u64::MAX);
+        loop {
+            let (number, after) = split_while(rest, |c| c.is_ascii_digit() || c == '.');
+            let (name, after) = split_while(after, char::is_alphabetic);
+            // Each unit is smaller than the one before it: `1s1s` and `30m1h` are mistakes.
+            let unit = UNITS.iter().find(|(unit, names)| *unit < last_unit && names.contains(&name));
+            let (unit, (digits, scale)) =
+                unit.map(|(unit, _)| *unit).zip(decimal(number)).ok_or_else(not_a_span)?;
+            let scaled = u128::from(digits) * u128::from(unit);
+            if !scaled.is_multiple_of(scale) {
+                return Err(format!(
+                    "`{text}` is too precise; a span of time is a whole number of microseconds"
+                ));
+            }
+            (micros, last_unit, rest) = (micros + scaled / scale, unit, after);
+            if rest.is_empty() {
+                break;
+            }
         }
-        let number: u64 =
-            number.parse().map_err(|_| format!("`{text}` is not a span of time; {expected}"))?;
-        match number.checked_mul(unit).map(Micros) {
-            Some(span) if span <= LONGEST_SPAN => Ok(Span(span)),
+        match u64::try_from(micros).map(Micros) {
+            Ok(span) if span <= LONGEST_SPAN => Ok(Span(span)),
             _ => Err(format!("`{text}` is too long; a span of time is at most 24h")),
         }
     }
+}
+
+/// The leading characters for which `is_part` holds, and the rest without leading spaces.
+fn split_while(text: &str, is_part: impl Fn(char) -> bool) -> (&str, &str) {
+    let (front, rest) = text.split_at(text.find(|c| !is_part(c)).unwrap_or(text.len()));
+    (front, rest.trim_start_matches(' '))
+}
+
+/// A decimal number as its digits and a power of ten to divide them by: `1.5` is 15 and 10.
+fn decimal(number: &str) -> Option<(u64, u128)> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let digits = format!("{whole}{fraction}").parse().ok().filter(|_| !number.ends_with('.'))?;
+    Some((digits, 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?))
 }
 
 /// When an operating system writes back what was not flushed: after a `Span`, or `never`.
@@ -93,14 +128,14 @@ pub enum WrittenBack {
 from_text!(WrittenBack, "a span of time such as \"30s\", or \"never\"", {
     "type": "string",
     "description": "After how long the page cache is written back by itself: a span of time, or never.",
-    "pattern": "^([0-9]{1,11}(us|ms|s|m|h)|never)$"
+    "pattern": format!("^({SPAN_PATTERN}|{})$", any_case("never"))
 });
 
 impl WrittenBack {
     /// Reads `30s` or `never`.
     pub fn parse(text: &str) -> Result<WrittenBack, String> {
         match text {
-            "never" => Ok(WrittenBack::Never),
+            _ if text.eq_ignore_ascii_case("never") => Ok(WrittenBack::Never),
             _ => Span::parse(text).map(WrittenBack::After).map_err(|what| format!("{what}, or \"never\"")),
         }
     }
@@ -137,7 +172,7 @@ pub struct Jump {
 from_text!(Jump, "a span of time, perhaps negative, such as \"-500ms\" or \"2m\"", {
     "type": "string",
     "description": "How far a wall clock jumps, in whole milliseconds: -500ms, 2m.",
-    "pattern": "^-?[0-9]{1,11}(ms|s|m|h)$"
+    "pattern": format!("^-?{SPAN_PATTERN}$")
 });
 
 impl Jump {
@@ -145,7 +180,7 @@ impl Jump {
     pub fn parse(text: &str) -> Result<Jump, String> {
         let (sign, rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
         let span = Span::parse(rest)?;
-        if rest.ends_with("us") {
+        if !span.0.0.is_multiple_of(1_000) {
             return Err(format!("`{text}`: a wall clock jumps by whole milliseconds"));
         }
         Ok(Jump { millis: sign * span.0.millis() as i64 })
@@ -232,14 +267,20 @@ from_text!(Role, "a node such as \"broker-1\" or a role such as \"leader of orde
     "type": "string",
     "description": "A node (broker-1, zookeeper, producer-1) or a role: leader of orders-0, follower of orders-0, \
                     other follower of orders-0, controller.",
-    "pattern": "^([a-z]+-[0-9]+|zookeeper|operator|controller|(leader|follower|other follower) of .+-[0-9]+)$"
+    "pattern": format!(
+        "^([a-zA-Z]+-[0-9]+|{}|({}) .+-[0-9]+)$",
+        any_case("zookeeper|operator|controller"),
+        any_case("leader of|follower of|other follower of")
+    )
 });
 
 impl Role {
     /// Reads a role or a node's name.
     pub fn parse(text: &str) -> Result<Role, String> {
-        if let Some((part, of)) = text.split_once(" of ") {
-            let of = Partition::parse(of)?.0;
+        let lower = text.to_ascii_lowercase();
+        if let Some((part, of)) = lower.split_once(" of ") {
+            // The name of a topic keeps its case.
+            let of = Partition::parse(&text[text.len() - of.len()..])?.0;
             return match part {
                 "leader" => Ok(Role::Leader(of)),
                 "follower" => Ok(Role::Follower(of, 0)),
@@ -253,22 +294,18 @@ impl Role {
                 }
             };
         }
-        if text == "controller" {
+        if lower == "controller" {
             return Ok(Role::Controller);
         }
-        let is_node = matches!(text, "zookeeper" | "operator")
-            || text.split_once('-').is_some_and(|(kind, number)| {
+        let is_node = matches!(lower.as_str(), "zookeeper" | "operator")
+            || lower.split_once('-').is_some_and(|(kind, number)| {
                 !kind.is_empty()
                     && kind.bytes().all(|byte| byte.is_ascii_lowercase())
                     && !number.is_empty()
                     && number.bytes().all(|byte| byte.is_ascii_digit())
             });
         if is_node {
-            return Ok(Role::Node(text.to_owned()));
-        }
-        let lower = text.to_ascii_lowercase();
-        if lower != text && Role::parse(&lower).is_ok() {
-            return Err(format!("`{text}` is neither a node nor a role; did you mean `{lower}`?"));
+            return Ok(Role::Node(lower));
         }
         Err(format!(
             "`{text}` is neither a node nor a role; expected one such as `broker-1`, `controller` or `leader of orders-0`"
@@ -470,7 +507,7 @@ mod tests {
             assert_eq!(span.to_string(), text);
         }
         for bad in
-            ["", "10", "s", "10 s", "1.5s", "-1s", "10S", "99999999999h", "123456789012us", "25h", "１s"]
+            ["", "10", "s", "1.s", "1,5s", "0.5us", "-1s", "1s1s", "1h30", "99999999999h", "23h61m", "１s"]
         {
             assert!(Span::parse(bad).is_err(), "{bad}");
         }
@@ -486,7 +523,7 @@ mod tests {
         }
         let near = Role::parse("leadr of orders-0").unwrap_err();
         assert!(near.contains("did you mean `leader of orders-0`?"), "{near}");
-        for bad in ["", "Broker-1", "broker", "broker-", "leader of orders", "leader", "-1", "a b-1"] {
+        for bad in ["", "broker", "broker-", "leader of orders", "leader", "-1", "a b-1"] {
             assert!(Role::parse(bad).is_err(), "{bad}");
         }
     }

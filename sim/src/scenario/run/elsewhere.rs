@@ -1,12 +1,17 @@
 //! What one run lacks, and another era of the same file has: asked only if something is missing.
 
 use super::{Budget, RunResult, Unmet, run_within};
+use crate::scenario::compare::fits;
 use crate::scenario::validate::Ready;
 use kafka::era::Era;
+
+/// Why a step without effect does not fail a run. It is the last line of [`Unmet::instead`] for such a step.
+pub(in crate::scenario) const ONLY_A_WARNING: &str = "the file still gets the violation that it expects";
 
 /// Takes back what a run lacks, as far as another era has it.
 pub(super) fn look_elsewhere(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
     forgive(ready, era, seed, result);
+    warn_if_violated(ready, era, seed, result);
     if !result.unseen.is_empty() && is_seen_elsewhere(ready, era, seed) {
         result.unseen.clear();
     }
@@ -32,6 +37,35 @@ fn forgive(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
     if result.unmet.is_some() && (result.in_vain || result.not_reached.is_empty()) {
         result.unmet = result.not_reached.first().cloned();
     }
+}
+
+/// Turns steps without effect into warnings if the file expects a violation and gets it: such a file cannot have passed by testing
+/// nothing. The violation may be that of another era, unless this era expects one itself.
+fn warn_if_violated(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+    if !result.in_vain {
+        return;
+    }
+    let is_violated = match ready.verdict(era).filter(|verdict| !verdict.holds()) {
+        Some(verdict) => fits(verdict, &result.verdict),
+        None => is_violated_as_written(ready, seed),
+    };
+    if is_violated {
+        (result.unmet, result.in_vain) = (None, false);
+        for mut idle in std::mem::take(&mut result.not_reached) {
+            idle.instead.push(ONLY_A_WARNING.to_owned());
+            result.only_elsewhere.push(idle);
+        }
+    }
+}
+
+/// Whether any era whose verdict is a violation or a loss runs to its end with that verdict.
+pub(in crate::scenario) fn is_violated_as_written(ready: &Ready, seed: u64) -> bool {
+    ready.eras.iter().any(|era| {
+        let Some(verdict) = ready.verdict(era).filter(|verdict| !verdict.holds()) else { return false };
+        let result = run_within(ready, era, seed, false, Budget::default());
+        result
+            .is_ok_and(|result| (result.unmet.is_none() || result.in_vain) && fits(verdict, &result.verdict))
+    })
 }
 
 /// Whether what `sees` asks for occurs in another era of the verdicts, where the file does not say in which it must.

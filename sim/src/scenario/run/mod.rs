@@ -36,6 +36,7 @@ pub(in crate::scenario) mod watch;
 pub(in crate::scenario) use act::At;
 pub use budget::Budget;
 use elsewhere::look_elsewhere;
+pub(in crate::scenario) use elsewhere::{ONLY_A_WARNING, is_violated_as_written};
 pub use fork::{Fork, Going, Gone, Keep, go};
 pub(in crate::scenario) use in_vain::{InVain, Needs, may_miss};
 pub use result::{Aborted, RunResult, Unmet};

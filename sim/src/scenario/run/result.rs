@@ -1,5 +1,6 @@
 //! What a run comes to: its verdict with all that belongs to it, or why it has none.
 
+use super::ONLY_A_WARNING;
 use crate::checkers::Violation;
 use crate::checkers::audit::Audit;
 use crate::figures::Figures;
@@ -41,7 +42,8 @@ pub struct RunResult {
     pub not_reached: Vec<Unmet>,
     /// Whether all of them are steps that came to nothing: the run itself came to its end.
     pub in_vain: bool,
-    /// Steps that came to nothing in this era, and to something in another one of the verdicts.
+    /// Steps that had no effect in this era and do not fail the run: they have an effect in another era of the verdicts, or the
+    /// file gets the violation that it expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
     /// Conditions that were not met, and after which a run with other settings went on.
     pub missed: Vec<Unmet>,
@@ -55,6 +57,15 @@ impl RunResult {
     /// How much virtual time it took: what the clock of the story shows at the end, its making included, as in `events`.
     pub fn virtual_millis(&self) -> u64 {
         self.ended.millis()
+    }
+
+    /// A line for each step that has no effect in any era, in a file that gets the violation that it expects.
+    pub fn warnings(&self) -> Vec<String> {
+        let idle = self
+            .only_elsewhere
+            .iter()
+            .filter(|idle| idle.instead.last().is_some_and(|why| why == ONLY_A_WARNING));
+        idle.map(|idle| format!("warning: {}: {}; {ONLY_A_WARNING}", idle.place, idle.what)).collect()
     }
 }
 

@@ -5,7 +5,7 @@
 
 use crate::builtin;
 use crate::scenario::eras::with_zookeeper;
-use crate::scenario::file::schema;
+use crate::scenario::file::strict_schema;
 use crate::scenario::write::inline;
 use crate::trace::layout::{PAGE, table, wrapped};
 use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
@@ -38,8 +38,8 @@ const BESIDE: [(&str, &str, &str); 4] = [
 
 /// Keys of which the schema says nothing.
 const UNSAID: [(&str, &str); 2] = [
-    ("partitions", "How many partitions, placed as Kafka places them; 1 if left out."),
-    ("replication-factor", "How many replicas of each; 1 if left out."),
+    ("partitions", "How many partitions, placed as Kafka places them; `num.partitions` if left out."),
+    ("replication-factor", "How many replicas of each; `default.replication.factor` if left out."),
 ];
 
 /// What a topic has beside Kafka's settings.
@@ -92,7 +92,7 @@ pub fn conditions(wanted: &str) -> Option<String> {
 
 /// A part for each of these kinds, with all that the schema knows of it.
 fn forms(kinds: &[(&str, &str)]) -> Vec<Part> {
-    let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
+    let schema = strict_schema();
     let examples = examples();
     let part = |(head, kind): &(&str, &str)| {
         let forms = schema["$defs"][*kind]["oneOf"].as_array().into_iter().flatten();
@@ -104,7 +104,7 @@ fn forms(kinds: &[(&str, &str)]) -> Vec<Part> {
 
 /// All settings on which something depends, or those whose names have `wanted` in them; nothing if there are none.
 pub fn settings(wanted: &str) -> Option<String> {
-    let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
+    let schema = strict_schema();
     let plain = |name: &str, about: &str| Entry {
         name: name.to_owned(),
         about: about.to_owned(),
@@ -314,7 +314,7 @@ mod tests {
 
     #[test]
     fn applications_have_what_the_schema_says() {
-        let schema: Value = serde_json::from_str(&schema()).expect("it is JSON");
+        let schema = strict_schema();
         let keys = schema["$defs"]["Client"]["properties"].as_object().expect("it has keys").keys();
         assert_eq!(keys.collect::<Vec<_>>(), OF_APPLICATIONS.map(|(name, _)| name));
     }

@@ -1,14 +1,14 @@
 //! Which whole numbers may stand at a place of a scenario file, as its schema has them: an error names them, and not the types
 //! of a programming language.
 
-use crate::scenario::file::Scenario;
+use crate::scenario::file::strict_schema;
 use crate::scenario::source::{Path, Segment};
 use serde_json::Value;
 
 /// What is expected at a place where a number of this type is read; none if the type is no whole number.
 pub fn expected(path: &Path, kind: &str) -> Option<String> {
     let (least, most) = bounds(kind)?;
-    let schema = schemars::schema_for!(Scenario).to_value();
+    let schema = strict_schema();
     let mut here = forms(&schema, &schema);
     for segment in path.segments() {
         here = here
@@ -41,7 +41,7 @@ fn bounds(kind: &str) -> Option<(i128, i128)> {
 }
 
 /// A schema and all that it may be instead, each once: schemas refer to each other.
-fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
+pub(super) fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let mut found = vec![schema];
     let mut next = 0;
     while let Some(schema) = found.get(next).copied() {
@@ -59,7 +59,8 @@ fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     found
 }
 
-fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
+/// The schema of one entry or element of a value.
+pub(super) fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
     match segment {
         Segment::Key(key) => {
             form.get("properties").and_then(|known| known.get(key)).or(form.get("additionalProperties"))

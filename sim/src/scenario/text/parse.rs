@@ -1,11 +1,12 @@
 //! From text to a [`Scenario`]: serde's errors, put as a person would.
 //!
-//! 1. An empty file is named as such.
-//! 2. serde_json reads the text into the types; `serde_path_to_error` keeps the way to where it stopped.
+//! 1. Comments are removed. An empty file and a file of a newer format are named as such.
+//! 2. serde_json reads the text into the types; `serde_path_to_error` keeps the way to where it stopped. If that
+//!    fails, it reads the text again with other spellings corrected.
 //! 3. What serde says is taken apart into what is wrong, the near miss, and what was expected, and the place is marked.
 //! 4. What has been read is checked as a whole ([`crate::scenario::validate`]).
 
-use super::{mistakes, numbers, slips};
+use super::{format, mistakes, numbers, slips, spelling};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::{Problem, either, near};
 use crate::scenario::source::{Path, Positions, Source};
@@ -23,22 +24,34 @@ pub struct Parsed {
     pub positions: Arc<Positions>,
 }
 
-/// Reads the text of a scenario.
+/// Reads the text of a scenario. A file that uses `drop` and has no format number is also run, to find out which format it has;
+/// [`Ready::warnings`](crate::scenario::validate::Ready::warnings) says if that is the older one.
 ///
 /// # Errors
 /// The first problem there is.
 pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
-    let text = source.text.as_str();
+    let text = spelling::without_comments(&source.text).map_err(|start| {
+        Problem::new("this comment is never closed").at(&source, start..start + 2).help("end it with `*/`")
+    })?;
     if text.trim().is_empty() {
         return Err(Problem::new(format!("{} is empty; expected a scenario", source.name))
             .help("`trial new NAME` writes one to begin with"));
     }
-    let scenario = grammar(&source, text).map_err(|first| {
-        let again = |text: &str| grammar(&source, text).err();
-        Problem::first_of(mistakes::in_grammar(text, first, again))
-    })?;
-    let positions = Arc::new(Positions::of(text));
-    Ok(Parsed { scenario: Arc::new(scenario), source, positions })
+    let positions = Positions::of(&text);
+    format::check(&source, &text, &positions)?;
+    let (mut scenario, positions) = match serde_json::from_str(&text) {
+        Ok(scenario) => (scenario, positions),
+        Err(_) => {
+            let text = spelling::respelled(&text);
+            let scenario = grammar(&source, &text).map_err(|first| {
+                let again = |text: &str| grammar(&source, text).err();
+                Problem::first_of(mistakes::in_grammar(&text, first, again))
+            })?;
+            (scenario, Positions::of(&text))
+        }
+    };
+    spelling::respell_names(&mut scenario);
+    Ok(format::migrated(Parsed { scenario: Arc::new(scenario), source, positions: Arc::new(positions) }))
 }
 
 /// Reads a text that stands where the source's own does.
@@ -46,10 +59,10 @@ fn grammar(source: &Arc<Source>, text: &str) -> Result<Scenario, (Path, Problem)
     let mut json = serde_json::Deserializer::from_str(text);
     let scenario = serde_path_to_error::deserialize(&mut json).map_err(|error| {
         let path = path_of(error.path());
-        let problem = translate(source, error.inner(), &path);
+        let problem = translate(source, text, error.inner(), &path);
         (if error.inner().is_data() { path } else { Path::default() }, problem)
     })?;
-    let end = json.end().map_err(|error| translate(source, &error, &Path::default()));
+    let end = json.end().map_err(|error| translate(source, text, &error, &Path::default()));
     end.map(|()| scenario).map_err(|problem| (Path::default(), problem))
 }
 
@@ -116,24 +129,27 @@ pub fn to_run(source: Arc<Source>) -> Result<Parsed, Problem> {
 
 /// What keeps a text from being JSON.
 pub(crate) fn not_json(source: &Arc<Source>, error: &serde_json::Error) -> Problem {
-    translate(source, error, &Path::default())
+    translate(source, &source.text, error, &Path::default())
 }
 
-/// What serde says, in our words.
-fn translate(source: &Arc<Source>, error: &serde_json::Error, path: &Path) -> Problem {
+/// What serde says, in our words. `json` is the text that serde has read: it has the positions of `source`, and no comments.
+fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: &Path) -> Problem {
     let said = error.to_string();
     let said = said.rsplit_once(" at line ").map_or(said.as_str(), |(said, _)| said);
     let end = source.byte_of(error.line(), error.column());
-    let place = token_before(&source.text, end);
+    let place = token_before(json, end);
     let problem = match parts(said) {
         // The first keys of a recording.
-        Said::Unknown { given: "story" | "kafka" | "mode", .. } if source.text.contains("\"kafka\"") => {
+        Said::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
                 .help(format!("play it with `trial compare {}`", source.name))
         }
         Said::Unknown { what, given, expected } => {
             let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");
-            let known: Vec<&str> = expected.iter().map(String::as_str).collect();
+            let mut known: Vec<&str> = expected.iter().map(String::as_str).collect();
+            if known.contains(&"verdicts") {
+                known.insert(0, format::KEY);
+            }
             let other = slips::by_other_name(given, &known);
             match near(given, known.iter().copied()) {
                 _ if !other.is_empty() => problem.help(format!("did you mean {}?", either(&other))),
@@ -152,7 +168,7 @@ fn translate(source: &Arc<Source>, error: &serde_json::Error, path: &Path) -> Pr
             while !source.text.is_char_boundary(at) {
                 at -= 1;
             }
-            if let Some((problem, place)) = slips::almost_json(&source.text, text, at, place.clone()) {
+            if let Some((problem, place)) = slips::almost_json(json, text, at, place.clone()) {
                 let what = format!("this is not JSON: {}", problem.what);
                 return Problem { what, ..problem }.at(source, place).label("here");
             }
@@ -178,7 +194,7 @@ fn translate(source: &Arc<Source>, error: &serde_json::Error, path: &Path) -> Pr
         problem.help(format!("in `{around}`"))
     };
     let place = match error.is_data() {
-        true => what_is_wrong(&source.text, path, said, place),
+        true => what_is_wrong(json, path, said, place),
         false => place,
     };
     problem.at(source, place)

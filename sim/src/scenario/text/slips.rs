@@ -44,8 +44,8 @@ pub fn almost_json(
         ),
         Some('/' | '#') if !(before.is_empty() && first == Some('#')) => (
             here(1),
-            "JSON has no comments".to_owned(),
-            "`about` takes lines on the whole scenario, a `say` among the steps a sentence of its story"
+            "a comment cannot begin here".to_owned(),
+            "in a scenario, a comment begins with `//` or stands between `/*` and `*/`; a recording has none"
                 .to_owned(),
         ),
         Some(quote @ ('\'' | '`' | '´' | '‘' | '’' | '‚' | '“' | '”' | '„' | '«' | '»' | '″')) => {
@@ -152,6 +152,15 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("move", &["reassign"]),
     ("create", &["create_topic"]),
     ("delete", &["delete_topic", "delete_records"]),
+    ("init_transactions", &["init"]),
+    ("init_transaction", &["init"]),
+    ("begin_transaction", &["begin"]),
+    ("start_transaction", &["begin"]),
+    ("send_offsets_to_transaction", &["send_offsets"]),
+    ("commit_transaction", &["commit"]),
+    ("end_transaction", &["commit", "abort"]),
+    ("abort_transaction", &["abort"]),
+    ("rollback", &["abort"]),
     ("written", &["acked"]),
     ("in_sync", &["isr"]),
     ("leads", &["leader"]),
@@ -165,11 +174,24 @@ const WHAT_IT_IS_DONE_TO: [&str; 6] = ["_broker", "_brokers", "_node", "_leader"
 
 /// The names that are meant by one that nobody here has, if it is a usual word for them.
 pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
-    let lower = given.to_lowercase().replace('-', "_");
+    let lower = snake_case(given);
     let verb = WHAT_IT_IS_DONE_TO.iter().find_map(|what| lower.strip_suffix(what)).unwrap_or(&lower);
     let own = known.iter().copied().filter(|name| *name == verb);
     let meant = OTHER_NAMES.iter().find(|(other, _)| *other == verb).map_or(&[][..], |(_, meant)| meant);
     own.chain(meant.iter().filter_map(|meant| known.iter().copied().find(|name| name == meant))).collect()
+}
+
+/// `beginTransaction` and `begin-transaction` as `begin_transaction`.
+fn snake_case(name: &str) -> String {
+    let (mut snake, mut follows_lowercase) = (String::new(), false);
+    for c in name.chars() {
+        if follows_lowercase && c.is_uppercase() {
+            snake.push('_');
+        }
+        snake.push(if c == '-' { '_' } else { c.to_ascii_lowercase() });
+        follows_lowercase = c.is_lowercase();
+    }
+    snake
 }
 
 /// The words of ours that stand among Kafka's settings of a topic.
@@ -216,7 +238,7 @@ mod tests {
         assert_eq!(by_other_name("stop", &["kill", "pause", "shutdown"]), ["shutdown", "kill", "pause"]);
         assert_eq!(by_other_name("wait-until", &["run_until"]), ["run_until"]);
         assert!(by_other_name("stop", &["holds"]).is_empty());
-        assert_eq!(by_other_name("killBroker", &["kill"]), Vec::<&str>::new());
+        assert_eq!(by_other_name("killBroker", &["kill"]), ["kill"]);
         assert_eq!(by_other_name("kill_broker", &["kill"]), ["kill"]);
         assert_eq!(by_other_name("stop-broker", &["shutdown"]), ["shutdown"]);
         assert!(by_other_name("weather", &["kill"]).is_empty());

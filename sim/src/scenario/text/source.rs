@@ -251,10 +251,10 @@ pub struct Positions(Spot);
 
 /// A value's bytes, and those of its parts.
 #[derive(Debug, Default)]
-struct Spot {
-    key: Range<usize>,
-    value: Range<usize>,
-    parts: Vec<(Segment, Spot)>,
+pub(super) struct Spot {
+    pub key: Range<usize>,
+    pub value: Range<usize>,
+    pub parts: Vec<(Segment, Spot)>,
 }
 
 impl Positions {
@@ -268,6 +268,20 @@ impl Positions {
     pub fn find(&self, path: &Path) -> Range<usize> {
         let spot = self.spot(path);
         if path.0.of_key && !spot.key.is_empty() { spot.key.clone() } else { spot.value.clone() }
+    }
+
+    /// The bytes of what `path` leads to, if the text has it.
+    pub(super) fn exactly(&self, path: &Path) -> Option<Range<usize>> {
+        let mut spot = &self.0;
+        for segment in path.segments() {
+            spot = &spot.parts.iter().find(|(part, _)| part == segment)?.1;
+        }
+        Some(if path.0.of_key { spot.key.clone() } else { spot.value.clone() })
+    }
+
+    /// The outermost value.
+    pub(super) fn root(&self) -> &Spot {
+        &self.0
     }
 
     fn spot(&self, path: &Path) -> &Spot {

@@ -7,20 +7,36 @@
 
 use crate::scenario::file::Scenario;
 use crate::scenario::order;
-use serde_json::Value;
+use crate::trace::layout::harmless_page;
+use serde_json::{Map, Value};
 
 /// No line is longer, unless a single text is.
 const WIDTH: usize = 120;
 
-/// The text of a scenario file. Reading it gives an equal scenario.
+/// The text of a scenario file. Reading it gives an equal scenario. Control characters are written as JSON escapes.
 pub fn write(scenario: &Scenario) -> String {
+    harmless_page(&layout(&entries(scenario)), false).into_owned()
+}
+
+/// The text without its format number. Replay lines have a hash of this text, so it must never change.
+pub(crate) fn without_format(scenario: &Scenario) -> String {
+    let mut entries = entries(scenario);
+    entries.shift_remove(super::format::KEY);
+    layout(&entries)
+}
+
+fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
         // Keys have no order: which era is told must be said.
-        return write(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
+        return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
     let value = serde_json::to_value(scenario).expect("a scenario is JSON");
     let Value::Object(entries) = value else { unreachable!("a scenario is an object") };
+    entries
+}
+
+fn layout(entries: &Map<String, Value>) -> String {
     let mut text = String::from("{\n");
     let last = entries.len() - 1;
     for (index, (key, value)) in entries.iter().enumerate() {

@@ -1,0 +1,115 @@
+//! Whether `trial replay` reproduces the failure that a line or a file records, and if not, which other seeds do.
+//!
+//! A failure depends on exact timing, so a version that models Kafka more closely may lose it for one seed although the flaw is
+//! still there.
+
+use super::jobs;
+use super::new::quoted;
+use super::out::Out;
+use crate::explore::line::{self, Asked};
+use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
+use crate::scenario::file::Scenario;
+use crate::scenario::problem::Problem;
+use crate::scenario::run::{RunResult, first_era, seed_of};
+use crate::scenario::validate::Ready;
+use crate::trace::layout::{PAGE, wrapped};
+use crate::world::World;
+use std::collections::BTreeMap;
+
+/// The seeds from 1 to this number are tried.
+const SEEDS: usize = 100;
+/// The search ends when this many seeds fail.
+const ENOUGH: usize = 5;
+
+/// The failure that a line or a file records.
+pub struct Recorded {
+    /// The properties that were violated. Empty for a line that does not name them: then any failure counts.
+    properties: Vec<String>,
+}
+
+impl Recorded {
+    /// Trial prints a line with `plan=` or `fails=` only for a trial that fails. A line without them records no failure.
+    pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
+        match line::recorded_failure(words) {
+            Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
+            None => asked.plan.map(|_| Recorded { properties: asked.question.properties.clone() }),
+        }
+    }
+
+    /// A file records the violations in the verdict of the release that is replayed.
+    pub fn of_file(ready: &Ready) -> Option<Recorded> {
+        let properties = ready.verdict(first_era(ready))?.violates.clone();
+        (!properties.is_empty()).then_some(Recorded { properties })
+    }
+
+    /// Those of the recorded failures that a run has.
+    fn found_in(&self, result: &RunResult) -> Vec<String> {
+        let mut found = result.verdict.violates.clone();
+        if found.is_empty() && result.audit.lost().any(|(_, declared)| declared.is_none()) {
+            found.push(UNDECLARED_LOSS.to_owned());
+        }
+        if result.unmet.is_some() {
+            found.push(NEVER_ENDS.to_owned());
+        }
+        found.retain(|name| self.properties.is_empty() || self.properties.contains(name));
+        found
+    }
+
+    /// If the run has none of the recorded failures, says so, lists other seeds that have one, and returns true. `what` is the line or
+    /// the file as it was given.
+    pub fn report_if_lost(&self, ready: &Ready, result: &RunResult, what: &[String], out: &mut Out) -> bool {
+        if !self.found_in(result).is_empty() {
+            return false;
+        }
+        let failed = match &self.properties[..] {
+            [] => "failed".to_owned(),
+            properties => format!("failed by {}", properties.join(", ")),
+        };
+        let (version, seed) = (env!("CARGO_PKG_VERSION"), result.seed);
+        let text = format!(
+            "This plan no longer fails as recorded: it {failed}, and with trial {version} and seed {seed} it does not."
+        );
+        out.line("");
+        wrapped(&text, PAGE).iter().for_each(|line| out.line(line));
+        let (tried, failing) = self.other_seeds(ready);
+        let Some(first) = failing.values().flatten().min() else {
+            out.line(&format!(
+                "No seed from 1 to {tried} shows the failure. `trial explore` searches with new plans."
+            ));
+            return true;
+        };
+        out.line(&format!("Other seeds from 1 to {tried} still show a failure:"));
+        for (property, seeds) in &failing {
+            let seeds: Vec<String> = seeds.iter().map(u64::to_string).collect();
+            out.line(&format!("  {property}: {}", seeds.join(", ")));
+        }
+        let words: Vec<String> = what.iter().map(|word| quoted(word)).collect();
+        out.line(&format!("To see the first: trial replay {} --seed {first}", words.join(" ")));
+        true
+    }
+
+    /// Runs the plan with other seeds. Returns the last seed that was tried, and the failing seeds of each property.
+    fn other_seeds(&self, ready: &Ready) -> (u64, BTreeMap<String, Vec<u64>>) {
+        let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+        let (mut tried, mut count) = (0, 0);
+        let found = |index: usize| match index as u64 + 1 {
+            seed if seed == seed_of(ready, None) => Vec::new(),
+            seed => with_seed(ready, seed).map(|(result, _)| self.found_in(&result)).unwrap_or_default(),
+        };
+        jobs::in_order(SEEDS, found, |properties| {
+            tried += 1;
+            count += usize::from(!properties.is_empty());
+            properties.into_iter().for_each(|property| failing.entry(property).or_default().push(tried));
+            count < ENOUGH
+        });
+        (tried, failing)
+    }
+}
+
+/// Runs a plan with another seed, skipping steps that cannot be carried out then. Returns the result and the steps that ran.
+pub fn with_seed(ready: &Ready, seed: u64) -> Result<(RunResult, Scenario), Problem> {
+    let plan = ready.scenario();
+    let plan = Scenario { seed: Some(seed), phases: plan.phases_from(seed), ..plan.clone() };
+    let ready = Ready::of(plan, &ready.parsed.source.name)?;
+    Ok(realise_to_its_end(&ready, seed, &mut || (), &mut |_: &World| true))
+}

@@ -1,0 +1,39 @@
+//! Warnings about a file that runs, and that its author should still update.
+
+use super::effects::first_idle_step;
+use crate::scenario::eras::has_quorum;
+use crate::scenario::run::ONLY_A_WARNING;
+use crate::scenario::text::format::migration_note;
+use crate::scenario::validate::Ready;
+use kafka::rules::Rule;
+use kafka::rules::isr_writer::IsrWriter;
+
+impl Ready {
+    /// Lines for the author of the file: that it was read in an older format, or that a step or a rule cannot have an effect.
+    pub fn warnings(&self) -> Vec<String> {
+        migration_note(&self.parsed).into_iter().chain(self.idle_step()).chain(self.ignored_rule()).collect()
+    }
+
+    fn idle_step(&self) -> Option<String> {
+        // A random plan has no text, and its steps are not checked for their effect.
+        if self.parsed.source.text.is_empty() {
+            return None;
+        }
+        let (path, mut problem) = first_idle_step(self.scenario(), &self.names, &self.eras)?;
+        problem.help = vec![ONLY_A_WARNING.to_owned()];
+        Some(format!("warning: {}", self.place((path, problem))))
+    }
+
+    fn ignored_rule(&self) -> Option<String> {
+        let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
+        let era = eras
+            .iter()
+            .find(|era| has_quorum(self.scenario(), era) && era.rules.isr_writer != IsrWriter::WITH_KRAFT)?;
+        Some(format!(
+            "warning: {}: rule {}={} has no effect in {era}: with KRaft, leaders always ask the controller",
+            self.parsed.source.name,
+            IsrWriter::NAME,
+            era.rules.isr_writer
+        ))
+    }
+}

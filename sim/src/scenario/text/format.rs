@@ -1,0 +1,217 @@
+//! The format number of scenario files (`"format": 2`), and the migration of older files.
+//!
+//! | format | `drop` |
+//! |---|---|
+//! | 1 | the message is lost and its connection goes silent |
+//! | 2 | the message is lost and its connection breaks |
+//!
+//! A [`Scenario`] in memory always has the current format: reading a file of format 1 replaces each `drop` with a step that has
+//! the same effect, and writing always gives the current number.
+//!
+//! Both formats were released before files had a number. A file without one that uses `drop` is therefore run, and is read as
+//! format 1 if it ends as written only that way.
+
+use super::parse::Parsed;
+use super::tagged;
+use crate::limits::LONGEST_SPAN;
+use crate::scenario::compare::differences;
+use crate::scenario::file::Scenario;
+use crate::scenario::problem::Problem;
+use crate::scenario::run::{run, seed_of};
+use crate::scenario::source::{Path, Positions, Source};
+use crate::scenario::step::{Delay, Step};
+use crate::scenario::validate::validate;
+use crate::scenario::words::Span;
+use schemars::{Schema, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, DeserializeSeed, Deserializer, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::ser::{Serialize, Serializer};
+use std::fmt;
+use std::sync::Arc;
+
+/// The format that Trial writes, and the newest that it reads.
+const CURRENT: u64 = 2;
+
+/// The key of the format number.
+pub(super) const KEY: &str = "format";
+
+/// Refuses a file of a newer format. This comes before all other checks, because such a file may have words that are unknown here.
+pub(super) fn check(source: &Arc<Source>, text: &str, positions: &Positions) -> Result<(), Problem> {
+    let Some(place) = positions.exactly(&Path::default().key(KEY)) else { return Ok(()) };
+    match text.get(place.clone()).and_then(|number| number.trim_matches('"').parse().ok()) {
+        Some(number) if number > CURRENT => Err(Problem::new(unknown(number))
+            .at(source, place)
+            .help("a newer version of Trial is needed to run it")),
+        _ => Ok(()),
+    }
+}
+
+fn unknown(number: u64) -> String {
+    let version = env!("CARGO_PKG_VERSION");
+    format!("this file has format {number}, and Trial {version} reads formats 1 to {CURRENT}")
+}
+
+/// Calls `visit` on every step, including those of triggers, without its `may_miss`.
+pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
+    for step in steps {
+        match step.bare_mut() {
+            Step::When(when) => each_step(&mut when.steps, visit),
+            step => visit(step),
+        }
+    }
+}
+
+/// Converts steps from format 1. Returns whether any step changed.
+///
+/// `drop` becomes `hold`. If a `release` ends the `drop`, it becomes a `delay` that outlasts the run: `release` would deliver held
+/// messages, and dropped messages stay lost.
+fn convert_from_format_1(steps: &mut [Step]) -> bool {
+    let mut released = Vec::new();
+    each_step(steps, &mut |step| {
+        if let Step::Release(name) = step {
+            released.push(name.clone());
+        }
+    });
+    let mut changed = false;
+    each_step(steps, &mut |step| {
+        let Step::Drop(messages) = step else { return };
+        let messages = messages.clone();
+        *step = match released.iter().any(|name| name == "all" || messages.name.as_ref() == Some(name)) {
+            true => Step::Delay(Delay::of(messages, Span(LONGEST_SPAN))),
+            false => Step::Hold(messages),
+        };
+        changed = true;
+    });
+    changed
+}
+
+/// How well the runs of a file match its verdicts, from best to worst.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Ending {
+    AsWritten,
+    WithIdleSteps,
+    Different,
+}
+
+fn ending(parsed: &Parsed) -> Ending {
+    let Ok(ready) = validate(parsed.clone(), None, &[]) else { return Ending::Different };
+    let mut ending = Ending::AsWritten;
+    for era in &ready.eras {
+        match run(&ready, era, seed_of(&ready, None), !ready.scenario().sees.is_empty()) {
+            Ok(result) if !differences(ready.verdict(era), &result).is_empty() => return Ending::Different,
+            Ok(result) if !result.warnings().is_empty() => ending = Ending::WithIdleSteps,
+            Ok(_) => {}
+            Err(_) => return Ending::Different,
+        }
+    }
+    ending
+}
+
+fn has_number(parsed: &Parsed) -> bool {
+    parsed.positions.exactly(&Path::default().key(KEY)).is_some()
+}
+
+/// Reads a file without a format number as format 1 if its verdicts need that. Only a file that uses `drop` is run to find out.
+pub(super) fn migrated(parsed: Parsed) -> Parsed {
+    if has_number(&parsed) {
+        return parsed;
+    }
+    let mut old = Scenario::clone(&parsed.scenario);
+    if !convert_from_format_1(&mut old.steps) {
+        return parsed;
+    }
+    let old = Parsed { scenario: Arc::new(old), ..parsed.clone() };
+    let current = ending(&parsed);
+    if current != Ending::AsWritten && ending(&old) < current { old } else { parsed }
+}
+
+/// The note for a file that [`migrated`] has read as format 1.
+pub(in crate::scenario) fn migration_note(parsed: &Parsed) -> Option<String> {
+    fn converted(steps: &[Step], path: &Path, positions: &Positions) -> Option<usize> {
+        steps.iter().enumerate().find_map(|(index, step)| match step.bare() {
+            Step::When(when) => converted(&when.steps, &path.index(index).key("when").key("do"), positions),
+            Step::Hold(_) | Step::Delay(_) => Some(positions.exactly(&path.index(index).name("drop"))?.start),
+            _ => None,
+        })
+    }
+    if has_number(parsed) {
+        return None;
+    }
+    let first = converted(&parsed.scenario.steps, &Path::default().key("steps"), &parsed.positions)?;
+    let (line, column) = parsed.source.line_and_column(first);
+    Some(format!(
+        "note: {}:{line}:{column}: this file has no format number, and ends as written only if `drop` silences the \
+         connection, as in format 1. It is read as format 1. To update the file, add `\"format\": 1` before its title.",
+        parsed.source.name
+    ))
+}
+
+/// Adds the format number to the schema of a scenario.
+pub(in crate::scenario) fn add_to_schema(schema: &mut Schema) {
+    let number = json_schema!({
+        "description": "The format of this file. Write 2. In format 1, `drop` silences a connection and does not break it.",
+        "type": "integer", "minimum": 1, "maximum": CURRENT
+    });
+    let properties = schema.get_mut("properties").and_then(|properties| properties.as_object_mut());
+    properties.expect("a scenario is an object").shift_insert(0, KEY.to_owned(), number.to_value());
+}
+
+impl Serialize for Scenario {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(serde::Serialize)]
+        struct File<'a> {
+            format: u64,
+            #[serde(flatten, serialize_with = "Scenario::serialize")]
+            scenario: &'a Scenario,
+        }
+        File { format: CURRENT, scenario: self }.serialize(serializer)
+    }
+}
+
+impl<'de> de::Deserialize<'de> for Scenario {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct File;
+        impl<'de> Visitor<'de> for File {
+            type Value = Scenario;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object")
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Scenario, A::Error> {
+                let mut entries = WithoutNumber { map, number: None };
+                let mut scenario = Scenario::deserialize(MapAccessDeserializer::new(&mut entries))?;
+                if entries.number == Some(1) {
+                    convert_from_format_1(&mut scenario.steps);
+                }
+                Ok(scenario)
+            }
+        }
+        deserializer.deserialize_map(File)
+    }
+}
+
+/// The entries of a file, except for the format number, which is no field of [`Scenario`] and is kept here.
+struct WithoutNumber<A> {
+    map: A,
+    number: Option<u64>,
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutNumber<A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.map.next_key::<String>()? {
+            if key != KEY {
+                return seed.deserialize(key.into_deserializer()).map(Some);
+            }
+            tagged::once(&mut self.number, KEY, &mut self.map)?;
+            if let Some(number) = self.number.filter(|number| !(1..=CURRENT).contains(number)) {
+                return Err(A::Error::custom(unknown(number)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}

@@ -1,0 +1,186 @@
+//! Other spellings of a scenario file: comments, trailing commas, numbers and booleans in quotes, and keywords in any case.
+//!
+//! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes and the line breaks,
+//! so a position in the rewritten text is also a position in the user's file.
+//!
+//! The schema says where a number, a boolean or a keyword is expected, so new verbs need no code here. [`widen`] adds the
+//! same spellings to the schema that editors get.
+
+use super::numbers::{forms, part};
+use crate::checkers::PROPERTIES;
+use crate::scenario::eras::respell_override;
+use crate::scenario::file::{Scenario, strict_schema};
+use crate::scenario::source::{Positions, Segment, Spot};
+use crate::scenario::step::Step;
+use schemars::transform::transform_subschemas;
+use schemars::{Schema, json_schema};
+use serde_json::Value;
+use std::ops::Range;
+
+/// Replaces `//` comments, `/* */` comments and trailing commas with spaces.
+///
+/// # Errors
+/// The position of a `/*` that is never closed.
+pub(super) fn without_comments(text: &str) -> Result<String, usize> {
+    let given = text.as_bytes();
+    let mut plain = given.to_vec();
+    // The last byte outside comments and white space, and the position of a comma that follows a value.
+    let (mut last, mut comma) = (b'[', None);
+    let mut at = 0;
+    while at < given.len() {
+        let comment = match &given[at..] {
+            [b'/', b'/', ..] => Some(text[at..].find(['\n', '\r']).unwrap_or(given.len() - at)),
+            [b'/', b'*', ..] => Some(text[at + 2..].find("*/").ok_or(at)? + 4),
+            _ => None,
+        };
+        if let Some(length) = comment {
+            plain[at..at + length].iter_mut().filter(|byte| **byte != b'\n').for_each(|byte| *byte = b' ');
+            at += length;
+            continue;
+        }
+        let byte = given[at];
+        if !byte.is_ascii_whitespace() {
+            if let (b']' | b'}', Some(trailing)) = (byte, comma) {
+                plain[trailing] = b' ';
+            }
+            comma = (byte == b',' && !matches!(last, b'[' | b'{' | b',' | b':')).then_some(at);
+            last = byte;
+        }
+        at += if byte == b'"' { string_length(&given[at..]) } else { 1 };
+    }
+    Ok(String::from_utf8(plain).expect("only whole characters are replaced"))
+}
+
+/// The length of the JSON string that `bytes` starts with, including its quotes.
+fn string_length(bytes: &[u8]) -> usize {
+    let mut at = 1;
+    while at < bytes.len() && bytes[at] != b'"' {
+        at += if bytes[at] == b'\\' { 2 } else { 1 };
+    }
+    at + 1
+}
+
+/// Removes the quotes around numbers and booleans, and corrects the case of keywords, wherever the schema expects them.
+pub(super) fn respelled(text: &str) -> String {
+    let schema = strict_schema();
+    let mut rewriter = Rewriter { schema: &schema, text: text.to_owned() };
+    rewriter.value(Positions::of(text).root(), &forms(&schema, &schema));
+    rewriter.text
+}
+
+struct Rewriter<'a> {
+    schema: &'a Value,
+    text: String,
+}
+
+impl<'a> Rewriter<'a> {
+    /// Rewrites a value and its parts. `allowed` are the alternatives that the schema has for the value.
+    fn value(&mut self, spot: &Spot, allowed: &[&'a Value]) {
+        if let Some(spelling) = self.string_at(&spot.value).and_then(|given| strict_spelling(given, allowed))
+        {
+            self.text.replace_range(spot.value.clone(), &spelling);
+        }
+        for (segment, inner) in &spot.parts {
+            let segment = self.key(&inner.key, allowed).map_or_else(|| segment.clone(), Segment::Key);
+            let parts = allowed.iter().filter_map(|form| part(form, &segment));
+            let allowed: Vec<&Value> = parts.flat_map(|part| forms(self.schema, part)).collect();
+            self.value(inner, &allowed);
+        }
+    }
+
+    /// Corrects the case of a key, and returns the key as the schema has it.
+    fn key(&mut self, bytes: &Range<usize>, allowed: &[&'a Value]) -> Option<String> {
+        let given = self.string_at(bytes)?;
+        let keys = allowed.iter().filter_map(|form| form.get("properties")?.as_object());
+        let key = keys.flat_map(|keys| keys.keys()).find(|key| key.eq_ignore_ascii_case(given))?.clone();
+        self.text.replace_range(bytes.clone(), &format!("\"{key}\""));
+        Some(key)
+    }
+
+    /// What stands between the quotes, if these bytes are a string.
+    fn string_at(&self, bytes: &Range<usize>) -> Option<&str> {
+        self.text.get(bytes.clone())?.strip_prefix('"')?.strip_suffix('"')
+    }
+}
+
+/// The JSON that the string `given` means, as long as the string with its quotes. `None` if the string stays as it is.
+fn strict_spelling(given: &str, allowed: &[&Value]) -> Option<String> {
+    if let Some(word) =
+        allowed.iter().flat_map(|form| keywords(form)).find(|word| word.eq_ignore_ascii_case(given))
+    {
+        return Some(format!("\"{word}\""));
+    }
+    let allows =
+        |kind: &str| allowed.iter().any(|form| has_type(form, kind) && keywords(form).next().is_none());
+    let bare = given.to_ascii_lowercase();
+    let is_meant = match serde_json::from_str(&bare).ok()? {
+        Value::Number(_) => allows("integer"),
+        Value::Bool(_) => allows("boolean"),
+        _ => false,
+    };
+    (is_meant && !allows("string")).then(|| format!(" {bare} "))
+}
+
+/// The strings that a schema lists with `const` or `enum`.
+fn keywords(form: &Value) -> impl Iterator<Item = &str> {
+    let listed = form.get("enum").and_then(Value::as_array).into_iter().flatten();
+    listed.chain(form.get("const")).filter_map(Value::as_str)
+}
+
+fn has_type(form: &Value, kind: &str) -> bool {
+    match form.get("type") {
+        Some(Value::Array(kinds)) => kinds.iter().any(|one| one == kind),
+        one => one.is_some_and(|one| one == kind),
+    }
+}
+
+/// Corrects the case of the keywords that serde reads as plain strings: properties, rules, and `all` after `release`.
+pub(super) fn respell_names(scenario: &mut Scenario) {
+    let violated = scenario.verdicts.0.iter_mut().flat_map(|(_, verdict)| &mut verdict.violates);
+    for name in violated.chain(&mut scenario.in_force) {
+        if PROPERTIES.iter().any(|property| property.name.eq_ignore_ascii_case(name)) {
+            name.make_ascii_lowercase();
+        }
+    }
+    let of_changes = scenario.what_if.iter_mut().flat_map(|change| &mut change.rules.0);
+    of_changes.chain(&mut scenario.rules.0).for_each(respell_override);
+    let mut held_as = Vec::new();
+    super::format::each_step(&mut scenario.steps, &mut |step| match step {
+        Step::Hold(messages) | Step::Drop(messages) => held_as.extend(messages.name.clone()),
+        Step::Delay(delay) => held_as.extend(delay.name.clone()),
+        _ => {}
+    });
+    super::format::each_step(&mut scenario.steps, &mut |step| match step {
+        Step::Release(name) if name.eq_ignore_ascii_case("all") && !held_as.contains(name) => {
+            name.make_ascii_lowercase();
+        }
+        _ => {}
+    });
+}
+
+/// Makes a schema accept the spellings of values that [`respelled`] accepts.
+pub(in crate::scenario) fn widen(schema: &mut Schema) {
+    transform_subschemas(&mut widen, schema);
+    let form = schema.as_value();
+    let words: Vec<String> = keywords(form).map(any_case).collect();
+    let pattern = match (has_type(form, "string"), has_type(form, "integer"), has_type(form, "boolean")) {
+        _ if !words.is_empty() => format!("^({})$", words.join("|")),
+        (false, true, _) => "^ *-?[0-9]+ *$".to_owned(),
+        (false, _, true) => format!("^ *({}|{}) *$", any_case("true"), any_case("false")),
+        _ => return,
+    };
+    let description = form.get("description").cloned();
+    *schema = json_schema!({ "anyOf": [schema.clone(), { "type": "string", "pattern": pattern }] });
+    if let Some(description) = description {
+        schema.insert("description".to_owned(), description);
+    }
+}
+
+/// A regular expression for a keyword in any case: JSON Schema has no flag for that.
+pub(in crate::scenario) fn any_case(word: &str) -> String {
+    let letter = |c: char| match c.is_ascii_alphabetic() {
+        true => format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase()),
+        false => c.to_string(),
+    };
+    word.chars().map(letter).collect()
+}

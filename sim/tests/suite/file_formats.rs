@@ -1,0 +1,261 @@
+//! Format numbers, the migration of older files, other spellings, and `replay` of a plan whose failure is gone.
+
+use serde_json::Value;
+use std::path::Path;
+use std::process::Command;
+use trial::scenario::file::Scenario;
+use trial::scenario::parse::{parse, read_text};
+use trial::scenario::run::{first_era, run};
+use trial::scenario::source::Source;
+use trial::scenario::words::Span;
+use trial::scenario::write::write;
+
+/// Runs `trial` in a folder. Returns the exit code, standard output and standard error.
+pub fn trial_in(folder: &Path, arguments: &[&str]) -> (i32, String, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
+    let output =
+        command.args(arguments).current_dir(folder).env("NO_COLOR", "1").output().expect("it starts");
+    let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("output is UTF-8");
+    (output.status.code().expect("it exits"), text(output.stdout), text(output.stderr))
+}
+
+fn scenario(text: &str) -> Scenario {
+    let parsed = parse(Source::of("x.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
+    Scenario::clone(&parsed.scenario)
+}
+
+fn error(text: &str) -> String {
+    read_text(Source::of("x.json", text), None, &[], &[]).expect_err("the file is refused").to_string()
+}
+
+/// The answer to a produce request is dropped, and the producer retries without idempotence. In format 2 it retries at once. In format
+/// 1 it waits for `request.timeout.ms`, so `m1` is not acknowledged after one second.
+fn lost_answer(format: &str, release: &str, after_one_second: &str) -> String {
+    format!(
+        r#"{{ {format} "title": "t",
+  "cluster": {{ "brokers": 1, "topics": {{ "t": {{}} }}, "clients": {{ "producer-1": {{ "request.timeout.ms": 3000 }} }} }},
+  "steps": [
+    {{ "drop": {{ "api": "Produce", "response": true, "count": 1 }} }},
+    {{ "produce": {{ "to": "t-0", "value": "m1" }} }},
+    {{ "run_for": "50ms" }}, {release} {{ "run_for": "950ms" }},
+    {{ "expect": {after_one_second} }},
+    {{ "run_until": {{ "acked": "m1" }} }}
+  ],
+  "in_force": ["exactly-once-append"],
+  "verdicts": {{ "2.8": {{ "violates": ["exactly-once-append"] }} }} }}"#
+    )
+}
+
+const ACKED: &str = r#"{ "acked": "m1" }"#;
+const WAITING: &str = r#"{ "not": { "acked": "m1" } }"#;
+
+#[test]
+fn the_format_decides_what_drop_means() {
+    for release in ["", r#"{ "release": "all" },"#] {
+        for (format, expected, passes, is_migrated) in [
+            (r#""format": 1,"#, WAITING, true, false),
+            (r#""format": 1,"#, ACKED, false, false),
+            (r#""format": 2,"#, WAITING, false, false),
+            (r#""format": 2,"#, ACKED, true, false),
+            ("", WAITING, true, true),
+            ("", ACKED, true, false),
+            ("", r#"{ "failed": "m1" }"#, false, false),
+        ] {
+            let text = lost_answer(format, release, expected);
+            let ready = read_text(Source::of("x.json", &text), None, &[], &[]).expect("the file is valid");
+            let result = run(&ready, first_era(&ready), 0, false).expect("it runs");
+            assert_eq!(result.unmet.is_none(), passes, "{text}");
+            assert_eq!(ready.warnings().len(), usize::from(is_migrated), "{text}");
+            // Writing the scenario gives format 2 with the same meaning.
+            let written = write(ready.scenario());
+            assert!(written.starts_with("{\n  \"format\": 2,\n"), "{written}");
+            assert_eq!(&scenario(&written), ready.scenario());
+            assert_eq!(
+                &serde_json::from_str::<Scenario>(&written).expect("serde reads it"),
+                ready.scenario()
+            );
+        }
+    }
+}
+
+#[test]
+fn every_command_migrates_a_file_and_says_so() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("old.json");
+    std::fs::write(&file, lost_answer("", "", WAITING)).expect("it is written");
+    for (call, expected) in [
+        ("run old.json", 0),
+        ("run old.json --format json", 0),
+        ("run old.json --seeds 0..2", 0),
+        ("eras old.json", 0),
+        ("eras 2.8.1..2.8.2 old.json", 0),
+        ("sweep old.json --set linger.ms=0,1", 0),
+        ("view old.json --format trace", 0),
+        ("replay old.json", 1),
+        ("why old.json --futures 0", 0),
+        ("shrink old.json --tries 5", 0),
+    ] {
+        let (code, _, errors) = trial_in(folder.path(), &call.split(' ').collect::<Vec<_>>());
+        assert_eq!(code, expected, "{call}: {errors}");
+        assert_eq!(
+            errors.matches("note: old.json:4:7: this file has no format number").count(),
+            1,
+            "{call}: {errors}"
+        );
+    }
+    trial::scenario(&file).check();
+}
+
+#[test]
+fn an_unknown_format_is_one_error() {
+    let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 3 }"#);
+    assert!(
+        said.starts_with("x.json:1:54: this file has format 3, and Trial") && !said.contains('\n'),
+        "{said}"
+    );
+    assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 2"));
+    assert!(error(&lost_answer(r#""format": 1, "format": 2,"#, "", ACKED)).contains("twice"));
+    assert!(error(&lost_answer(r#""fromat": 2,"#, "", ACKED)).contains("did you mean `format`?"));
+}
+
+#[test]
+fn an_idle_step_is_a_warning_only_if_the_expected_violation_occurs() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let idle_in_the_run = r#"{ "hold": { "api": "DeleteRecords" } },"#;
+    let idle_before_the_run = r#"{ "delay": { "api": "Produce", "by": "0s" } },"#;
+    let violation = r#""2.8": { "violates": ["exactly-once-append"] }"#;
+    for (step, code_if_refused) in [(idle_in_the_run, 1), (idle_before_the_run, 2)] {
+        for (verdicts, is_warning) in [
+            (violation.to_owned(), true),
+            (format!(r#"{violation}, "3.9": "holds""#), true),
+            (r#""3.9": "holds""#.to_owned(), false),
+            (violation.replace("2.8", "3.9"), false),
+        ] {
+            let text = lost_answer(r#""format": 2,"#, step, ACKED).replace(violation, &verdicts);
+            std::fs::write(folder.path().join("x.json"), &text).expect("it is written");
+            let (code, _, errors) = trial_in(folder.path(), &["run", "x.json"]);
+            assert_eq!(code, if is_warning { 0 } else { code_if_refused }, "{text}\n{errors}");
+            assert_eq!(errors.contains("warning: x.json:6:"), is_warning, "{text}\n{errors}");
+        }
+    }
+}
+
+#[test]
+fn spans_are_read_as_people_write_them() {
+    for (text, millis) in [
+        ("1.5s", 1500),
+        ("90 s", 90_000),
+        ("1h30m", 5_400_000),
+        ("1m 30S", 90_000),
+        (".5 min", 30_000),
+        ("2 hours", 7_200_000),
+    ] {
+        assert_eq!(Span::parse(text).map(|span| span.0.0), Ok(millis * 1000), "{text}");
+    }
+    for text in ["1.5", "1..5s", "1h30", "30m1h", "0.0000001s", "24h1us", "1e3s", "", " ", "-1s"] {
+        assert!(Span::parse(text).is_err(), "{text}");
+    }
+}
+
+#[test]
+fn other_spellings_give_the_same_scenario() {
+    let strict = r#"{ "format": 2, "title": "http://x /* y */ \"z, ]",
+      "cluster": { "controller": "kraft", "controllers": "combined", "brokers": 3, "disks": { "written_back": "never" },
+        "topics": { "Orders": { "partitions": 2 } }, "clients": { "consumer-1": { "assign": "Orders-0", "from": "earliest" } } },
+      "rules": { "truncation": "on-fetch" },
+      "steps": [
+        { "produce": { "to": "Orders-0", "values": ["ALL", "3", "True"], "acks": "all" } },
+        { "cut": { "from": "leader of Orders-0", "to": ["broker-1", "zookeeper"], "one_way": true } },
+        { "release": "all" }, { "run_for": "1500ms" } ],
+      "verdicts": { "4.4": "holds", "4.0": { "violates": ["weak-isr"] } } }"#;
+    let typed = r#"// Größe: a comment
+    { "format": "2", "title": "http://x /* y */ \"z, ]", /* a "comment"
+      over two lines */
+      "cluster": { "controller": "KRaft", "controllers": "Combined", "brokers": "3", "disks": { "written_back": "Never", },
+        "topics": { "Orders": { "partitions": "2" } }, "clients": { "consumer-1": { "assign": "Orders-0", "from": "Earliest" } } },
+      "rules": { "Truncation": "ON-FETCH" },
+      "Steps": [
+        { "Produce": { "to": "Orders-0", "values": ["ALL", "3", "True",], "acks": "ALL" } },
+        { "cut": { "from": "Leader of Orders-0", "to": ["Broker-1", "ZooKeeper"], "one_way": "True" } },
+        { "release": "ALL" }, { "run_for": "1.5 s" }, // the last step
+      ],
+      "verdicts": { "4.4": "Holds", "4.0": { "violates": ["Weak-ISR"] } }, } // the end"#;
+    assert_eq!(scenario(typed), scenario(strict));
+}
+
+#[test]
+fn every_number_and_boolean_of_every_scenario_may_stand_in_quotes() {
+    fn quote(value: &mut Value) {
+        match value {
+            Value::Number(_) | Value::Bool(_) => *value = value.to_string().into(),
+            Value::Array(all) => all.iter_mut().for_each(quote),
+            Value::Object(entries) => entries.values_mut().for_each(quote),
+            Value::Null | Value::String(_) => {}
+        }
+    }
+    for path in super::json_files::scenarios() {
+        let (name, text) = (path.display(), &std::fs::read_to_string(&path).expect("the file can be read"));
+        let mut value: Value = serde_json::from_str(text).expect("scenarios are JSON");
+        quote(&mut value);
+        assert_eq!(scenario(&value.to_string()), scenario(text), "{name}");
+    }
+}
+
+#[test]
+fn errors_keep_their_position_after_comments_and_quoted_numbers() {
+    let file = |step: &str| {
+        format!(
+            "/* größer\n€ */ {{ \"title\": \"t\", \"cluster\": {{ \"brokers\": \"2\", }}, // ä\n\
+             \"verdicts\": {{ \"3.9\": \"HOLDS\" }}, \"steps\": [\n/* ö */ {step}, ] }}"
+        )
+    };
+    for (step, expected) in [
+        (r#"{ "kil": "broker-0" }"#, "x.json:4:11: there is no verb `kil`"),
+        (r#"{ "Kill": "broker-7" }"#, "x.json:4:19: there is no broker `broker-7`"),
+        (r#"{ "hold": { "count": "two" } }"#, "x.json:4:30: invalid type: string \"two\""),
+        (r#"{ "say": "x" } /* open"#, "x.json:4:24: this comment is never closed"),
+        (r#"{ "say": "x" },"#, "x.json:4:24: this is not JSON: there is a comma too many"),
+        (r#"{ "commit_transaction": "producer-1" }"#, "did you mean `commit`?"),
+        (r#"{ "beginTransaction": "producer-1" }"#, "did you mean `begin`?"),
+    ] {
+        let said = error(&file(step));
+        assert!(said.contains(expected), "{step}: {said}");
+    }
+    assert!(error("// nothing\n").contains("is empty"));
+}
+
+#[test]
+fn replay_says_when_a_recorded_failure_is_gone() {
+    let folder = tempfile::tempdir().expect("a folder");
+    // Seed 0 has no jitter, so m1 is acknowledged before the reset. With jitter the reset can cause a retry and a duplicate.
+    let text = r#"{ "title": "t", "may_miss": true,
+      "cluster": { "brokers": 3, "controller_at": "broker-2", "network": { "jitter": "200ms" },
+        "topics": { "t": { "assignment": [[0, 1]] } } },
+      "in_force": ["exactly-once-append"],
+      "steps": [
+        { "produce": { "to": "t-0", "value": "m0" } }, { "run_until": { "acked": "m0" } },
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "200ms" },
+        { "reset": { "between": ["producer-1", "broker-0"] } }, { "run_for": "10s" } ],
+      "verdicts": { "2.8": { "violates": ["exactly-once-append"] } } }"#;
+    std::fs::write(folder.path().join("x.json"), text).expect("it is written");
+    let (code, said, _) = trial_in(folder.path(), &["replay", "x.json"]);
+    assert!(code == 1 && said.contains("no longer fails"), "{said}");
+    let again = said
+        .lines()
+        .find_map(|line| line.strip_prefix("To see the first: trial "))
+        .expect("another seed fails");
+    let (code, said, _) = trial_in(folder.path(), &again.split(' ').collect::<Vec<_>>());
+    assert!(
+        code == 1 && said.contains("VIOLATES exactly-once-append") && !said.contains("no longer"),
+        "{said}"
+    );
+
+    let line = ["replay", "era=3.9.2", "profile=elections", "seed=1"];
+    let (code, said, _) = trial_in(folder.path(), &line);
+    assert!(code == 0 && !said.contains("no longer"), "{said}");
+    let (code, said, _) = trial_in(folder.path(), &[&line[..], &["fails=log-matching"]].concat());
+    assert!(
+        code == 1 && said.contains("it failed by log-matching") && said.contains("No seed from 1 to 100"),
+        "{said}"
+    );
+}
