@@ -103,6 +103,7 @@ fn partition(number: i32) -> TopicPartition {
 
 fn fetch(calls: u64) -> Request {
     let asked = |number| FetchPartition {
+        topic_id: None,
         partition: partition(number),
         fetch_offset: Offset(calls as i64),
         log_start_offset: Some(Offset::ZERO),

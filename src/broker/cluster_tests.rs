@@ -130,6 +130,7 @@ impl Cluster {
         let batch = batch(Offset(0), LeaderEpoch::NONE, Bytes::from(value.to_owned()));
         let partitions = vec![(tp(partition), batch.into())];
         let request = ProduceRequest {
+            topic_ids: Vec::new(),
             transactional_id: None,
             acks: Acks::All,
             timeout: Micros::from_millis(30_000),

@@ -131,6 +131,7 @@ mod tests {
 
     fn at(partition: &str, offset: i64) -> FetchPartition {
         FetchPartition {
+            topic_id: None,
             partition: TopicPartition::parse(partition).expect("a partition"),
             fetch_offset: Offset(offset),
             log_start_offset: None,

@@ -285,6 +285,11 @@ impl Metadata {
         self.failures > 0
     }
 
+    /// The id of a topic, if the last response had one.
+    pub(crate) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+        self.topic_ids.get(&topic).copied()
+    }
+
     /// How many partitions a topic has, if that is known.
     pub fn partition_count(&self, topic: Topic) -> Option<i32> {
         self.topics.get(&topic).copied().flatten()

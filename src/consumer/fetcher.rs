@@ -99,6 +99,7 @@ impl Consumer {
                 assigned.fetches.push((call, position.offset));
                 self.wanted.push(FetchPartition {
                     partition: assigned.partition,
+                    topic_id: self.client.metadata.topic_id(assigned.partition.topic),
                     fetch_offset: position.offset,
                     log_start_offset: None,
                     max_bytes: self.config.max_partition_fetch_bytes,

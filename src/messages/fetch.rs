@@ -18,15 +18,14 @@
 //! | answer.diverging_epoch     | 12 (KIP-595)  | where the asker's log leaves the leader's                  |
 //! | answer.current_leader      | 12 (KIP-595)  | the quorum's, in answers about the metadata log            |
 //! | answer.snapshot            | 12 (KIP-630)  | what to read instead, if the log begins behind the asker's |
+//! | topic_id                   | 13 (KIP-516)  | a deleted topic is not taken for a new one of its name     |
 //! | directory                  | 17 (KIP-853)  | of the metadata log: the disk of who asks                  |
 //! | rack_id                    | 11 (KIP-392)  | lets the leader name a nearer replica                      |
 //! | answer.preferred_replica   | 11 (KIP-392)  | that replica                                               |
-//!
-//! Left out: topic ids (KIP-516).
 
 use crate::era::Release;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::raft::OffsetAndEpoch;
 use crate::time::Micros;
@@ -115,6 +114,8 @@ pub struct FetchMetadata {
 pub struct FetchPartition {
     /// Which partition.
     pub partition: TopicPartition,
+    /// The id of its topic, as the sender knows it.
+    pub topic_id: Option<TopicId>,
     /// From where: for a follower its log end offset.
     pub fetch_offset: Offset,
     /// The follower's log start offset.
@@ -244,6 +245,9 @@ impl FetchRequest {
             }
             if version < 12 {
                 partition.last_fetched_epoch = None;
+            }
+            if version < 13 {
+                partition.topic_id = None;
             }
         }
     }

@@ -5,18 +5,19 @@
 //! | acks                       | 0             | 0, 1, or -1 (all)                                          |
 //! | timeout                    | 0             | how long the broker may wait for the ISR                   |
 //! | transactional_id           | 3 (KIP-98)    | whose transaction the records belong to                    |
+//! | topic_ids                  | 13 (KIP-516)  | a deleted topic is not taken for a new one of its name     |
 //! | answer.log_append_time     | 2             | with `LogAppendTime`                                       |
 //! | answer.log_start_offset    | 5 (KIP-107)   | lets an idempotent producer tell deletion from loss        |
 //! | answer.current_leader      | 10 (KIP-951)  | saves a producer the question who leads now                |
 //!
 //! The records of a partition come in message format v1 up to version 2, and in v2 from version 3 on.
 //!
-//! Left out: topic ids (KIP-516), record errors of version 8 (KIP-467), throttle time (no quotas).
+//! Left out: record errors of version 8 (KIP-467), throttle time (no quotas).
 
 use super::fetch::CurrentLeader;
 use crate::era::Release;
 use crate::error::KafkaError;
-use crate::ids::{Offset, TopicPartition};
+use crate::ids::{Offset, Topic, TopicId, TopicPartition};
 use crate::log::batch::RecordSet;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
@@ -56,6 +57,9 @@ pub enum Acks {
 /// The first version for which the leader adds its partition to the transaction (KIP-890).
 pub const ADDS_PARTITIONS: i16 = 12;
 
+/// The first version that names topics by id (KIP-516).
+pub(crate) const HAS_TOPIC_IDS: i16 = 13;
+
 /// A produce request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProduceRequest {
@@ -67,6 +71,8 @@ pub struct ProduceRequest {
     pub timeout: Micros,
     /// One batch per partition (Kafka allows one each, too), or one message set.
     pub partitions: Vec<(TopicPartition, RecordSet)>,
+    /// The ids of their topics, as far as the producer knows them.
+    pub topic_ids: Vec<(Topic, TopicId)>,
 }
 
 /// A produce response, partition by partition in the order of the request.
@@ -92,6 +98,14 @@ pub struct ProduceOutcome {
 }
 
 impl ProduceRequest {
+    /// Drops what `version` does not carry.
+    pub fn for_version(mut self, version: i16) -> ProduceRequest {
+        if version < HAS_TOPIC_IDS {
+            self.topic_ids.clear();
+        }
+        self
+    }
+
     /// About how many bytes.
     pub fn wire_size(&self) -> u64 {
         40 + self.partitions.iter().map(|(_, records)| 32 + records.size()).sum::<u64>()

@@ -25,7 +25,9 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::log::compression::CompressionType;
 use crate::messages::ApiKey;
-use crate::messages::produce::{Acks, CARRIES_V2, CARRIES_ZSTD, ProduceRequest, ProduceResponse};
+use crate::messages::produce::{
+    Acks, CARRIES_V2, CARRIES_ZSTD, HAS_TOPIC_IDS, ProduceRequest, ProduceResponse,
+};
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::time::Time;
@@ -161,7 +163,11 @@ impl Producer {
         };
         let partitions = batches.iter().map(|batch| (batch.partition, records(batch))).collect();
         let (transactional_id, timeout) = (self.transactional_id(), self.config.request_timeout);
-        let request = ProduceRequest { transactional_id, acks, timeout, partitions };
+        let topics = batches.iter().map(|batch| batch.partition.topic).filter(|_| version >= HAS_TOPIC_IDS);
+        let mut topic_ids: Vec<_> =
+            topics.filter_map(|topic| Some((topic, self.client.metadata.topic_id(topic)?))).collect();
+        topic_ids.dedup();
+        let request = ProduceRequest { transactional_id, acks, timeout, partitions, topic_ids };
         let call = self.client.send(node, version, request.into(), acks != Acks::None, env);
         if acks == Acks::None {
             for batch in batches {

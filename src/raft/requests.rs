@@ -380,6 +380,7 @@ impl RaftClient {
             rack: None,
             session: None,
             partitions: vec![FetchPartition {
+                topic_id: None,
                 partition: MetadataLog::partition(),
                 fetch_offset: end.offset,
                 log_start_offset: None,

@@ -182,6 +182,8 @@ struct ProducerTerms {
     keeps_order: bool,
     /// Whether it is idempotent.
     numbers: bool,
+    /// `max.block.ms`.
+    max_block: Micros,
 }
 
 impl Ledger {
@@ -193,7 +195,10 @@ impl Ledger {
                 let keeps_order =
                     order_asked || config.max_in_flight == 1 || config.retries == 0 || config.idempotence;
                 let (acks, numbers) = (config.acks, config.idempotence);
-                Some((NodeId(index as u16), ProducerTerms { acks, keeps_order, numbers }))
+                Some((
+                    NodeId(index as u16),
+                    ProducerTerms { acks, keeps_order, numbers, max_block: config.max_block },
+                ))
             }
             _ => None,
         });
@@ -522,6 +527,11 @@ impl Ledger {
     /// All sends, oldest first.
     pub fn sends(&self) -> impl Iterator<Item = &Send> {
         self.sends.iter()
+    }
+
+    /// Whether `send()` may still block: `max.block.ms` has not passed since the application called it.
+    pub(super) fn may_block(&self, send: &Send, now: Time) -> bool {
+        self.producers.get(&send.producer).is_some_and(|terms| send.waited(now) <= terms.max_block)
     }
 
     pub(super) fn numbers(&self, producer: NodeId) -> bool {

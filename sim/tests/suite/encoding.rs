@@ -122,6 +122,7 @@ fn leaderships() -> Vec<LeaderAndIsrPartition> {
 
 fn fetches() -> Vec<FetchRequest> {
     let asked = FetchPartition {
+        topic_id: None,
         partition: partition(0),
         fetch_offset: Offset(5),
         log_start_offset: Some(Offset(0)),
@@ -169,10 +170,18 @@ fn requests() -> Vec<Request> {
     for batch in batches() {
         let partitions = vec![(partition(0), batch.into())];
         all.push(
-            ProduceRequest { transactional_id: None, acks: Acks::All, timeout: Micros(1), partitions }.into(),
+            ProduceRequest {
+                topic_ids: Vec::new(),
+                transactional_id: None,
+                acks: Acks::All,
+                timeout: Micros(1),
+                partitions,
+            }
+            .into(),
         );
     }
     let produce = ProduceRequest {
+        topic_ids: Vec::new(),
         transactional_id: None,
         acks: Acks::Leader,
         timeout: Micros(1),

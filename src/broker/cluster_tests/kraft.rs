@@ -156,7 +156,14 @@ impl Cluster {
         let timeout = Micros::from_millis(30_000);
         self.ask(
             node,
-            ProduceRequest { transactional_id: None, acks: Acks::All, timeout, partitions }.into(),
+            ProduceRequest {
+                topic_ids: Vec::new(),
+                transactional_id: None,
+                acks: Acks::All,
+                timeout,
+                partitions,
+            }
+            .into(),
             1_000,
         )
     }

@@ -22,8 +22,14 @@ pub fn produce_to(partition: &str, change: fn(&mut BatchHeader)) -> Request {
     let mut batch = crate::testing::batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m"));
     change(&mut batch.header);
     let partitions = vec![(tp(partition), RecordSet::Batch(seal(batch.header, batch.records)))];
-    produce::ProduceRequest { transactional_id: None, acks: produce::Acks::All, timeout: MINUTE, partitions }
-        .into()
+    produce::ProduceRequest {
+        topic_ids: Vec::new(),
+        transactional_id: None,
+        acks: produce::Acks::All,
+        timeout: MINUTE,
+        partitions,
+    }
+    .into()
 }
 
 /// A Fetch by a consumer.
@@ -34,6 +40,7 @@ pub fn fetch_from(
     session: (i32, i32),
 ) -> Request {
     let asked = fetch::FetchPartition {
+        topic_id: None,
         partition,
         fetch_offset: Offset(offset),
         log_start_offset: None,
@@ -91,6 +98,7 @@ pub fn control(api: ApiKey, controller_epoch: i32, broker_epoch: Option<i64>) ->
     let broker_epoch = broker_epoch.map(BrokerEpoch);
     match api {
         ApiKey::LeaderAndIsr => leader_and_isr::LeaderAndIsrRequest {
+            topic_ids: Vec::new(),
             controller,
             controller_epoch,
             broker_epoch,
@@ -276,6 +284,7 @@ pub fn alter_isr(
     isr: &[i32],
 ) -> Request {
     let change = alter_partition::IsrChange {
+        topic_id: None,
         partition: tp(partition),
         leader_epoch: LeaderEpoch(leader_epoch),
         new_isr: ids(isr),

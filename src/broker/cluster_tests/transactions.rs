@@ -73,6 +73,7 @@ impl Cluster {
         let records = transactional(&records, producer);
         let records = numbered(&records, producer, i32::from(!is_first));
         let request = ProduceRequest {
+            topic_ids: Vec::new(),
             transactional_id: Some("a".into()),
             acks: Acks::All,
             timeout: Micros::from_millis(30_000),

@@ -65,6 +65,11 @@ impl MetadataCache {
         known.is_some_and(|partitions| partitions.contains_key(&partition.partition))
     }
 
+    /// The id of a topic, if the controller has sent one.
+    pub(in crate::broker) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+        self.told.topic_ids.get(&topic).copied()
+    }
+
     /// How many partitions a topic has, if the controller has told of it.
     pub fn partitions_of(&self, topic: Topic) -> Option<i32> {
         self.told.topics.get(&topic).map(|partitions| partitions.len() as i32)

@@ -506,6 +506,7 @@ impl ReplicaFetcher {
             let replica = replicas.partition(state.partition).expect("hosted while fetched");
             self.wanted.push(FetchPartition {
                 partition: state.partition,
+                topic_id: replica.log.topic_id(),
                 fetch_offset: state.offset,
                 log_start_offset: Some(replica.log.start_offset()),
                 max_bytes: self.config.replica_fetch_max_bytes,

@@ -318,6 +318,7 @@ impl ReplicaManager {
     fn look(&self, fetch: &DelayedFetch, asked: &FetchPartition) -> Result<Look, KafkaError> {
         let rules = &self.era.rules;
         self.check_exists(asked.partition)?;
+        self.check_topic_id(asked.partition, asked.topic_id)?;
         let partition = self.hosted(asked.partition)?;
         let follower = fetch.follower();
         let leader_only = follower.is_some() || !rules.follower_reads.served_by_follower(fetch.version);

@@ -464,6 +464,7 @@ mod tests {
     /// The session that a fetcher of so many partitions gets.
     fn begins(sessions: &mut FetchSessions, replica: i32, partitions: i32, env: &mut TestEnv) -> Option<i32> {
         let asked = |partition| FetchPartition {
+            topic_id: None,
             partition: TopicPartition::new("t", partition),
             fetch_offset: Offset(0),
             log_start_offset: None,

@@ -169,10 +169,12 @@ impl ReplicaManager {
             let locked = *locked;
             return self.block(locked, Blocked::Produce { reply_to, from, version, request, refused });
         }
-        let ProduceRequest { acks, timeout, partitions, .. } = request;
+        let ProduceRequest { acks, timeout, partitions, topic_ids, .. } = request;
         let mut batches = Vec::with_capacity(partitions.len());
         for (tp, records) in partitions {
             let refused = refused.iter().find(|(refused, _)| *refused == tp).map(|(_, error)| *error);
+            let topic_id = topic_ids.iter().find(|(topic, _)| *topic == tp.topic).map(|(_, id)| *id);
+            let refused = self.check_topic_id(tp, topic_id).err().or(refused);
             batches.push(self.append(tp, records, acks, (from, version), refused, env));
         }
         let produce = DelayedProduce { tells: Tells::Producer(reply_to), batches };

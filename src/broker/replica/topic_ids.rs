@@ -9,6 +9,19 @@ use crate::error::KafkaError;
 use crate::ids::{TopicId, TopicPartition};
 
 impl ReplicaManager {
+    /// Checks the topic id of a partition in a Produce or Fetch request against the metadata cache and the log.
+    #[inline]
+    pub(in crate::broker) fn check_topic_id(
+        &self,
+        tp: TopicPartition,
+        id: Option<TopicId>,
+    ) -> Result<(), KafkaError> {
+        if id.is_some() && id != self.metadata.topic_id(tp.topic) {
+            return Err(KafkaError::UnknownTopicOrPartition);
+        }
+        self.check_log_id(tp, id)
+    }
+
     /// Checks that the log of a partition has the topic id that a request names, if both have an id
     /// (`ReplicaManager.hasConsistentTopicId`).
     #[inline]

@@ -36,6 +36,7 @@ mod tests {
     #[test]
     fn the_epoch_alone_is_forgotten() {
         let asked = FetchPartition {
+            topic_id: None,
             partition: TopicPartition::new("t", 0),
             fetch_offset: Offset(7),
             log_start_offset: Some(Offset(3)),

@@ -104,9 +104,11 @@ impl History {
         self.to_delete.entry(topic).or_default();
     }
 
-    /// Whether a topic is marked for deletion in ZooKeeper, or is gone from the metadata log, at an operator's request.
+    /// Whether a topic is marked for deletion, or is gone and not created again, at an operator's request.
     pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
-        self.to_delete.contains_key(&topic) && nodes.control_plane().is_being_deleted(topic)
+        let agreed = nodes.control_plane();
+        self.to_delete.contains_key(&topic)
+            && (agreed.is_being_deleted(topic) || agreed.topic_id(topic).is_none())
     }
 
     /// Forgets the partitions that are gone from ZooKeeper or from the metadata log because an operator deleted their topic.

@@ -10,6 +10,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::time::Micros;
+use std::collections::BTreeSet;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::sends_are_answered as usize,
@@ -20,12 +21,20 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker",
+    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker; sends that wait for the metadata of a deleted topic, for max.block.ms",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);
+    let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
+        // `send()` blocks for a deleted topic, and the later sends of the same producer wait behind it.
+        if history.is_being_deleted(send.partition.topic, nodes) {
+            blocked.insert(send.producer);
+        }
+        if blocked.contains(&send.producer) && ledger.may_block(send, context.at) {
+            continue;
+        }
         let Some(ghost) = history.get(send.partition) else { continue };
         if nodes.slot(send.producer).status != Status::Up || knows_nobody(send.producer, nodes) {
             continue;

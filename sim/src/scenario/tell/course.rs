@@ -254,6 +254,7 @@ const CHAPTERS: &[Chapter] = &[
             "lost-in-the-restart",
             "fence-that-fades",
             "away-and-back",
+            "offsets-of-a-deleted-topic",
         ],
     },
     Chapter {

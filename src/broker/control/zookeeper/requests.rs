@@ -328,6 +328,8 @@ impl ZooKeeperControl {
             let before = data.replicas.metadata.live();
             data.era.rules.live_brokers.correct(&mut request.live_brokers, before);
             data.replicas.metadata.update(request);
+            // Groups may have been loaded before the first UpdateMetadata. Their tombstones must go to their own partition.
+            data.count_offsets_partitions();
             data.on_deleted_partitions(&deleted, env);
         }
         UpdateMetadataResponse { error }

@@ -218,6 +218,7 @@ impl Bench {
         let timeout = Micros::from_millis(30_000);
         self.send(
             ProduceRequest {
+                topic_ids: Vec::new(),
                 transactional_id: None,
                 acks,
                 timeout,
@@ -237,6 +238,7 @@ impl Bench {
 
     pub fn asked(tp: TopicPartition, offset: i64) -> FetchPartition {
         FetchPartition {
+            topic_id: None,
             partition: tp,
             fetch_offset: Offset(offset),
             log_start_offset: Some(Offset(0)),

@@ -128,6 +128,7 @@ fn each_batch_is_refused_on_its_own() {
     let partitions = vec![(t(0), damaged.into()), (t(0), super::bench::batch("m2").into())];
     let timeout = crate::time::Micros::from_millis(1000);
     let request = crate::messages::produce::ProduceRequest {
+        topic_ids: Vec::new(),
         transactional_id: None,
         acks: Acks::All,
         timeout,
