@@ -386,10 +386,14 @@ impl MetadataImage {
 
     fn configure(&mut self, record: &ConfigRecord) -> Change {
         let resource = (record.resource_type, Arc::clone(&record.resource_name));
-        let settings = self.configs.entry(resource).or_default();
+        let settings = self.configs.entry(resource.clone()).or_default();
         match &record.value {
             Some(value) => drop(settings.insert(Arc::clone(&record.name), Arc::clone(value))),
             None => drop(settings.remove(&record.name)),
+        }
+        // A snapshot has no record for a resource without settings, and an image must equal the one read from its snapshot.
+        if settings.is_empty() {
+            self.configs.remove(&resource);
         }
         let is_topic = record.resource_type == ConfigResourceType::Topic;
         Change::Settings(is_topic.then(|| Topic::new(&record.resource_name)))

@@ -47,7 +47,14 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
         runs(*node) && broker.metadata_image() != Some(controller.committed())
     };
     let behind = nodes.brokers().filter(is_behind);
-    behind
-        .map(|(node, _)| format!("{} has not read what the controller has decided.", nodes.name(node)))
-        .collect()
+    let line = |(node, broker): (_, &kafka::broker::Broker)| {
+        let (name, committed) = (nodes.name(node), controller.committed());
+        match broker.metadata_image() {
+            Some(image) if image.topics == committed.topics && image.configs != committed.configs => {
+                format!("{name} has other topic or broker settings than the controller has decided.")
+            }
+            _ => format!("{name} has not read what the controller has decided."),
+        }
+    };
+    behind.map(line).collect()
 }
