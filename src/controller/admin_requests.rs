@@ -103,6 +103,9 @@ impl KafkaController {
                 Some(moving) => {
                     let mut origin = moving.replicas.clone();
                     origin.retain(|replica| !moving.adding.contains(replica));
+                    // The cancelled target leaves the znode first, so that no later controller resumes it
+                    // (`processApiPartitionReassignment`).
+                    steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
                     steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, origin)));
                 }
                 None => {
