@@ -166,7 +166,9 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         if create.refused.is_some() {
             return Ok(());
         }
-        let known = names.topics.insert(create.topic.clone(), create.spec.partition_count());
+        // Earlier steps may name partitions of a deleted topic of this name that the new one does not have.
+        let earlier = names.topics.get(&create.topic).copied().unwrap_or(0);
+        let known = names.topics.insert(create.topic.clone(), create.spec.partition_count().max(earlier));
         if known.is_some() && !names.deleted.remove(&create.topic) {
             let problem = Problem::new(format!("two topics are called `{}`", create.topic));
             return Err((path.key("topic"), problem));
