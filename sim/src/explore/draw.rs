@@ -58,6 +58,9 @@ pub struct Draws(ChaCha8Rng);
 /// Keeps the streams of plans apart from those of the kernel under the same seed.
 const DOMAIN: u64 = 0x70 << 56;
 
+/// The streams of extras begin here, above every [`Purpose`].
+const EXTRAS: u16 = 0x1300;
+
 impl Draws {
     /// Those of this seed.
     pub fn new(seed: u64) -> Draws {
@@ -66,8 +69,17 @@ impl Draws {
 
     /// The draws about one thing: the `ordinal`-th of its kind.
     pub fn about(&self, purpose: Purpose, ordinal: u32) -> Draw {
+        self.stream(purpose as u16, ordinal)
+    }
+
+    /// The draws of the extras of a plan: `extra` says which one, `ordinal` which of its parts.
+    pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
+        self.stream(EXTRAS + extra, ordinal)
+    }
+
+    fn stream(&self, purpose: u16, ordinal: u32) -> Draw {
         let mut rng = self.0.clone();
-        rng.set_stream(DOMAIN | u64::from(purpose as u16) << 32 | u64::from(ordinal));
+        rng.set_stream(DOMAIN | u64::from(purpose) << 32 | u64::from(ordinal));
         rng.set_word_pos(0);
         let mut words = [0; WORDS];
         words.iter_mut().for_each(|word| *word = rng.next_u64());

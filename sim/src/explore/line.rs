@@ -5,7 +5,7 @@
 //! another plan does not run it, and says that the file in `found/` still does.
 
 use super::ground::{Ground, Own};
-use super::plan::{self, Controllers, Drawn};
+use super::plan::{self, Drawn, Generation};
 use super::profile::Profile;
 use super::trial::{Question, check_properties};
 use crate::scenario::eras::{self, Override};
@@ -176,33 +176,20 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 impl Asked {
     /// What was explored. A line from before seeds shifted phases names the plan without that: it is still drawn.
     pub fn question_of_its_time(&self) -> Question {
-        let before = Question { phases: Phases::Fixed, ..self.question.clone() };
-        let is_from_before =
-            self.plan.is_some_and(|wanted| wanted == plan::hash(&before.plan(self.seed).0.scenario));
-        if is_from_before { before } else { self.question.clone() }
+        Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
 
-    /// The plan, ready to run. A line from before plans touched the controllers of a quorum, or the metadata log, names one without
-    /// that: it is still drawn.
+    /// The plan, ready to run. If the line has a plan hash, this is the plan with that hash, whichever generation of the generator
+    /// drew it; otherwise the newest.
     pub fn plan_of_its_time(&self) -> (Drawn, Ready) {
-        let own = self.question_of_its_time().plan(self.seed);
-        let is_it =
-            |plan: &(Drawn, Ready)| self.plan.is_none_or(|wanted| wanted == plan::hash(&plan.0.scenario));
-        if is_it(&own) {
-            return own;
-        }
-        let befallen = [
-            Controllers::BeforeTransforms,
-            Controllers::BeforeTransactions,
-            Controllers::AllButTheLog,
-            Controllers::Spared,
-        ]
-        .into_iter();
-        let before = befallen.flat_map(|of| [Phases::Drawn, Phases::Fixed].map(|phases| (of, phases)));
-        let mut before = before.map(|(of_quorum, phases)| {
-            Question { phases, ..self.question.clone() }.plan_as(of_quorum, self.seed)
+        let named = self.plan.and_then(|wanted| {
+            let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
+            let mut plans = Generation::ALL.into_iter().flat_map(phases).map(|(generation, phases)| {
+                Question { phases, ..self.question.clone() }.plan_as(generation, self.seed)
+            });
+            plans.find(|(drawn, _)| plan::hash(&drawn.scenario) == wanted)
         });
-        before.find(is_it).unwrap_or(own)
+        named.unwrap_or_else(|| self.question.plan(self.seed))
     }
 
     /// Whether this version draws the plan that was asked for.

@@ -14,6 +14,7 @@ mod clients;
 mod controllers;
 pub mod coverage;
 pub mod draw;
+mod extras;
 pub mod faults;
 pub mod found;
 pub mod ground;

@@ -5,7 +5,8 @@
 //!    belong together ([`super::bursts`]); fewer damaged machines than the contract survives ([`super::budget`]).
 //! 3. What applications send meanwhile ([`super::workload`]).
 //! 4. What befalls the controllers of a quorum and the metadata log, if there is one (`controllers`, `metadata`).
-//! 5. The end: faults stop, and the cluster must come to rest ([`super::settle`]).
+//! 5. In one plan of three, verbs and client options that the steps above do not use (`extras`).
+//! 6. The end: faults stop, and the cluster must come to rest ([`super::settle`]).
 //!
 //! All in the order of their moments, with `run_for` between. Nobody has tried it: it is run leniently
 //! ([`crate::scenario::run::realise`]).
@@ -13,6 +14,7 @@
 use super::budget::Budget;
 use super::bursts::Bursts;
 use super::draw::{Draws, Purpose};
+use super::extras::Plan;
 use super::faults::{About, Faults, PATIENCE};
 use super::ground::Ground;
 use super::profile::{FaultKind, Profile};
@@ -45,22 +47,40 @@ pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn
 
 /// The same on a cluster or with settings that are given.
 pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
-    draw_as(ground, era, rules, profile, Controllers::Befallen, seed)
+    draw_as(ground, era, rules, profile, Generation::NEWEST, seed)
 }
 
-/// What plans do to the controllers of a quorum.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Controllers {
-    /// They are touched like any other node, and so is the metadata log.
-    Befallen,
-    /// The same, from when no plan had an application that transforms: plans of then are still drawn.
-    BeforeTransforms,
-    /// The same, from when only one profile had transactions: plans of then are still drawn.
-    BeforeTransactions,
-    /// The log was left alone before: plans of then are still drawn.
-    AllButTheLog,
-    /// They were left alone, too.
-    Spared,
+/// The generations of the plan generator, oldest first, each named after what it added. Older generations are kept so that a replay
+/// line of an earlier version still finds its plan.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Generation {
+    /// Faults of brokers and clients.
+    Brokers,
+    /// Faults of the controllers of a quorum.
+    Controllers,
+    /// Early snapshots of the metadata log.
+    MetadataLog,
+    /// Transactions in the profiles `clients` and `everything`.
+    Transactions,
+    /// Applications that `transform`.
+    Transforms,
+    /// All other verbs and client options (`extras`).
+    Extras,
+}
+
+impl Generation {
+    /// All generations, newest first.
+    pub(super) const ALL: [Generation; 6] = [
+        Generation::Extras,
+        Generation::Transforms,
+        Generation::Transactions,
+        Generation::MetadataLog,
+        Generation::Controllers,
+        Generation::Brokers,
+    ];
+
+    /// The generation of new plans.
+    pub(super) const NEWEST: Generation = Generation::ALL[0];
 }
 
 pub(super) fn draw_as(
@@ -68,19 +88,19 @@ pub(super) fn draw_as(
     era: &Era,
     rules: &[Override],
     profile: Profile,
-    of_quorum: Controllers,
+    generation: Generation,
     seed: u64,
 ) -> Drawn {
     let draws = Draws::new(seed);
     let (mut cluster, mut shape) = ground.lay(&draws, era, profile);
     // A caller's own cluster and settings are about his own producers.
-    let is_mixed = matches!(of_quorum, Controllers::Befallen | Controllers::BeforeTransforms)
+    let is_mixed = generation >= Generation::Transactions
         && ground.is_drawn()
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
-    let are_befallen = has_quorum && of_quorum != Controllers::Spared;
+    let are_befallen = has_quorum && generation >= Generation::Controllers;
     // A caller's own cluster has his topics and settings.
-    let is_log_touched = are_befallen && of_quorum != Controllers::AllButTheLog && ground.cluster.is_none();
+    let is_log_touched = are_befallen && generation >= Generation::MetadataLog && ground.cluster.is_none();
     let window = Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000);
     let moments = faults::moments(&draws, window);
     let kinds = faults::kinds(&draws, profile);
@@ -92,8 +112,8 @@ pub(super) fn draw_as(
     if is_mixed || shape.transactional.is_empty() {
         planned.extend(workload(&draws, &shape, window, &moments));
     }
-    if profile == Profile::Transactions && of_quorum == Controllers::Befallen && ground.is_drawn() {
-        planned.extend(super::transforms::add(&draws, era, &mut cluster, &shape, window));
+    if profile == Profile::Transactions && generation >= Generation::Transforms && ground.is_drawn() {
+        planned.extend(super::transforms::add_to_some(&draws, era, &mut cluster, &shape, window));
     }
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
@@ -127,13 +147,21 @@ pub(super) fn draw_as(
     if is_log_touched {
         metadata::snapshots(&draws, &mut cluster);
     }
-    let mut steps = in_order(planned, window);
+    let mut plan =
+        Plan { era, profile, cluster, shape, window, moments, planned, ends_at: window, settle: Vec::new() };
+    if generation >= Generation::Extras && ground.is_drawn() {
+        plan.add_extras(&draws);
+    }
+    let Plan { cluster, shape, planned, ends_at, settle: settle_extras, .. } = plan;
+    let mut steps = in_order(planned, ends_at);
     if has_quorum {
         quorum::adapt_steps(&mut steps, era);
     }
     let settles_at = steps.len();
     let mut last = settle::settle(&draws, &shape, &steps);
     let mut in_force = settle::liveness(&shape);
+    // Clients have been restarted by then, and the last step is the wait for the cluster to settle.
+    last.splice(last.len() - 1..last.len() - 1, settle_extras);
     if are_befallen {
         last.splice(0..0, controllers::settle(&cluster, &shape));
         in_force.push(controllers::LIVENESS.to_owned());

@@ -81,7 +81,7 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
 }
 
 /// Whether there is such a step, also among those of triggers.
-fn any(steps: &[Step], is: fn(&Step) -> bool) -> bool {
+pub(super) fn any(steps: &[Step], is: fn(&Step) -> bool) -> bool {
     let within = |step: &Step| matches!(step, Step::When(when) if any(&when.steps, is));
     steps.iter().any(|step| is(step) || within(step))
 }

@@ -22,7 +22,7 @@ use kafka::time::Micros;
 const INPUT: &str = "in";
 
 /// Consumer and producer of each instance.
-const INSTANCES: [(&str, &str); 2] = [("consumer-8", "producer-8"), ("consumer-9", "producer-9")];
+pub(super) const INSTANCES: [(&str, &str); 2] = [("consumer-8", "producer-8"), ("consumer-9", "producer-9")];
 
 /// The shortest session that brokers allow.
 const SESSION: u64 = 6_000;
@@ -31,6 +31,18 @@ const SESSION: u64 = 6_000;
 const RECORDS: u32 = 8;
 
 /// Gives some plans such an application. Returns what it does and what befalls it: nothing, if this plan has none.
+pub(super) fn add_to_some(
+    draws: &Draws,
+    era: &Era,
+    cluster: &mut Cluster,
+    shape: &Shape,
+    window: Micros,
+) -> Vec<Planned> {
+    let has_one = has_transactions(era) && draws.about(Purpose::Transforms, 0).one_in(0, 4);
+    if has_one { add(draws, era, cluster, shape, window) } else { Vec::new() }
+}
+
+/// Gives a plan such an application. Returns its steps and its faults.
 pub(super) fn add(
     draws: &Draws,
     era: &Era,
@@ -39,9 +51,6 @@ pub(super) fn add(
     window: Micros,
 ) -> Vec<Planned> {
     let draw = draws.about(Purpose::Transforms, 0);
-    if !has_transactions(era) || !draw.one_in(0, 4) {
-        return Vec::new();
-    }
     let (results, replicas) = &shape.partitions[0];
     let mut settings = Table::default();
     set(&mut settings, "unclean.leader.election.enable", false);

@@ -9,7 +9,7 @@ pub use crate::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 use super::coverage::{Coverage, Moves};
 use super::ground::Ground;
 use super::line::{self, Line, read_profile};
-use super::plan::{self, Controllers, Drawn};
+use super::plan::{self, Drawn, Generation};
 use super::profile::{FaultKind, Profile};
 use super::quorum;
 use crate::checkers::excuse::{Excuse, excuses};
@@ -180,11 +180,11 @@ impl Question {
 
     /// Draws the plan of a seed, ready to run.
     pub fn plan(&self, seed: u64) -> (Drawn, Ready) {
-        self.plan_as(Controllers::Befallen, seed)
+        self.plan_as(Generation::NEWEST, seed)
     }
 
-    pub(super) fn plan_as(&self, of_quorum: Controllers, seed: u64) -> (Drawn, Ready) {
-        let mut drawn = plan::draw_as(&self.ground, &self.era, &self.rules, self.profile, of_quorum, seed);
+    pub(super) fn plan_as(&self, generation: Generation, seed: u64) -> (Drawn, Ready) {
+        let mut drawn = plan::draw_as(&self.ground, &self.era, &self.rules, self.profile, generation, seed);
         drawn.scenario.phases = self.phases;
         let name = format!("{} {} {seed}", self.era, self.profile);
         let ready = Ready::of(drawn.scenario.clone(), &name);

@@ -6,7 +6,6 @@
 
 mod alone;
 mod api_keys;
-mod applications;
 mod assignors;
 mod bad_input;
 mod checker_worlds;
@@ -22,6 +21,7 @@ mod documents;
 mod encoding;
 mod errors;
 mod explore;
+mod false_alarms;
 mod file_formats;
 mod group_records;
 #[path = "../json_files/mod.rs"]
@@ -46,6 +46,7 @@ mod output;
 mod pages;
 mod partitioner;
 mod parts;
+mod plan_sweep;
 mod planted;
 #[path = "../probe/mod.rs"]
 mod probe;

@@ -1,4 +1,5 @@
-//! Ordinary applications that the checkers must not report: `transform` with slow work, and a static member in a new process.
+//! Ordinary use that the checkers must not report: `transform` with slow work, a static member in a new process, and operator
+//! commands that random plans have shown to be misjudged.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
@@ -137,4 +138,40 @@ fn the_new_process_of_a_static_member_may_commit() {
         );
         assert_eq!(violations(&text), [""; 0], "{old_process} {topics}");
     }
+}
+
+#[test]
+fn a_removed_setting_is_the_same_in_the_metadata_log_and_in_a_snapshot() {
+    let text = r#"{ "title": "A setting is removed", "cluster": { "brokers": 2,
+        "settings": { "metadata.log.max.record.bytes.between.snapshots": 1000 }, "topics": { "t": {} } },
+        "in_force": ["metadata-arrives"],
+        "steps": [
+            { "set_broker": { "broker": "broker-0", "settings": { "log.roll.ms": 1000 } } },
+            { "set_broker": { "broker": "broker-0", "settings": { "log.roll.ms": null } } },
+            { "run_for": "20s" }, { "kill": "broker-1" }, { "restart": "broker-1" }, { "run_for": "20s" } ],
+        "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn the_target_of_a_cancelled_reassignment_need_not_join_the_isr() {
+    let text = r#"{ "title": "A reassignment is cancelled", "cluster": { "brokers": 3,
+        "topics": { "t": { "assignment": [[1, 0]] } } },
+        "in_force": ["isr-refills"],
+        "steps": [
+            { "hold": { "api": "Fetch", "from": "broker-2" } },
+            { "reassign": { "t-0": [2, 1] } }, { "run_for": "1s" }, { "cancel_reassignment": "t-0" },
+            { "release": "all" }, { "run_for": "20s" } ],
+        "verdicts": { "2.8": "holds", "3.9": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn a_topic_can_be_created_again_with_fewer_partitions() {
+    let text = r#"{ "title": "A smaller topic", "cluster": { "brokers": 1, "topics": { "t": { "partitions": 2 } } },
+        "steps": [
+            { "produce": { "to": "t-1", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+            { "delete_topic": { "topic": "t" } }, { "run_for": "1s" }, { "create_topic": { "topic": "t" } } ],
+        "verdicts": { "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
 }

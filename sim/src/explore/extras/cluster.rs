@@ -1,0 +1,77 @@
+//! Extras about brokers and controllers: dynamic settings, features, voters, controlled shutdown of controllers, and clocks.
+
+use super::{Plan, broker_role, replace, require};
+use crate::explore::controllers;
+use crate::explore::draw::{Draw, Draws};
+use crate::explore::profile::FaultKind;
+use crate::explore::settings::millis;
+use crate::scenario::step::{ChangeVoter, Fault, SetBroker, SetFeature, SkewClock, Step, WayWord};
+use crate::scenario::words::{Role, Setting, Table};
+use kafka::metadata::features::{self, ELR_FEATURE, KRAFT_FEATURE, Levels};
+use kafka::metadata::version::MetadataVersion;
+
+/// An operator changes a setting of one broker or of all, and later removes it.
+pub(super) fn set_broker(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_quorum())?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let broker = draw.one_in(4, 2).then(|| broker_role(draw.of(5, &replicas)));
+    let settings =
+        [("log.flush.interval.messages", "2"), ("log.roll.ms", "1000"), ("log.index.interval.bytes", "100")];
+    let (name, value) = draw.of(6, &settings);
+    let at = plan.moment(draw);
+    for (at, value) in
+        [(at, Some(Setting(value.to_owned()))), (at + millis(draw.between(7, 10, 4_000)), None)]
+    {
+        let settings = Table(vec![(name.to_owned(), value)]);
+        plan.operate(
+            at,
+            of,
+            vec![Step::SetBroker(SetBroker { broker: broker.clone(), settings, refused: None })],
+        );
+    }
+    Some(())
+}
+
+/// The cluster is formatted with a feature one level below the default of its release, and an operator upgrades it.
+pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_quorum())?;
+    let modelled = [MetadataVersion::FEATURE_NAME, ELR_FEATURE, "transaction.version"];
+    let supported = features::supported_by(plan.era.release);
+    let mut defaults = Vec::from_iter(features::of_new_cluster(plan.era.release, &Levels::new()));
+    defaults
+        .retain(|(name, level)| modelled.contains(&&**name) && features::allows(&supported, name, level - 1));
+    require(!defaults.is_empty())?;
+    let (feature, level) = draw.of(4, &defaults);
+    replace(&mut plan.cluster.features, &feature, level - 1);
+    let (feature, level) = (feature.to_string(), Setting(level.to_string()));
+    let upgrade = SetFeature { feature, level, way: WayWord::Upgrade, refused: None };
+    plan.operate(plan.moment(draw), plan.partition(draw, 3).0, vec![Step::SetFeature(upgrade)]);
+    Some(())
+}
+
+/// An operator removes a voter from a dynamic quorum (KIP-853), and adds it again.
+pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    let names = controllers::names(&plan.cluster);
+    let is_dynamic = features::allows(&features::supported_by(plan.era.release), KRAFT_FEATURE, 1);
+    // A controller with a new disk has no vote in a dynamic quorum. With one more voter removed, the majority could be gone.
+    let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == Fault::Wipe);
+    require(plan.has_quorum() && is_dynamic && names.len() >= 3)?;
+    require(!plan.has_step(wipes))?;
+    replace(&mut plan.cluster.features, KRAFT_FEATURE, 1);
+    let voter = ChangeVoter { controller: Role::Node(draw.of(4, &names)), refused: None };
+    let (at, (of, _)) = (plan.moment(draw), plan.partition(draw, 3));
+    plan.operate(at, of, vec![Step::RemoveVoter(voter.clone())]);
+    plan.operate(at + millis(draw.of(5, &[10, 500, 4_000])), of, vec![Step::AddVoter(voter)]);
+    Some(())
+}
+
+/// The wall clock of a broker runs too fast or too slow, until NTP corrects it.
+pub(super) fn skew_clock(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.profile.kinds().iter().any(|(kind, _)| *kind == FaultKind::StepClock))?;
+    let node = broker_role(draw.of(4, &plan.partition(draw, 3).1));
+    let parts_per_million = draw.of(5, &[-500_000, -50_000, 50_000, 500_000]);
+    let at = plan.moment(draw);
+    plan.at(at, Step::SkewClock(SkewClock { node: node.clone(), parts_per_million }));
+    plan.at(at + millis(draw.between(6, 500, 8_000)), Step::SyncClock(node));
+    Some(())
+}

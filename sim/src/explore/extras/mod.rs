@@ -1,0 +1,181 @@
+//! Extras: the verbs and client options that the faults and the workload of a profile do not use.
+//!
+//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have random draws of their own, so
+//! the rest of the plan is the same without them. An extra damages no machine, and undoes its faults before the cluster must settle.
+//!
+//! Plans on a cluster or with settings that the caller gives have no extras.
+
+mod clients;
+mod cluster;
+mod members;
+mod topics;
+mod transactions;
+
+use super::draw::{Draw, Draws};
+use super::profile::Profile;
+use super::quorum::has_quorum;
+use super::settings::{Shape, broker, millis};
+use super::settle::any as any_step;
+use super::workload::{Planned, produce};
+use crate::scenario::cluster::{ClientSpec, Cluster};
+use crate::scenario::condition::{Condition, LeaderIs};
+use crate::scenario::step::{Produce, Step, When};
+use crate::scenario::words::{Destination, Partition, Role, Setting, Span, Table};
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+
+/// Adds an extra to a plan. Returns `None`, and changes nothing, if the release, the profile or the cluster does not allow it.
+type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
+
+/// Every extra. Its position selects its random draws.
+const EXTRAS: [Extra; 21] = [
+    topics::delete_and_recreate,
+    topics::add_partitions,
+    topics::cancel_reassignment,
+    topics::elect_unclean,
+    cluster::set_broker,
+    cluster::upgrade_feature,
+    cluster::replace_voter,
+    cluster::skew_clock,
+    clients::vary_settings,
+    clients::fetch_from_followers,
+    clients::close_and_resend,
+    members::use_threads,
+    members::replace_static_member,
+    members::subscribe_to_pattern,
+    members::pause_seek_and_close,
+    members::use_own_assignor,
+    transactions::slow_transform,
+    transactions::use_tools,
+    transactions::abort_abandoned,
+    transactions::start_near_last_epoch,
+    clients::start_near_last_sequence,
+];
+
+/// How long a trigger of an extra waits for its condition.
+const WAIT: Micros = Micros::from_millis(3_000);
+
+/// A plan whose faults and workload have been drawn.
+pub(super) struct Plan<'a> {
+    pub era: &'a Era,
+    pub profile: Profile,
+    pub cluster: Cluster,
+    pub shape: Shape,
+    /// The time in which faults begin.
+    pub window: Micros,
+    /// The moments around which faults happen.
+    pub moments: Vec<Micros>,
+    /// The steps so far.
+    pub planned: Vec<Planned>,
+    /// The cluster does not begin to settle before this time.
+    pub ends_at: Micros,
+    /// Steps that the extras need when the cluster settles.
+    pub settle: Vec<Step>,
+}
+
+impl Plan<'_> {
+    /// Adds extras to one plan in three.
+    pub(super) fn add_extras(&mut self, draws: &Draws) {
+        let draw = draws.of_extra(0, 0);
+        if !draw.one_in(0, 3) {
+            return;
+        }
+        let numbered: Vec<(u16, Extra)> = (1..).zip(EXTRAS).collect();
+        let mut missing = draw.between(1, 1, 3);
+        for (number, extra) in draws.of_extra(0, 1).shuffled(0, &numbered) {
+            if missing > 0 && extra(self, draws, draws.of_extra(number, 0)).is_some() {
+                missing -= 1;
+            }
+        }
+    }
+
+    /// A time for an extra to begin: mostly close to the other faults. Uses places 0 to 2 of the draw.
+    fn moment(&self, draw: Draw) -> Micros {
+        match draw.in_ten(0, 7) {
+            true => {
+                Micros(draw.of(1, &self.moments).0.saturating_sub(400_000)) + millis(draw.up_to(2, 2_000))
+            }
+            false => millis(draw.up_to(2, self.window.0 / 1000)),
+        }
+    }
+
+    /// The time of the last step so far.
+    fn last_moment(&self) -> Micros {
+        self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
+    }
+
+    /// Whether the plan has such a step, by itself or in a trigger.
+    fn has_step(&self, is: fn(&Step) -> bool) -> bool {
+        self.planned.iter().any(|(_, step)| any_step(std::slice::from_ref(step), is))
+    }
+
+    fn at(&mut self, at: Micros, step: Step) {
+        self.ends_at = self.ends_at.max(at + longest_wait(&step));
+        self.planned.push((at, step));
+    }
+
+    /// Runs operator commands one after the other once a partition has a leader. The plan does not wait for their results.
+    fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
+        self.at(at, when(has_leader(of), Micros::ZERO, steps));
+    }
+
+    /// One of the partitions that the workload writes to, and its replicas.
+    fn partition(&self, draw: Draw, place: usize) -> (TopicPartition, Vec<i32>) {
+        draw.of(place, &self.shape.partitions)
+    }
+
+    /// Three records for a partition, named `PREFIX1` to `PREFIX3`.
+    fn records(&self, to: TopicPartition, prefix: &str) -> Produce {
+        let values = Some((1..=3).map(|number| format!("{prefix}{number}")).collect());
+        Produce { to: Destination(to), key: None, values, ..produce(&self.shape, 0, 0) }
+    }
+
+    fn client(&mut self, name: &str) -> &mut ClientSpec {
+        let mut clients = self.cluster.clients.0.iter_mut();
+        &mut clients.find(|(known, _)| known == name).expect("the plan has this client").1
+    }
+
+    fn has_quorum(&self) -> bool {
+        has_quorum(&self.cluster, self.era)
+    }
+
+    /// Whether the release has this version of an API.
+    fn has_api(&self, api: ApiKey, version: i16) -> bool {
+        api.newest_version(self.era.release).is_some_and(|newest| newest >= version)
+    }
+}
+
+/// `Some` if the condition for an extra is met.
+fn require(condition: bool) -> Option<()> {
+    condition.then_some(())
+}
+
+/// A trigger that runs its steps some time after a condition holds.
+fn when(condition: Condition, after: Micros, steps: Vec<Step>) -> Step {
+    let after = (after > Micros::ZERO).then_some(Span(after));
+    Step::When(When { condition, within: Some(Span(WAIT)), after, steps })
+}
+
+/// The longest time from a step until its triggers, and theirs, have fired.
+fn longest_wait(step: &Step) -> Micros {
+    let Step::When(when) = step else { return Micros::ZERO };
+    let own =
+        [when.within, when.after].into_iter().flatten().fold(Micros::ZERO, |sum, Span(span)| sum + span);
+    own + when.steps.iter().map(longest_wait).max().unwrap_or(Micros::ZERO)
+}
+
+fn has_leader(of: TopicPartition) -> Condition {
+    Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None })
+}
+
+fn broker_role(id: i32) -> Role {
+    Role::Node(broker(id as u32))
+}
+
+/// Sets a setting, and replaces the value that it had.
+fn replace(settings: &mut Table<Setting>, name: &str, value: impl ToString) {
+    settings.0.retain(|(known, _)| known != name);
+    settings.0.push((name.to_owned(), Setting(value.to_string())));
+}

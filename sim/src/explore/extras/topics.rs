@@ -1,0 +1,92 @@
+//! Extras in which an operator changes topics and partitions while clients use them.
+
+use super::{Plan, broker_role, has_leader, replace, require, when};
+use crate::explore::draw::{Draw, Draws};
+use crate::explore::settings::millis;
+use crate::scenario::condition::Condition;
+use crate::scenario::step::{AddPartitions, CreateTopic, DeleteTopic, Step};
+use crate::scenario::words::{Many, Partition, Table};
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+use kafka::time::Micros;
+
+/// A topic of the workload is deleted. In most plans it is created again, at once or later, and gets new records.
+pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    // A `transform` whose output topic is gone can make no progress.
+    require(!plan.has_step(|step| matches!(step, Step::Transform(_))))?;
+    let (of, _) = plan.partition(draw, 3);
+    let topic = of.topic.to_string();
+    let mut spec = plan.cluster.topics.get(&topic)?.clone();
+    // Each `send()` to a topic that does not exist blocks for `max.block.ms`. The default of a minute would outlast the run.
+    for (name, _) in plan.shape.producers.clone() {
+        let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
+        replace(&mut plan.client(&name).settings, "max.block.ms", longest);
+    }
+    let mut steps = vec![Step::DeleteTopic(DeleteTopic { topic: topic.clone(), refused: None })];
+    if !draw.one_in(4, 4) {
+        if draw.one_in(5, 2) {
+            spec.assignment.iter_mut().flatten().for_each(|replicas| replicas.rotate_left(1));
+        }
+        let create = Step::CreateTopic(CreateTopic { topic, spec, refused: None });
+        let write = when(has_leader(of), millis(200), vec![Step::Produce(plan.records(of, "recreated"))]);
+        let is_deleted = Condition::Not(Box::new(has_leader(of)));
+        steps.push(when(is_deleted, millis(draw.of(6, &[0, 20, 300, 3_000])), vec![create, write]));
+    }
+    plan.operate(plan.moment(draw), of, steps);
+    Some(())
+}
+
+/// A topic gets one more partition, and that partition gets records.
+pub(super) fn add_partitions(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    // A custom assignor with a fixed table would give the new partition to no member.
+    require(plan.cluster.clients.0.iter().all(|(_, spec)| spec.assignor.is_none()))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let topic = of.topic.to_string();
+    let count = plan.cluster.topics.get(&topic)?.partition_count();
+    let new = TopicPartition { partition: count, ..of };
+    let assignment = Some(vec![draw.shuffled(4, &replicas)]);
+    let add = Step::AddPartitions(AddPartitions { topic, partitions: count + 1, assignment, refused: None });
+    let write = when(has_leader(new), Micros::ZERO, vec![Step::Produce(plan.records(new, "added"))]);
+    plan.operate(plan.moment(draw), of, vec![add, write]);
+    Some(())
+}
+
+/// A reassignment to another broker is cancelled, at once or a moment later.
+pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_api(ApiKey::AlterPartitionReassignments, 0))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let others: Vec<i32> = (0..plan.shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
+    require(!others.is_empty())?;
+    let mut target = draw.shuffled(4, &replicas);
+    target[0] = draw.of(9, &others);
+    let mut steps = vec![Step::Reassign(Table(vec![(of.to_string(), target)]))];
+    if draw.one_in(10, 3) {
+        steps.push(Step::ListReassignments(vec![Partition(of)]));
+    }
+    let cancel = Step::CancelReassignment(Many(vec![Partition(of)]));
+    steps.push(match draw.of(11, &[0, 0, 10, 50, 500]) {
+        0 => cancel,
+        after => when(has_leader(of), millis(after), vec![cancel]),
+    });
+    plan.operate(plan.moment(draw), of, steps);
+    Some(())
+}
+
+/// One replica is down until it has left the ISR, and comes back when all others are killed. An operator has it elected.
+pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_api(ApiKey::ElectLeaders, 1))?;
+    let (of, replicas) = plan.partition(draw, 3);
+    let replicas = draw.shuffled(4, &replicas);
+    let (behind, others) = replicas.split_first()?;
+    let (begins, expiry) = (plan.moment(draw), plan.shape.session + millis(1_500));
+    let (swaps, elects) = (begins + expiry, begins + expiry + expiry);
+    plan.at(begins, Step::Kill(broker_role(*behind)));
+    plan.at(swaps, Step::Restart(broker_role(*behind)));
+    for other in others {
+        plan.at(swaps, Step::Kill(broker_role(*other)));
+        plan.at(elects + millis(3_000), Step::Restart(broker_role(*other)));
+    }
+    let elect = Step::ElectUnclean(Many(vec![Partition(of)]));
+    plan.at(elects, when(Condition::Alive(broker_role(*behind)), Micros::ZERO, vec![elect]));
+    Some(())
+}

@@ -1,0 +1,80 @@
+//! Extras for plans with transactions: slow work inside a transaction, the tool `kafka-transactions.sh`, and exhausted epochs.
+
+use super::{Plan, require};
+use crate::explore::draw::{Draw, Draws};
+use crate::explore::profile::Profile;
+use crate::explore::settings::{millis, set};
+use crate::explore::transforms::{self, INSTANCES};
+use crate::scenario::cluster::{ClientSpec, TopicSpec};
+use crate::scenario::condition::TransactionStateWord;
+use crate::scenario::step::{Process, Produce, Step};
+use crate::scenario::words::{Many, Partition, Role, Span, Table};
+use kafka::ids::TopicPartition;
+use kafka::messages::ApiKey;
+
+/// The instances of a `transform` need time for each record. The longest times exceed their `transaction.timeout.ms` and their
+/// `max.poll.interval.ms`.
+pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> Option<()> {
+    require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
+    require(!plan.has_step(|step| matches!(step, Step::DeleteTopic(_))))?;
+    if plan.cluster.clients.get(INSTANCES[0].0).is_none() {
+        plan.planned.extend(transforms::add(draws, plan.era, &mut plan.cluster, &plan.shape, plan.window));
+    }
+    for (index, (consumer, _)) in INSTANCES.into_iter().enumerate() {
+        let spec = plan.client(consumer);
+        spec.processing = Some(Span(millis(draw.of(3 + index, &[20, 500, 3_000, 7_000, 13_000]))));
+        spec.threads = draw.one_in(5, 3).then_some(2);
+        spec.pauses = spec.threads.map(|_| draw.one_in(6, 2));
+        let by = Many(vec![consumer.to_owned()]);
+        plan.settle.push(Step::Process(Process { by, each: Some(Span(millis(1))), commits: None }));
+    }
+    Some(())
+}
+
+/// An operator lists and describes transactions and producers.
+pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
+    let (of, _) = plan.partition(draw, 3);
+    // Every plan with transactions has the transactional id `a`. A plan does not fail if the list differs from this one.
+    let tools = [
+        Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
+        Step::DescribeTransaction("a".to_owned()),
+        Step::DescribeProducers(Partition(of)),
+    ];
+    plan.operate(plan.moment(draw), of, draw.shuffled(4, &tools));
+    Some(())
+}
+
+/// A producer is killed in a transaction, and an operator aborts that transaction before it times out. It has a topic of its own:
+/// aborting part of a transaction that its producer later commits would break atomicity.
+pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    const PRODUCER: &str = "producer-7";
+    const TOPIC: &str = "abandoned";
+    require(plan.profile == Profile::Transactions && plan.has_api(ApiKey::ListTransactions, 0))?;
+    let (model, replicas) = plan.partition(draw, 3);
+    let settings = plan.cluster.topics.get(model.topic.name())?.settings.clone();
+    let topic = TopicSpec { assignment: Some(vec![replicas]), settings, ..TopicSpec::default() };
+    plan.cluster.topics.add(TOPIC.to_owned(), topic).expect("no plan has a topic of this name");
+    let mut spec = ClientSpec::default();
+    set(&mut spec.settings, "transactional.id", TOPIC);
+    set(&mut spec.settings, "transaction.timeout.ms", draw.of(4, &[3_000, 20_000]));
+    plan.cluster.clients.add(PRODUCER.to_owned(), spec).expect("no plan has so many producers");
+
+    let (of, by) = (TopicPartition::new(TOPIC, 0), Many(vec![PRODUCER.to_owned()]));
+    let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };
+    let begins = plan.moment(draw) + millis(1_000);
+    let dies = begins + millis(draw.of(5, &[30, 500]));
+    plan.at(millis(0), Step::Init(by.clone()));
+    plan.at(begins, Step::Begin(by));
+    plan.at(begins + millis(1), Step::Produce(write));
+    plan.at(dies, Step::Kill(Role::Node(PRODUCER.to_owned())));
+    plan.operate(dies + millis(draw.up_to(6, 3_000)), of, vec![Step::AbortTransaction(Partition(of))]);
+    Some(())
+}
+
+/// Producer epochs start close to their limit, so that a few transactions or restarts exhaust them and the producer id is replaced.
+pub(super) fn start_near_last_epoch(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(!plan.shape.transactional.is_empty())?;
+    set(&mut plan.cluster.settings, "trial.first.producer.epoch", draw.between(3, 32_760, 32_766));
+    Some(())
+}

@@ -1,0 +1,121 @@
+//! Random plans use every verb and every client option, and a plan replays to the same hash from its line and from its file.
+
+use kafka::config::{self, ConfigKind};
+use kafka::era::Era;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use trial::explore::line;
+use trial::explore::profile::Profile;
+use trial::explore::trial::{Question, realise_to_its_end};
+use trial::museum::book::Book;
+use trial::museum::work::Place;
+use trial::scenario::cluster::ClientSpec;
+use trial::scenario::file::Scenario;
+use trial::scenario::parse::parse;
+use trial::scenario::run::run;
+use trial::scenario::source::Source;
+use trial::scenario::step::Step;
+use trial::scenario::validate::validate;
+use trial::scenario::write::write;
+
+/// What no plan uses, and why.
+const NOT_DRAWN: [(&str, &str); 5] = [
+    ("verb say", "it only adds a sentence to the story"),
+    ("verb ask", "it only adds a sentence to the story"),
+    ("verb answer", "it only adds a sentence to the story"),
+    ("verb expect", "it changes nothing, and a random plan cannot know what will be true"),
+    ("verb run_until", "it ends the run if its condition stays false; plans wait with `when` and `run_for`"),
+];
+
+/// Every verb, client option and modelled client setting.
+fn everything() -> BTreeSet<String> {
+    let steps = schemars::schema_for!(Step).to_value();
+    let verbs = steps["oneOf"].as_array().expect("a step has one form for each verb");
+    let verbs = verbs.iter().map(|form| format!("verb {}", form["required"][0].as_str().expect("a verb")));
+    let client = schemars::schema_for!(ClientSpec).to_value();
+    let options = client["properties"].as_object().expect("a client has options").keys();
+    let mut all: BTreeSet<String> = verbs.chain(options.map(|option| format!("consumer {option}"))).collect();
+    all.insert("subscribe pattern".to_owned());
+    for era in ["2.8", "3.9", "4.4"].map(|era| Era::parse(era).expect("a release")) {
+        for (word, kind) in [("producer", ConfigKind::Producer), ("consumer", ConfigKind::Consumer)] {
+            let modelled = config::names(kind, &era).filter(|name| config::has_an_effect(kind, name));
+            all.extend(modelled.map(|name| format!("{word} {name}")));
+        }
+    }
+    all
+}
+
+fn note_steps(steps: &[Step], used: &mut BTreeSet<String>) {
+    for step in steps {
+        used.insert(format!("verb {}", step.verb()));
+        match step {
+            Step::When(when) => note_steps(&when.steps, used),
+            Step::Subscribe(subscribe) if subscribe.pattern.is_some() => {
+                used.insert("subscribe pattern".to_owned());
+            }
+            _ => {}
+        }
+    }
+}
+
+fn note_plan(plan: &Scenario, used: &mut BTreeSet<String>) {
+    note_steps(&plan.steps, used);
+    for (name, spec) in &plan.cluster.clients.0 {
+        let Ok(Value::Object(entries)) = serde_json::to_value(spec) else { panic!("a client is an object") };
+        let (kind, _) = name.split_once('-').expect("a client is named after its kind");
+        used.extend(entries.keys().map(|key| format!("{kind} {key}")));
+    }
+}
+
+#[test]
+fn plans_use_every_verb_and_every_client_option() {
+    let mut used = BTreeSet::new();
+    for era in ["2.8", "4.4"] {
+        let questions = Profile::ALL.map(|profile| Question::read(era, &[], profile.name(), &[]));
+        for question in questions.into_iter().flatten() {
+            (0..150).for_each(|seed| note_plan(&question.plan(seed).0.scenario, &mut used));
+        }
+    }
+    let unused: BTreeSet<String> = everything().difference(&used).cloned().collect();
+    let excused: BTreeSet<String> = NOT_DRAWN.iter().map(|(what, _)| (*what).to_owned()).collect();
+    assert_eq!(unused, excused, "draw it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
+}
+
+/// Runs the plan of a line as `trial explore` does, then its file as `trial run` does. Both must have the same hash.
+fn replay(words: &str) {
+    let asked = line::read(&[words.to_owned()]).unwrap_or_else(|problem| panic!("{words}: {problem}"));
+    let (_, plan) = asked.plan_of_its_time();
+    let (explored, realised) = realise_to_its_end(&plan, asked.seed, &mut || (), &mut |_| true);
+    if explored.unmet.is_some() {
+        // The plan has spent its budget, which a file does not have.
+        return;
+    }
+    let file = parse(Source::of("found.json", &write(&realised))).and_then(|file| validate(file, None, &[]));
+    let file = file.unwrap_or_else(|problem| panic!("{words}: {problem}"));
+    let replayed = run(&file, &file.eras[0], asked.seed, false).expect("every step was carried out");
+    assert_eq!((replayed.hash, replayed.violations), (explored.hash, explored.violations), "{words}");
+}
+
+#[test]
+fn a_plan_with_a_busy_loop_replays_to_the_same_hash() {
+    // The consumer of KAFKA-10134 reports notes from its busy loop. Exploring counts notes, and a replay does not.
+    replay("era=2.6.0 profile=groups seed=1 plan=8e19d2df07fafbed");
+}
+
+#[test]
+fn one_line_for_each_flaw_of_the_museum_replays_to_the_same_hash() {
+    let (book, mut causes, mut lines) = (Book::carried(), BTreeSet::new(), BTreeSet::new());
+    for rung in &book.rungs {
+        for found in rung.found.iter().filter(|found| causes.insert(&found.cause)) {
+            let mut places = found.first.iter().enumerate().flat_map(|(profile, bases)| {
+                let numbers = bases.iter().enumerate();
+                numbers.filter_map(move |(base, number)| Some(Place { profile, base, number: (*number)? }))
+            });
+            let place = places.next().expect("a flaw that was found has a trial");
+            let profile = rung.wing.profiles()[place.profile];
+            lines.insert(format!("era={} profile={profile} seed={}", rung.era, place.seed()));
+        }
+    }
+    assert!(causes.len() > 30, "the museum has {} flaws", causes.len());
+    lines.iter().for_each(|words| replay(words));
+}
