@@ -478,6 +478,29 @@ impl OperatorError {
     pub fn new(error: KafkaError, message: impl Into<String>) -> OperatorError {
         OperatorError { error, message: message.into() }
     }
+
+    /// The name of error 73, which only tools receive, and for which [`KafkaError`] has no variant.
+    pub const TOPIC_DELETION_DISABLED: &'static str = "TOPIC_DELETION_DISABLED";
+
+    /// The refusal of DeleteTopics with `delete.topic.enable=false`. Its code and message are those that Kafka sends before version 3
+    /// of the request; [`OperatorError::name`] gives the name that tools get from version 3 on, and so from every KRaft controller.
+    pub(crate) fn topic_deletion_disabled() -> OperatorError {
+        OperatorError::new(KafkaError::InvalidRequest, "Topic deletion is disabled.")
+    }
+
+    /// The name of the error in `era`.
+    pub fn name(&self, era: &Era) -> &'static str {
+        self.own_name().unwrap_or_else(|| self.error.name(era))
+    }
+
+    /// The name of the error in the newest release.
+    pub fn newest_name(&self) -> &'static str {
+        self.own_name().unwrap_or_else(|| self.error.newest_name())
+    }
+
+    fn own_name(&self) -> Option<&'static str> {
+        (*self == OperatorError::topic_deletion_disabled()).then_some(OperatorError::TOPIC_DELETION_DISABLED)
+    }
 }
 
 /// Refuses an operator's command.

@@ -239,14 +239,19 @@ impl DataPlane {
     fn read_offsets(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> Reading {
         let Some(partition) = self.replicas.partition(tp) else { return Reading::default() };
         let end = self.groups.end_of_loading(partition.high_watermark, partition.log.end_offset());
-        self.read_state(tp, end, env)
+        self.read_state(tp, end, self.config.offsets_load_buffer_size, env)
     }
 
-    /// A partition of an internal topic, from its start up to there.
-    pub(super) fn read_state(&mut self, tp: TopicPartition, end: Offset, env: &mut Env<'_>) -> Reading {
+    /// A partition of an internal topic, from its start up to `end`, read `buffer` bytes at a time.
+    pub(super) fn read_state(
+        &mut self,
+        tp: TopicPartition,
+        end: Offset,
+        buffer: u32,
+        env: &mut Env<'_>,
+    ) -> Reading {
         let mut reading = Reading::default();
         let Some(partition) = self.replicas.partition(tp) else { return reading };
-        let buffer = self.config.offsets_load_buffer_size;
         let mut from = partition.log.start_offset();
         loop {
             let read = match partition.log.read(from, end, buffer, true, &mut *env.disk) {

@@ -38,6 +38,9 @@ pub(super) const TRANSACTIONS: u8 = 7;
 /// How long a broker waits before it connects to a peer again.
 const RECONNECT: Micros = Micros::from_millis(50);
 
+/// The default of `transaction.state.log.load.buffer.size`.
+const LOAD_BUFFER: u32 = 5 << 20;
+
 /// Kafka sends a refused marker again at once, thousands of times a second for as long as an ISR is too small. Here only the first tries
 /// follow each other so closely: then the pause doubles, from the first of these to the second.
 const MARKER_PAUSE: (Micros, Micros) = (Micros(250), Micros::from_millis(100));
@@ -209,7 +212,7 @@ impl DataPlane {
     /// A partition of `__transaction_state`, from its start to its end.
     fn read_transactions(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> Reading {
         let end = self.replicas.partition(tp).map(|partition| partition.log.end_offset());
-        end.map(|end| self.read_state(tp, end, env)).unwrap_or_default()
+        end.map(|end| self.read_state(tp, end, LOAD_BUFFER, env)).unwrap_or_default()
     }
 
     /// A connection for transactions has changed.

@@ -1,11 +1,10 @@
 //! A broker's settings (`KafkaConfig`), as far as anything here depends on them.
 //!
-//! From 4.0 on ZooKeeper's settings and those of controlled shutdown are gone; they read as zero there, and no era that
-//! runs looks at them.
+//! From 4.0 on the settings of ZooKeeper and those for retries of a controlled shutdown are gone. They read as zero there, and no
+//! release without ZooKeeper looks at them.
 
-use super::TransactionConfig;
 use super::values::{Values, settings};
-use super::{ConfigError, ConfigKind, TopicConfig};
+use super::{ConfigError, ConfigKind, QuorumTimeouts, TopicConfig, TransactionConfig};
 use crate::era::Era;
 use crate::ids::BrokerId;
 use crate::time::Micros;
@@ -90,6 +89,8 @@ pub struct BrokerConfig {
     pub snapshot_piece_bytes: u32,
     /// `controller.quorum.auto.join.enable`: a controller without a vote asks for one, from 4.2 on.
     pub quorum_auto_join: bool,
+    /// The time-outs among `controller.quorum.*`.
+    pub quorum_timeouts: QuorumTimeouts,
     /// `num.partitions`.
     pub num_partitions: i32,
     /// `default.replication.factor`.
@@ -182,19 +183,25 @@ settings! {
         offsets_load_buffer_size: number("offsets.load.buffer.size") else 0,
         ..
         id: *id,
+        quorum_timeouts: QuorumTimeouts::of_broker(values)?,
         transactions: TransactionConfig::of_broker(values)?,
         topic_defaults: TopicConfig::of_broker(values)?,
     }
 }
+
+/// The group coordinator reads this setting, but it changes no run: the consumers here commit no metadata with their offsets.
+const OFFSET_METADATA: &str = "offset.metadata.max.bytes";
 
 /// The settings of a broker that have an effect.
 pub(super) fn effective() -> impl Iterator<Item = &'static str> {
     ["broker.id"]
         .iter()
         .chain(OF_ITS_OWN)
+        .chain(super::quorum::OF_THE_QUORUM)
         .chain(super::transaction::OF_TRANSACTIONS)
         .chain(super::topic::OF_A_BROKER)
         .copied()
+        .filter(|name| *name != OFFSET_METADATA)
 }
 
 impl BrokerConfig {

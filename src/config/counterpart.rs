@@ -20,6 +20,13 @@ const COUNTERPARTS: &[(&str, &str)] = &[
     ("", "metadata.max.retention.bytes"),
     ("", "metadata.max.retention.ms"),
     ("", "controller.quorum.fetch.snapshot.max.bytes"),
+    ("", "controller.quorum.append.linger.ms"),
+    ("", "controller.quorum.auto.join.enable"),
+    ("", "controller.quorum.election.backoff.max.ms"),
+    ("", "controller.quorum.election.timeout.ms"),
+    ("", "controller.quorum.fetch.timeout.ms"),
+    ("", "controller.quorum.request.timeout.ms"),
+    ("", "controller.quorum.retry.backoff.ms"),
 ];
 
 /// What a setting is called where it has no meaning itself: `None` if it has the same meaning everywhere, nothing if the other
@@ -27,6 +34,13 @@ const COUNTERPARTS: &[(&str, &str)] = &[
 pub fn counterpart(name: &str) -> Option<&'static str> {
     let pair = COUNTERPARTS.iter().find(|(one, other)| name == *one || name == *other);
     pair.filter(|_| !name.is_empty()).map(|(one, other)| if name == *one { *other } else { *one })
+}
+
+/// Whether only the other control plane reads a broker setting. Releases from 2.8 to 3.9 accept the settings of both.
+pub fn is_of_other_control_plane(name: &str, has_quorum: bool) -> bool {
+    let of_other =
+        |(zookeeper, kraft): &(&'static str, &'static str)| if has_quorum { *zookeeper } else { *kraft };
+    !name.is_empty() && COUNTERPARTS.iter().map(of_other).any(|other| other == name)
 }
 
 #[cfg(test)]

@@ -2,6 +2,14 @@
 //!
 //! Most of them are what topics without settings of their own get. Those have an effect here from the moment a broker hears of them.
 
+use super::prefixed::LISTENER_PREFIX;
+use super::values::Values;
+use super::{ConfigError, ConfigKind, TransactionConfig};
+use crate::era::Era;
+
+const VERIFICATION: &str = "transaction.partition.verification.enable";
+const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
+
 /// Those that have an effect here: as brokers have them, and as topics do (`ServerTopicConfigSynonyms`).
 const OF_TOPICS: &[(&str, &str)] = &[
     ("log.segment.bytes", "segment.bytes"),
@@ -21,7 +29,10 @@ const OF_TOPICS: &[(&str, &str)] = &[
 /// Those that Kafka changes, too, and nothing does here.
 const OTHERS: &[&str] = &[
     "background.threads",
+    "compression.gzip.level",
+    "compression.lz4.level",
     "compression.type",
+    "compression.zstd.level",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
     "log.cleaner.delete.retention.ms",
@@ -32,9 +43,15 @@ const OTHERS: &[&str] = &[
     "log.cleaner.min.cleanable.ratio",
     "log.cleaner.min.compaction.lag.ms",
     "log.cleaner.threads",
+    "log.local.retention.bytes",
+    "log.local.retention.ms",
+    "log.message.downconversion.enable",
+    "log.message.timestamp.before.max.ms",
+    "log.message.timestamp.difference.max.ms",
     "log.preallocate",
     "log.retention.bytes",
     "log.retention.ms",
+    "log.roll.jitter.ms",
     "log.segment.delete.delay.ms",
     "max.connection.creation.rate",
     "max.connections",
@@ -45,14 +62,18 @@ const OTHERS: &[&str] = &[
     "num.network.threads",
     "num.recovery.threads.per.data.dir",
     "num.replica.fetchers",
-    "producer.id.expiration.ms",
 ];
+
+/// Prefixes of the settings of listeners and their security, which Kafka also changes while a broker runs.
+const OTHER_PREFIXES: &[&str] = &[LISTENER_PREFIX, "listeners", "listener.security.", "sasl.", "ssl."];
 
 /// What comes of a change while a broker runs.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Reconfiguration {
     /// It is in force at once; topics call the setting so.
     OfTopics(&'static str),
+    /// It is in force at once, for the producers of all partitions (`DynamicProducerStateManagerConfig`).
+    OfProducers,
     /// Kafka does it, and nothing here does.
     NotHere,
     /// Kafka refuses it: the broker has to start again.
@@ -63,15 +84,33 @@ pub enum Reconfiguration {
 pub fn reconfiguration(name: &str) -> Reconfiguration {
     match OF_TOPICS.iter().find(|(of_broker, _)| *of_broker == name) {
         Some((_, of_topic)) => Reconfiguration::OfTopics(of_topic),
+        None if [VERIFICATION, PRODUCER_EXPIRATION].contains(&name) => Reconfiguration::OfProducers,
         None if OTHERS.contains(&name) => Reconfiguration::NotHere,
+        None if OTHER_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => Reconfiguration::NotHere,
         None => Reconfiguration::Refused,
+    }
+}
+
+impl TransactionConfig {
+    /// These settings, with the dynamic broker settings that are [`Reconfiguration::OfProducers`] applied.
+    pub(crate) fn reconfigured(
+        &self,
+        era: &Era,
+        settings: &[(String, String)],
+    ) -> Result<TransactionConfig, ConfigError> {
+        let values = Values::given(ConfigKind::Broker, era, settings)?;
+        Ok(TransactionConfig {
+            verifies: values.boolean(&[VERIFICATION])?.unwrap_or(self.verifies),
+            producer_expiration: values.span(&[PRODUCER_EXPIRATION])?.unwrap_or(self.producer_expiration),
+            ..self.clone()
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{ConfigKind, Definition};
+    use crate::config::Definition;
 
     #[test]
     fn kafka_knows_them_all() {

@@ -19,19 +19,24 @@ mod counterpart;
 mod definition;
 mod dynamic;
 mod near;
+mod prefixed;
 mod producer;
+mod quorum;
 mod topic;
 mod transaction;
 mod values;
 
 pub use broker::BrokerConfig;
 pub use consumer::{ConsumerConfig, GroupConfig, OffsetReset};
-pub use counterpart::counterpart;
+pub use counterpart::{counterpart, is_of_other_control_plane};
 pub use definition::{DefaultValue, Definition, ValueType};
 pub use dynamic::{Reconfiguration, reconfiguration};
+pub use prefixed::is_passed_on;
 pub use producer::ProducerConfig;
+pub use quorum::QuorumTimeouts;
 pub use topic::{CleanupPolicy, TopicConfig};
 pub use transaction::TransactionConfig;
+pub(crate) use values::{parse_boolean, parse_number};
 
 use crate::era::Era;
 use std::fmt;
@@ -118,7 +123,7 @@ impl std::error::Error for ConfigError {}
 
 /// Whether Kafka of `era` knows the setting but nothing in the simulation depends on it.
 pub fn has_no_effect(kind: ConfigKind, era: &Era, name: &str) -> bool {
-    default_of(kind, era, name).is_some() && !has_an_effect(kind, name)
+    is_passed_on(kind, name) || (default_of(kind, era, name).is_some() && !has_an_effect(kind, name))
 }
 
 /// The names that Kafka of `era` knows, in order.

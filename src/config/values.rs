@@ -7,7 +7,7 @@
 use super::definition::{DefaultValue, Definition};
 use super::near::nearest;
 use super::topic::CleanupPolicy;
-use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset};
+use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, is_passed_on};
 use crate::consumer::assignor::Assignor;
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
@@ -44,6 +44,16 @@ macro_rules! settings {
 }
 pub(super) use settings;
 
+/// A checked value of a boolean setting, read as `ConfigDef.parseType` reads it: in any case, without surrounding spaces.
+pub(crate) fn parse_boolean(text: &str) -> bool {
+    text.trim().eq_ignore_ascii_case("true")
+}
+
+/// The value of a numeric setting, read as `ConfigDef.parseType` reads it: without surrounding spaces.
+pub(crate) fn parse_number<T: std::str::FromStr>(text: &str) -> Option<T> {
+    text.trim().parse().ok()
+}
+
 impl<'a> Values<'a> {
     /// What was given, over the defaults of the release.
     pub(super) fn over_defaults(
@@ -72,6 +82,7 @@ impl<'a> Values<'a> {
         let release = era.release;
         for (name, value) in given {
             let problem = match Definition::find(kind, name) {
+                None if is_passed_on(kind, name) => continue,
                 None => ConfigProblem::Unknown { near: nearest(kind, name) },
                 Some(definition) if definition.default_in(release).is_none() => {
                     ConfigProblem::NotInThisRelease { known: definition.known_in_words() }
@@ -84,6 +95,11 @@ impl<'a> Values<'a> {
             return Err(ConfigError { name: name.clone(), problem });
         }
         Ok(Values { kind, release, given, with_defaults })
+    }
+
+    /// The same given settings, without the defaults of the release.
+    pub(super) fn without_defaults(&self) -> Values<'a> {
+        Values { with_defaults: false, ..*self }
     }
 
     /// Whether somebody gave this setting a value.
@@ -129,7 +145,7 @@ impl<'a> Values<'a> {
     }
 
     pub(super) fn boolean(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
-        self.read(names, "`true` or `false`", |_, text| Some(text.eq_ignore_ascii_case("true")))
+        self.read(names, "`true` or `false`", |_, text| Some(parse_boolean(text)))
     }
 
     /// A whole number; where the field is narrower than Kafka's, a larger one is refused. Below zero is zero.

@@ -2,6 +2,7 @@
 
 use super::partition_change::{Circumstances, Election, PartitionChange};
 use super::{Decision, QuorumController};
+use crate::config::{parse_boolean, parse_number};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -15,24 +16,26 @@ use crate::metadata::records::MetadataRecord;
 pub(super) const MAX_ELECTIONS: usize = 1000;
 
 impl QuorumController {
-    /// A setting of a topic: its own, that of all brokers, or this server's.
+    /// A dynamic setting of a topic: its own, else that of this node, else that of all brokers
+    /// (`KafkaConfigSchema.resolveEffectiveTopicConfig`).
     fn topic_setting(&self, topic: Topic, name: &str) -> Option<&str> {
         let own = self.state.topic_settings(topic).and_then(|settings| settings.get(name));
-        let all = self.state.configs.get(&(ConfigResourceType::Broker, "".into()));
-        own.or_else(|| all?.get(name)).map(|value| &**value)
+        let of_broker =
+            |id: &str| self.state.configs.get(&(ConfigResourceType::Broker, id.into()))?.get(name);
+        own.or_else(|| of_broker(&self.own.to_string())).or_else(|| of_broker("")).map(|value| &**value)
     }
 
     /// Never more than the first partition has replicas (`getTopicEffectiveMinIsr`): else who has left a partition with few of them
     /// would stay eligible for ever.
     fn min_isr(&self, topic: Topic) -> usize {
-        let set = self.topic_setting(topic, "min.insync.replicas").and_then(|value| value.parse().ok());
+        let set = self.topic_setting(topic, "min.insync.replicas").and_then(parse_number);
         let first = self.state.partition(TopicPartition { topic, partition: 0 });
         let replicas = first.map_or(usize::MAX, |first| first.replicas.len());
         set.unwrap_or(self.config.topic_defaults.min_insync_replicas).min(replicas)
     }
 
     pub(super) fn allows_unclean(&self, topic: Topic) -> bool {
-        let set = self.topic_setting(topic, "unclean.leader.election.enable").map(|value| value == "true");
+        let set = self.topic_setting(topic, "unclean.leader.election.enable").map(parse_boolean);
         let allowed = set.unwrap_or(self.config.topic_defaults.unclean_leader_election);
         self.era.rules.unclean_election.is_allowed(allowed)
     }

@@ -184,7 +184,11 @@ impl QuorumController {
     }
 
     pub(super) fn delete_topic(&self, request: &DeleteTopicsRequest) -> Decision {
-        let removed = self.find(request.topic).map(|topic_id| vec![RemoveTopicRecord { topic_id }.into()]);
+        let found = match self.config.delete_topic_enable {
+            true => self.find(request.topic),
+            false => Err(OperatorError::topic_deletion_disabled()),
+        };
+        let removed = found.map(|topic_id| vec![RemoveTopicRecord { topic_id }.into()]);
         decide(removed, |outcome| DeleteTopicsResponse { outcome }.into())
     }
 

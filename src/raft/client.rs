@@ -144,6 +144,7 @@ impl RaftClient {
     pub fn new(own: BrokerId, config: Arc<QuorumConfig>, era: &Era, settings: &BrokerConfig) -> RaftClient {
         let (retention, piece_bytes) =
             ((settings.metadata_retention_bytes, settings.metadata_retention), settings.snapshot_piece_bytes);
+        let config = Arc::new(settings.quorum_timeouts.applied_to(&config));
         let errands = Errands::new(settings.quorum_auto_join);
         let log_defaults = settings.topic_defaults.clone();
         let settings = ClientSettings {

@@ -68,6 +68,7 @@ impl MetadataLog {
             flush_messages: u64::MAX,
             flush_ms: None,
             timestamp_after_max: None,
+            log_append_time: false,
             ..defaults.clone()
         };
         let partition = MetadataLog::partition();

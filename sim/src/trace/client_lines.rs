@@ -261,7 +261,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {
-            plain(Zoom::Story, format!("REFUSED: {}: {}", refused.error.name(scene.era()), refused.message))
+            plain(Zoom::Story, format!("REFUSED: {}: {}", refused.name(scene.era()), refused.message))
         }
     };
     Some(wording)

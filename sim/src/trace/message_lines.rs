@@ -310,7 +310,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         Response::ListPartitionReassignments(answer) => match &answer.outcome {
             Ok(moving) if moving.is_empty() => "none".to_owned(),
             Ok(moving) => joined(moving.iter().map(|one| one.partition.to_string())),
-            Err(refusal) => refusal.error.name(era).to_owned(),
+            Err(refusal) => refusal.name(era).to_owned(),
         },
         Response::FetchSnapshot(answer) => match answer.error {
             Some(error) => error.name(era).to_owned(),

@@ -60,7 +60,7 @@ pub fn heartbeat_answer(answer: &BrokerHeartbeatResponse, era: &Era) -> String {
 
 /// What an operator is answered.
 pub fn outcome(outcome: &Result<(), OperatorError>, era: &Era) -> String {
-    outcome.as_ref().map_or_else(|refusal| refusal.error.name(era).to_owned(), |()| "ok".to_owned())
+    outcome.as_ref().map_or_else(|refusal| refusal.name(era).to_owned(), |()| "ok".to_owned())
 }
 
 /// Which partitions move, as `kafka-reassign-partitions.sh --list` prints it.

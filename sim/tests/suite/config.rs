@@ -11,6 +11,7 @@ use kafka::era::{Era, RELEASES};
 use kafka::ids::BrokerId;
 use kafka::messages::fetch::IsolationLevel;
 use kafka::messages::produce::Acks;
+use kafka::raft::QuorumConfig;
 use kafka::time::Micros;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -203,7 +204,17 @@ fn every_field_is_made_by_its_default() {
         };
         // The first four say nothing by default but through another setting, or are the broker's own.
         let others = ["broker.id", "log.roll.ms", "log.flush.interval.ms"];
-        complete(ConfigKind::Broker, &checked, &others);
+        // Time-outs of the quorum that are not given stay as `QuorumConfig` has them.
+        let quorum = QuorumConfig::new(Vec::new());
+        let of_quorum = fields! { ConfigKind::Broker, "4.4.0";
+            "controller.quorum.election.timeout.ms" => quorum.election_timeout.written(),
+            "controller.quorum.fetch.timeout.ms" => quorum.fetch_timeout.written(),
+            "controller.quorum.election.backoff.max.ms" => quorum.election_backoff_max.written(),
+            "controller.quorum.append.linger.ms" => quorum.append_linger.written(),
+            "controller.quorum.request.timeout.ms" => quorum.request_timeout.written(),
+            "controller.quorum.retry.backoff.ms" => quorum.retry_backoff.written(),
+        };
+        complete(ConfigKind::Broker, &[&checked[..], &of_quorum].concat(), &others);
 
         // LogConfig's own defaults are the broker's: nobody set anything.
         let topic: TopicConfig = broker.topic_defaults.with(&era, &[]).expect("no settings");

@@ -8,7 +8,7 @@ use crate::time::Micros;
 rule! {
     /// When a broker closes a connection on which the controller of a quorum does not answer its heartbeat.
     LostHeartbeat("lost-heartbeat", Controlling) {
-        /// After `request.timeout.ms`, 30 s. By then it is fenced.
+        /// After `controller.socket.timeout.ms`, 30 s. By then it is fenced.
         RequestTimeout("request-timeout", "before KAFKA-14392", [(Release::FIRST, Release::new(3, 3, 2))]),
         /// After half a session at most, so that another heartbeat can arrive in time.
         WithinSession("within-session", "KAFKA-14392", [(Release::new(3, 3, 2), Release::NEXT)]),
@@ -17,10 +17,10 @@ rule! {
 
 impl LostHeartbeat {
     /// For how long it tries to send a heartbeat, and how long it then waits for the answer.
-    pub fn limits(self, patience: Micros, session: Micros, request_timeout: Micros) -> (Micros, Micros) {
+    pub fn limits(self, patience: Micros, session: Micros, socket_timeout: Micros) -> (Micros, Micros) {
         match self {
-            LostHeartbeat::RequestTimeout => (session, request_timeout),
-            LostHeartbeat::WithinSession => (patience, patience),
+            LostHeartbeat::RequestTimeout => (session, socket_timeout),
+            LostHeartbeat::WithinSession => (patience, patience.min(socket_timeout)),
         }
     }
 }

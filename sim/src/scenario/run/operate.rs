@@ -90,7 +90,7 @@ impl Runner<'_> {
         match self.operator_is_told(command, path)? {
             Ok(()) => Ok(()),
             Err(refused) => {
-                let error = refused.error.name(self.era);
+                let error = refused.name(self.era);
                 let what = format!("the operator's command was refused: {error}: {}", refused.message);
                 Err(Stop::Unmet(Unmet { what, instead: Vec::new(), place: self.place(path) }))
             }
@@ -101,11 +101,11 @@ impl Runner<'_> {
     fn operate_in_vain(&mut self, command: Command, error: &str, path: &Path) -> Result<(), Stop> {
         let said = self.operator_is_told(command, path)?;
         let instead = match said {
-            Err(refused) if refused.error.newest_name() == error => {
-                self.heading(&format!("refused: {}: {}", refused.error.name(self.era), refused.message));
+            Err(refused) if refused.newest_name() == error => {
+                self.heading(&format!("refused: {}: {}", refused.name(self.era), refused.message));
                 return Ok(());
             }
-            Err(refused) => format!("refused with {}: {}", refused.error.newest_name(), refused.message),
+            Err(refused) => format!("refused with {}: {}", refused.newest_name(), refused.message),
             Ok(()) => "it was done".to_owned(),
         };
         let what = format!("the operator's command was to be refused with {error}");
@@ -138,9 +138,9 @@ impl Runner<'_> {
                         Some(why) => why,
                         None => return,
                     },
-                    (Err(is), Some(error)) if is.error.newest_name() == error => return,
+                    (Err(is), Some(error)) if is.newest_name() == error => return,
                     (Ok(()), Some(error)) => format!("it was to be refused with {error}, and was done"),
-                    (Err(is), _) => format!("refused with {}: {}", is.error.newest_name(), is.message),
+                    (Err(is), _) => format!("refused with {}: {}", is.newest_name(), is.message),
                 };
                 self.miss(&path, verb, &why);
             }

@@ -107,7 +107,7 @@ impl KRaftControl {
     ) -> KRaftControl {
         let same = |millis| ExponentialBackoff::new(Micros::from_millis(millis), Micros::from_millis(millis));
         let settings = ClientSettings {
-            request_timeout: config.request_timeout,
+            request_timeout: config.controller_socket_timeout.min(FORWARDING),
             reconnect: same(50),
             retry: same(100),
             metadata_max_age: Micros(u64::MAX),
@@ -131,7 +131,7 @@ impl KRaftControl {
             image: MetadataImage::default(),
             read_to: Offset::NONE,
             changes: Changes::default(),
-            configs: Configs::new(era, &config.topic_defaults),
+            configs: Configs::new(era, config),
             heartbeats: Courier::new(Channel::Heartbeat),
             errands: Courier::new(Channel::ToController),
             forwarded: Courier::new(Channel::Forwarding),
@@ -380,7 +380,8 @@ impl KRaftControl {
         }
         env.note(|| Note::Broker(BrokerNote::ShutdownStarted));
         data.is_shutting_down = true;
-        if !self.lifecycle.begin_shutdown(env.now) {
+        // Without a controlled shutdown the controller is told nothing, and fences the broker when its session ends.
+        if !data.config.controlled_shutdown || !self.lifecycle.begin_shutdown(env.now) {
             self.stop(data, env);
         }
     }
@@ -486,7 +487,7 @@ impl KRaftControl {
         let (tries, timeout) = self.era.rules.lost_heartbeat.limits(
             patience,
             config.broker_session_timeout,
-            config.request_timeout,
+            config.controller_socket_timeout,
         );
         self.heartbeats.ask_within(request, (), env.now + tries, timeout);
     }

@@ -6,7 +6,7 @@
 use super::KRaftControl;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
 use crate::broker::metadata_cache::LEADER_DURING_DELETE;
-use crate::config::{Reconfiguration, TopicConfig, reconfiguration};
+use crate::config::{BrokerConfig, Reconfiguration, TopicConfig, reconfiguration};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
@@ -59,16 +59,16 @@ impl Changes {
 pub(super) struct Configs {
     era: Arc<Era>,
     /// What the broker's own file says.
-    of_file: TopicConfig,
-    /// That, with what was changed while the broker ran.
+    of_file: Arc<BrokerConfig>,
+    /// Its defaults for topics, with what was changed while the broker ran.
     defaults: TopicConfig,
     known: BTreeMap<Topic, TopicConfig>,
 }
 
 impl Configs {
-    pub fn new(era: &Arc<Era>, defaults: &TopicConfig) -> Configs {
-        let of_file = defaults.clone();
-        Configs { era: Arc::clone(era), defaults: of_file.clone(), of_file, known: BTreeMap::new() }
+    pub fn new(era: &Arc<Era>, of_file: &Arc<BrokerConfig>) -> Configs {
+        let defaults = of_file.topic_defaults.clone();
+        Configs { era: Arc::clone(era), defaults, of_file: Arc::clone(of_file), known: BTreeMap::new() }
     }
 
     /// What a topic without settings of its own has.
@@ -77,19 +77,27 @@ impl Configs {
     }
 
     /// Settings of brokers have changed: a broker's own go before those of the whole cluster.
-    fn read_defaults(&mut self, broker: BrokerId, image: &MetadataImage) {
-        let mut defaults = self.of_file.clone();
-        for name in [String::new(), broker.to_string()] {
+    fn read_defaults(&mut self, data: &mut DataPlane, image: &MetadataImage) {
+        let mut defaults = self.of_file.topic_defaults.clone();
+        let mut transactions = self.of_file.transactions.clone();
+        for name in [String::new(), data.config.id.to_string()] {
             let set = image.configs.get(&(ConfigResourceType::Broker, name.as_str().into()));
-            let of_topics =
-                set.into_iter().flatten().filter_map(|(name, value)| match reconfiguration(name) {
-                    Reconfiguration::OfTopics(name) => Some((name.to_owned(), value.to_string())),
-                    _ => None,
-                });
-            let of_topics: Vec<(String, String)> = of_topics.collect();
+            let (mut of_topics, mut of_producers) = (Vec::new(), Vec::new());
+            for (name, value) in set.into_iter().flatten() {
+                match reconfiguration(name) {
+                    Reconfiguration::OfTopics(name) => of_topics.push((name.to_owned(), value.to_string())),
+                    Reconfiguration::OfProducers => of_producers.push((name.to_string(), value.to_string())),
+                    Reconfiguration::NotHere | Reconfiguration::Refused => {}
+                }
+            }
             defaults = defaults.with(&self.era, &of_topics).unwrap_or(defaults);
+            transactions = transactions.reconfigured(&self.era, &of_producers).unwrap_or(transactions);
         }
         self.defaults = defaults;
+        if transactions != data.config.transactions {
+            Arc::make_mut(&mut data.config).transactions = transactions;
+            data.replicas.config = Arc::clone(&data.config);
+        }
     }
 
     fn read(&mut self, topic: Topic, image: &MetadataImage) -> &TopicConfig {
@@ -162,7 +170,7 @@ impl KRaftControl {
 
         let mut settings = changes.settings;
         if changes.defaults {
-            self.configs.read_defaults(own, &self.image);
+            self.configs.read_defaults(data, &self.image);
             settings.extend(self.image.topic_ids.keys());
         }
         for topic in settings.iter().copied().chain(states.iter().map(|state| state.partition.topic)) {
