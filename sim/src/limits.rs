@@ -31,6 +31,8 @@ limits! {
         "a longer file is data, not a story";
     BROKERS: u64 = 300, "brokers",
         "larger clusters of Kafka are rare";
+    CONTROLLERS: u64 = 9, "controllers of a quorum",
+        "Kafka recommends three or five";
     BROKER_ID: i32 = 1_000, "id of a broker",
         "Kafka's own default (`reserved.broker.max.id`)";
     PARTITIONS: i32 = 20_000, "partitions of all topics together, including `__consumer_offsets`",

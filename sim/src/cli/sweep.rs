@@ -76,9 +76,8 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
 
 /// What a table is about.
 fn heading(first: &Ready, identity: &str, out: &mut Out) {
-    if !first.unused.is_empty() {
-        let names = first.unused.join(", ");
-        out.error(&format!("note: {}: nothing here depends on {names}\n", first.parsed.source.name));
+    for note in first.notes() {
+        out.error(&format!("note: {}: {note}\n", first.parsed.source.name));
     }
     out.line(identity);
     wrapped(&first.scenario().title, PAGE).iter().for_each(|line| out.line(line));

@@ -31,7 +31,7 @@ pub(super) fn count(draws: &Draws, cluster: &mut Cluster) {
 
 /// The names of all controllers.
 pub(super) fn names(cluster: &Cluster) -> Vec<String> {
-    cluster.controllers.clone().unwrap_or_default().apart().to_vec()
+    cluster.controller_names()
 }
 
 /// Draws what befalls them: kinds, and steps at their moments.

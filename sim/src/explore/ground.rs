@@ -92,7 +92,10 @@ impl Own {
     /// As [`Own::read`].
     pub fn of(parsed: Parsed, file: &str, era: &Era) -> Result<Own, Problem> {
         let ready = validate(parsed, Some(era), &[])?;
-        let own = Own { file: file.to_owned(), cluster: ready.scenario().cluster.clone() };
+        let mut own = Own { file: file.to_owned(), cluster: ready.scenario().cluster.clone() };
+        for (_, spec) in &mut own.cluster.topics.0 {
+            *spec = ready.names.with_defaults(spec);
+        }
         let names: Vec<&str> = own.cluster.brokers.0.names().collect();
         let expected: Vec<String> = (0..names.len() as u32).map(broker).collect();
         if names != expected || names.len() < 2 {
@@ -379,12 +382,12 @@ fn value(settings: &Table<Setting>, kind: ConfigKind, era: &Era, name: &str) -> 
 }
 
 fn number(settings: &Table<Setting>, kind: ConfigKind, era: &Era, name: &str) -> Option<u64> {
-    value(settings, kind, era, name)?.parse().ok()
+    value(settings, kind, era, name)?.trim().parse().ok()
 }
 
 /// What `min.insync.replicas` is for a topic.
 fn minimum(laid: &Cluster, spec: &TopicSpec, era: &Era) -> u32 {
-    let own = spec.settings.get("min.insync.replicas").and_then(|Setting(value)| value.parse().ok());
+    let own = spec.settings.get("min.insync.replicas").and_then(|Setting(value)| value.trim().parse().ok());
     let of_all = || number(&laid.settings, ConfigKind::Broker, era, "min.insync.replicas");
     own.or_else(|| of_all().map(|minimum| minimum as u32)).unwrap_or(1)
 }

@@ -69,7 +69,9 @@ pub fn apply(
             let here: Vec<ConfigKind> = kinds
                 .iter()
                 .copied()
-                .filter(|kind| config::default_of(*kind, era, setting).is_some())
+                .filter(|kind| {
+                    config::default_of(*kind, era, setting).is_some() || config::is_passed_on(*kind, setting)
+                })
                 .collect();
             let anywhere = kinds.iter().find(|kind| config::Definition::find(**kind, setting).is_some());
             let asked = anywhere.unwrap_or(&kinds[0]);
@@ -119,7 +121,9 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
     if OF_APPLICATIONS.contains(&setting) {
         return Ok(());
     }
-    let known = |kind: &&ConfigKind| config::default_of(**kind, era, setting).is_some();
+    let known = |kind: &&ConfigKind| {
+        config::default_of(**kind, era, setting).is_some() || config::is_passed_on(**kind, setting)
+    };
     let has = |kind: &ConfigKind| match kind {
         ConfigKind::Broker => !names.brokers.is_empty(),
         ConfigKind::Topic => !names.topics.is_empty(),
@@ -322,7 +326,7 @@ fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
                 let doer = names.doers.of(&path.key("produce"));
                 let client = names.clients.iter().find(|client| client.name == doer);
                 let is = client.and_then(|client| client.spec.settings.get("acks"));
-                if is.map(|Setting(acks)| acks.as_str()) != produce.acks.map(|acks| acks.text()) {
+                if is.map(|Setting(acks)| acks.trim()) != produce.acks.map(|acks| acks.text()) {
                     produce.acks = None;
                 }
             }

@@ -16,7 +16,7 @@ pub enum Whom {
     Brokers,
     /// Brokers, and the controllers of a quorum: what has a disk of its own.
     Controllers,
-    /// Brokers and clients: what has a process of its own.
+    /// Brokers, controllers and clients: what has a process of its own.
     Processes,
     /// Those, and ZooKeeper.
     Nodes,
@@ -101,9 +101,11 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
     if name.starts_with("broker-") {
         return broker_at(names, name, path);
     }
+    let controllers = if names.has_quorum { &names.controllers[..] } else { &[] };
     let what = match whom {
-        Whom::Controllers if !names.controllers.is_empty() => "a broker or a controller",
+        Whom::Controllers if !controllers.is_empty() => "a broker or a controller",
         Whom::Brokers | Whom::Controllers => "a broker",
+        Whom::Processes if !controllers.is_empty() => "a broker, a controller or a client",
         Whom::Processes => "a broker or a client",
         Whom::Nodes => "a node",
     };
@@ -118,7 +120,7 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
     if fits {
         return Ok(());
     }
-    if is_client || name == "zookeeper" {
+    if is_client || name == "zookeeper" || controllers.iter().any(|controller| controller == name) {
         let problem = Problem::new(format!("`{name}` is not {what}, and this is only for {what}"));
         let problem = match name {
             "zookeeper" => problem.help("zookeeper stands for a whole ensemble: it can be paused or cut off"),
@@ -127,19 +129,22 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
         return Err((path.clone(), problem));
     }
     let mut known: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
-    if whom == Whom::Controllers {
-        known.extend(names.controllers.iter().map(String::as_str));
-    } else if whom != Whom::Brokers {
+    if whom != Whom::Brokers {
+        known.extend(controllers.iter().map(String::as_str));
+    }
+    if matches!(whom, Whom::Processes | Whom::Nodes) {
         known.extend(names.clients.iter().map(|client| client.name.as_str()));
     }
     if whom == Whom::Nodes {
         known.push("zookeeper");
     }
     let problem = Problem::new(format!("there is no node `{name}`"));
-    Err((
-        path.clone(),
-        problem.near_or_list(name, known).help("or a role: `controller`, `leader of orders-0`"),
-    ))
+    let problem = match name.starts_with("controller-") && whom != Whom::Brokers {
+        true if !controllers.is_empty() => problem.help(format!("the controllers are {}", list(controllers))),
+        true => problem.help("in this cluster a broker is the controller").near_or_list(name, known),
+        false => problem.near_or_list(name, known),
+    };
+    Err((path.clone(), problem.help("or a role: `controller`, `leader of orders-0`")))
 }
 
 /// Whether a value is produced.

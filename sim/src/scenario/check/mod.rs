@@ -7,6 +7,7 @@ pub mod given;
 pub(in crate::scenario) mod members;
 pub(in crate::scenario) mod mentions;
 pub mod names;
+mod notes;
 pub mod order;
 pub mod settings;
 pub(in crate::scenario) mod size;

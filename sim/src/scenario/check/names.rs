@@ -5,7 +5,7 @@
 //! `consumer-1`'s, a `workload` without `by` `producer-1`'s.
 
 use crate::record_name;
-use crate::scenario::cluster::{ClientSpec, broker_id};
+use crate::scenario::cluster::{ClientSpec, TopicSpec, broker_id};
 use crate::scenario::file::{Batches, Scenario};
 use crate::scenario::problem::Problem;
 use crate::scenario::source::{Found, Path};
@@ -101,6 +101,10 @@ pub struct Names {
     pub has_results: bool,
     /// What consumers have that are made on their way.
     consumers: ClientSpec,
+    /// `num.partitions` and `default.replication.factor`, where `cluster.settings` gives them.
+    pub(in crate::scenario) topic_defaults: (Option<i32>, Option<i16>),
+    /// Whether a run of the scenario has a quorum of controllers: only then do messages offer their names.
+    pub(in crate::scenario) has_quorum: bool,
     /// Who does each `produce`, `consume` and `workload`.
     pub doers: Doers,
 }
@@ -111,9 +115,15 @@ impl Names {
     /// # Errors
     /// The first thing that is named twice, or a client that cannot be.
     pub fn of(scenario: &Scenario) -> Result<Names, Found> {
+        // A value that cannot be read is refused when the settings are checked.
+        let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
         let mut names = Names {
             consumers: scenario.cluster.consumers.clone(),
-            controllers: scenario.cluster.controllers.clone().unwrap_or_default().apart().to_vec(),
+            controllers: scenario.cluster.controller_names(),
+            topic_defaults: (
+                setting("num.partitions").and_then(|value| value.parse().ok()),
+                setting("default.replication.factor").and_then(|value| value.parse().ok()),
+            ),
             ..Names::default()
         };
         for name in scenario.cluster.brokers.0.names() {
@@ -135,10 +145,21 @@ impl Names {
             names.clients.push(Client { name: name.clone(), kind, spec });
         }
         for (topic, spec) in &scenario.cluster.topics.0 {
-            names.topics.insert(topic.clone(), spec.partition_count());
+            let partitions = names.with_defaults(spec).partition_count();
+            names.topics.insert(topic.clone(), partitions);
         }
         names.steps(&scenario.steps, &Path::default().key("steps"))?;
         Ok(names)
+    }
+
+    /// A topic with the brokers' defaults for the number of partitions and the replication factor, where it gives none itself.
+    pub(crate) fn with_defaults(&self, spec: &TopicSpec) -> TopicSpec {
+        let mut spec = spec.clone();
+        if spec.assignment.is_none() {
+            spec.partitions = spec.partitions.or(self.topic_defaults.0);
+            spec.replication_factor = spec.replication_factor.or(self.topic_defaults.1);
+        }
+        spec
     }
 
     /// Collects what these steps name.
@@ -271,5 +292,9 @@ impl Names {
 
 /// A producer's `acks` as the file sets it, in the newer of its spellings.
 fn acks_of(client: &Client) -> Option<&str> {
-    client.spec.settings.get("acks").map(|Setting(acks)| if acks == "-1" { "all" } else { acks.as_str() })
+    client
+        .spec
+        .settings
+        .get("acks")
+        .map(|Setting(acks)| if acks.trim() == "-1" { "all" } else { acks.trim() })
 }

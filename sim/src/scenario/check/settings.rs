@@ -4,7 +4,8 @@
 //! name that Kafka knows but nothing here depends on is allowed, and said aloud.
 
 use super::worlds::is_of_others;
-use crate::scenario::eras::of_node;
+use crate::scenario::cluster::Controllers;
+use crate::scenario::eras::{has_quorum, of_node};
 use crate::scenario::file::Scenario;
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::Problem;
@@ -57,7 +58,12 @@ impl BrokerConfigs {
         name: &str,
         id: BrokerId,
     ) -> Result<BrokerConfig, ConfigError> {
-        let settings = of_broker(scenario, era, name);
+        let mut settings = of_broker(scenario, era, name);
+        if Controllers::id(name).is_some() {
+            // A controller has an id of its own, and ignores what only the release of the brokers knows.
+            let is_known = |name: &str| config::default_of(ConfigKind::Broker, era, name).is_some();
+            settings.retain(|(name, _)| name != "broker.id" && is_known(name));
+        }
         let names_id = settings.iter().any(|(name, _)| name == "broker.id");
         match &self.last {
             Some((of, config)) if self.given == settings && of == era && !names_id => {
@@ -107,6 +113,12 @@ pub fn check(
             check.found(ConfigKind::Broker, &era, &error, if is_own { &own } else { &of_all })
         })?;
         defaults.get_or_insert((era, config.topic_defaults));
+    }
+    for name in names.controllers.iter().filter(|_| has_quorum(scenario, base)) {
+        let era = of_node(scenario, base, name);
+        let id = BrokerId(Controllers::id(name).expect("names of controllers are checked when read"));
+        let config = configs.of(scenario, &era, name, id);
+        config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &cluster.key("settings")))?;
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
     let mut topics = OfTopics { check, era, defaults };
@@ -158,15 +170,22 @@ fn left_out(settings: &Table<Setting>) -> Result<(), (&'static str, Problem)> {
 /// The settings of brokers that say nothing in this era, since its clusters are of the other kind.
 pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
     let all = names.brokers.iter().flat_map(|broker| all_of_broker(scenario, &broker.name));
-    let others = all.filter(|(name, _)| is_of_others(scenario, era, name));
-    others.map(|(name, _)| with_counterpart(&name, era)).collect()
+    let is_ignored = |name: &str| {
+        config::is_of_other_control_plane(name, has_quorum(scenario, era))
+            && config::has_an_effect(ConfigKind::Broker, name)
+    };
+    let others = all.filter(|(name, _)| is_of_others(scenario, era, name) || is_ignored(name));
+    others.map(|(name, _)| with_counterpart(&name, era, has_quorum(scenario, era))).collect()
 }
 
 /// A setting that says nothing in an era, and what is set there instead.
-fn with_counterpart(name: &str, era: &Era) -> String {
+fn with_counterpart(name: &str, era: &Era, has_quorum: bool) -> String {
+    let control_plane = if has_quorum { "KRaft" } else { "ZooKeeper" };
     match config::counterpart(name) {
-        Some(other) if !other.is_empty() => format!("{name} in era {era} (there it is {other})"),
-        _ => format!("{name} in era {era}"),
+        Some(other) if !other.is_empty() => {
+            format!("{name} in era {era} with {control_plane} (there it is {other})")
+        }
+        _ => format!("{name} in era {era} with {control_plane}"),
     }
 }
 

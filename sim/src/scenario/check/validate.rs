@@ -16,7 +16,7 @@ use super::steps;
 use super::{settings, size, worlds};
 use crate::checkers::PROPERTIES;
 use crate::limits::CLIENT_NUMBER;
-use crate::scenario::cluster::{LARGEST_BROKER_ID, MOST_PARTITIONS, TopicSpec};
+use crate::scenario::cluster::{Controllers, LARGEST_BROKER_ID, MOST_PARTITIONS, TopicSpec};
 use crate::scenario::eras::{self, Override};
 use crate::scenario::file::{Batches, Scenario, Verdict};
 use crate::scenario::given::{self, Given};
@@ -29,6 +29,7 @@ use crate::scenario::text::mistakes;
 use crate::scenario::what_if;
 use kafka::era::Era;
 use kafka::log::batch::MessageFormat;
+use kafka::log::log_manager::METADATA_TOPIC;
 use kafka::note::{
     BrokerNote, ClientNote, ControllerNote, GroupNote, QuorumNote, ReplicaNote, ZooKeeperNote,
 };
@@ -115,7 +116,9 @@ pub fn validate_with(
         eras::override_rules(era, overrides).map_err(|(_, problem)| problem)?;
     }
     client_names(&scenario).map_err(fail)?;
-    let names = Names::of(&scenario).map_err(fail)?;
+    let mut names = Names::of(&scenario).map_err(fail)?;
+    names.has_quorum = known.iter().chain(&asked).any(|era| eras::has_quorum(&scenario, era));
+    node_ids(&parsed, &names).map_err(fail)?;
     words(&scenario, &names, &known).map_err(fail)?;
     cluster(&scenario, &names).map_err(fail)?;
     steps::check(&scenario, &names).map_err(|first| {
@@ -137,11 +140,12 @@ pub fn validate_with(
         let path = Path::default().key("what_if").index(index);
         what_if::changed(&parsed, change).map_err(|problem| place(&parsed, (path, problem)))?;
     }
-    let mut names = names;
     if !given.is_empty() {
         let mut changed = (*scenario).clone();
         let run: Vec<&Era> = asked.as_ref().map_or(known.iter().collect(), |era| vec![era]);
         given::apply(&mut changed, &mut names, given, &run)?;
+        topics_with(&changed, &mut names)
+            .map_err(|(_, problem)| problem.help("with the settings given by `--set`"))?;
         size::check(&changed, &names)
             .map_err(|(_, problem)| problem.help("with the settings given by `--set`"))?;
         for era in run {
@@ -155,10 +159,43 @@ pub fn validate_with(
     let is_changed = !given.is_empty() || !overrides.is_empty();
     // Only of the era that is told: a file for both kinds of clusters has settings for both.
     if let Some(told) = asked.as_ref().or(known.first()) {
-        unused.extend(settings::of_others(&scenario, &names, told));
+        unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
     let unused = unused.into_iter().collect();
     Ok(Ready { parsed, names, eras: known, asked, set, is_changed, unused })
+}
+
+/// Counts the partitions of topics again, and checks the file again, if settings from the command line have changed the defaults of
+/// new topics.
+fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
+    let counted = Names::of(changed)?;
+    if counted.topic_defaults == names.topic_defaults {
+        return Ok(());
+    }
+    (names.topic_defaults, names.topics) = (counted.topic_defaults, counted.topics);
+    cluster(changed, names)?;
+    steps::check(changed, names)
+}
+
+/// Whether a controller that the file names has the id of a broker: in KRaft both are a `node.id`.
+fn node_ids(parsed: &Parsed, names: &Names) -> Result<(), Found> {
+    let Some(controllers) = parsed.scenario.cluster.controllers.as_ref().filter(|_| names.has_quorum) else {
+        return Ok(());
+    };
+    let path = Path::default().key("cluster").key("controllers");
+    // A list of the usual names is read as their number is: only the text tells them apart.
+    let is_list =
+        parsed.source.text.get(parsed.positions.find(&path)).is_some_and(|text| text.starts_with('['));
+    let named = if is_list { controllers.apart() } else { &names.controllers };
+    for (index, name) in named.iter().enumerate() {
+        if let Some(broker) = names.brokers.iter().find(|broker| Some(broker.id) == Controllers::id(name)) {
+            let problem = Problem::new(format!("{name} and {} have the same `node.id`", broker.name))
+                .help("give the controllers ids that no broker has, or only their number")
+                .help("for nodes that are broker and controller write \"controllers\": \"combined\"");
+            return Err((path.index(index), problem));
+        }
+    }
+    Ok(())
 }
 
 /// Whether the numbers of clients are small enough. What else their names must be is checked when they are collected.
@@ -288,6 +325,11 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     }
     for (topic, spec) in &scenario.cluster.topics.0 {
         topic_name(topic).map_err(|problem| (path.key("topics").name(topic), problem))?;
+        if topic == METADATA_TOPIC {
+            let problem =
+                Problem::new(format!("`{topic}` is the name of the metadata log, and cannot be a topic"));
+            return Err((path.key("topics").name(topic), problem.help("give the topic another name")));
+        }
         check_topic(names, spec, &path.key("topics").key(topic))?;
     }
     for client in &names.clients {
@@ -368,17 +410,29 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         }
         return Ok(());
     }
-    let partitions = spec.partitions.unwrap_or(1);
+    let with_defaults = names.with_defaults(spec);
+    // The number may stand in `cluster.settings`, and not in the topic.
+    let explained = |problem: Problem, is_own: bool, setting: &str| match is_own {
+        true => problem,
+        false => {
+            problem.help(format!("the topic gives no number, so it gets `{setting}` of `cluster.settings`"))
+        }
+    };
+    let partitions = with_defaults.partition_count();
     if !(1..=MOST_PARTITIONS).contains(&partitions) {
         let problem =
             Problem::new(format!("a topic has 1 to {MOST_PARTITIONS} partitions, not {partitions}"));
-        return Err((path.key("partitions"), problem));
+        return Err((
+            path.key("partitions"),
+            explained(problem, spec.partitions.is_some(), "num.partitions"),
+        ));
     }
-    let factor = spec.replication_factor.unwrap_or(1);
+    let factor = with_defaults.replication_factor.unwrap_or(1);
     let brokers = names.brokers.len();
     if factor < 1 || factor as usize > brokers {
         let problem =
             Problem::new(format!("there are {brokers} brokers for a replication factor of {factor}"));
+        let problem = explained(problem, spec.replication_factor.is_some(), "default.replication.factor");
         return Err((path.key("replication-factor"), problem));
     }
     Ok(())

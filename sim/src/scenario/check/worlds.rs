@@ -119,6 +119,7 @@ fn formatted(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
                     format!("{} {} to {}", it.name, it.min_supported_version, it.max_supported_version)
                 });
                 let known = ranges.collect::<Vec<_>>().join(", ");
+                let problem = misspelt(feature).unwrap_or(problem);
                 return Err((path, problem.help(format!("it supports {known}"))));
             }
         }
@@ -151,12 +152,24 @@ fn initial_controllers(scenario: &Scenario, names: &Names) -> Result<(), Found> 
 /// The level of a feature, as a file gives it.
 pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
     features::parse(feature, text).ok_or_else(|| {
+        if let Some(problem) = misspelt(feature) {
+            return problem;
+        }
         let problem = Problem::new(format!("`{text}` is not a level of {feature}"));
         match feature == MetadataVersion::FEATURE_NAME {
             true => problem.help("expected a release line or a level: `3.7`, `3.7-IV4`, or its number"),
             false => problem.help("expected a number: 0 is off"),
         }
     })
+}
+
+/// The problem with the name of a feature that no release has.
+fn misspelt(feature: &str) -> Option<Problem> {
+    let known = features::supported_by(eras::can_run().next_back()?);
+    let known = || known.iter().map(|supported| &*supported.name);
+    let is_unknown = known().all(|name| name != feature);
+    is_unknown
+        .then(|| Problem::new(format!("Kafka has no feature `{feature}`")).near_or_list(feature, known()))
 }
 
 fn with_zookeeper(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {

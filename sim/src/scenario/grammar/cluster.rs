@@ -3,6 +3,7 @@
 //! Settings stand by Kafka's own names, beside the few words of ours (`assignment`, `assign`, `from`); those have no
 //! dots, and where Kafka has a setting of the same kind they are its names (`partitions`, `replication-factor`).
 
+use crate::limits::CONTROLLERS as MOST_CONTROLLERS;
 use crate::scenario::groups::CommitsWord;
 use crate::scenario::own_assignor::OwnAssignor;
 use crate::scenario::step::StartWord;
@@ -31,7 +32,8 @@ pub struct Cluster {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controller_at: Option<String>,
     /// The controllers of a quorum: a number (`3`: `controller-101` to `controller-103`), a list of names, or `combined`: each
-    /// broker is a controller, too, in the same process. Three if left out. Without a quorum they do not exist.
+    /// broker is a controller, too, in the same process. Three if left out. A number skips the ids of brokers. Without a
+    /// quorum they do not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controllers: Option<Controllers>,
     /// With `kraft.version` 1 the controllers that vote from the beginning; the others only read until they are added. All if left
@@ -93,8 +95,20 @@ const COMBINED: &str = "combined";
 
 /// The id of the first controller that a number stands for.
 const FIRST_CONTROLLER: u64 = 101;
-/// The most controllers that a quorum has here.
-const MOST_CONTROLLERS: u64 = 9;
+
+impl Cluster {
+    /// The names of the controllers that are separate nodes. Controllers that are only counted get the first ids from 101 on that no
+    /// broker has.
+    pub(crate) fn controller_names(&self) -> Vec<String> {
+        let controllers = self.controllers.clone().unwrap_or_default();
+        let count = controllers.apart().len();
+        if controllers != Controllers::numbered(count as u64) {
+            return controllers.apart().to_vec();
+        }
+        let free = (FIRST_CONTROLLER..).filter(|id| self.brokers.0.get(&format!("broker-{id}")).is_none());
+        free.take(count).map(|id| format!("controller-{id}")).collect()
+    }
+}
 
 impl Default for Controllers {
     fn default() -> Controllers {
@@ -291,9 +305,9 @@ impl JsonSchema for Brokers {
 pub struct TopicSpec {
     /// Broker ids of each partition's replicas, preferred leader first.
     pub assignment: Option<Vec<Vec<i32>>>,
-    /// How many partitions, to be placed as Kafka places them; 1 if left out.
+    /// How many partitions, to be placed as Kafka places them; `num.partitions` if left out.
     pub partitions: Option<i32>,
-    /// How many replicas of each; 1 if left out.
+    /// How many replicas of each; `default.replication.factor` if left out.
     pub replication_factor: Option<i16>,
     /// Its settings, by Kafka's names.
     pub settings: Table<Setting>,

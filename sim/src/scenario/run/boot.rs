@@ -46,12 +46,12 @@ impl Runner<'_> {
         self.boot_until("the operator is up", &cluster, &|runner| Look(&runner.world).runs(operator))?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
             let path = cluster.key("topics").key(topic);
-            self.operate(create_topic(topic, spec), &path)?;
+            self.operate(create_topic(topic, &ready.names.with_defaults(spec)), &path)?;
         }
-        self.make_internal_topics(&cluster)?;
-        let mut partitions = self.internal_partitions();
+        let mut partitions = self.make_internal_topics(&cluster)?;
         for (topic, spec) in &ready.scenario().cluster.topics.0 {
-            partitions.extend((0..spec.partition_count()).map(|number| TopicPartition::new(topic, number)));
+            let count = ready.names.with_defaults(spec).partition_count();
+            partitions.extend((0..count).map(|number| TopicPartition::new(topic, number)));
         }
         // The first that was not complete when it was last looked at: as long as it is not, no other need be looked at.
         let missing = Cell::new(0);

@@ -1,18 +1,28 @@
-//! The topics in which brokers keep groups and transactions. They are there when the story begins, as in a cluster that has had
-//! groups and transactions before: made as brokers make them, by their settings, with as many replicas as there are brokers for.
+//! The topics in which brokers keep groups and transactions. They exist when the story begins, as in a cluster that has had groups
+//! and transactions before, and are created with the settings of the first broker.
+//!
+//! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not exist (rule
+//! `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to the number of brokers, so
+//! that a small cluster works without further settings. A note tells the user of both.
 
 use super::boot::create_topic;
 use super::{Runner, Stop};
 use crate::scenario::cluster::TopicSpec;
 use crate::scenario::eras;
 use crate::scenario::names::Names;
-use crate::scenario::settings::of_broker;
+use crate::scenario::settings::{all_of_broker, of_broker};
 use crate::scenario::source::Path;
+use crate::scenario::validate::Ready;
 use crate::scenario::words::{Setting, Table};
 use kafka::config::BrokerConfig;
+use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
+
+const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
+const TRANSACTIONS_FACTOR: &str = "transaction.state.log.replication.factor";
+const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
 
 /// Whether anybody is in a group, or commits for one.
 pub(in crate::scenario) fn has_groups(names: &Names) -> bool {
@@ -59,34 +69,116 @@ pub(crate) fn of_groups(config: &BrokerConfig, brokers: i16) -> InternalTopic {
 /// The topic of transactional ids, where there are so many brokers.
 pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTopic {
     let own = &config.transactions;
-    let replicas = own.log_replication_factor.min(brokers);
     let settings = [
         ("cleanup.policy", "compact".to_owned()),
         ("compression.type", "uncompressed".to_owned()),
-        ("min.insync.replicas", own.log_min_isr.min(replicas.max(1) as u32).to_string()),
+        ("min.insync.replicas", own.log_min_isr.to_string()),
         ("segment.bytes", own.log_segment_bytes.to_string()),
         ("unclean.leader.election.enable", "false".to_owned()),
     ];
-    topic(TRANSACTION_STATE_TOPIC, own.log_partitions, replicas, &settings)
+    topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
+}
+
+/// The internal topics that exist when the story begins, and what the user is told about them.
+#[derive(Default)]
+struct Setup {
+    topics: Vec<InternalTopic>,
+    notes: Vec<String>,
+}
+
+impl Setup {
+    /// For the topics that a client needs and that `cluster.topics` does not list.
+    fn of(ready: &Ready, era: &Era) -> Setup {
+        let (scenario, names) = (ready.scenario(), &ready.names);
+        let is_listed = |topic: &str| scenario.cluster.topics.get(topic).is_some();
+        let for_groups = has_groups(names) && !is_listed(OFFSETS_TOPIC);
+        let for_transactions = has_transactions(names) && !is_listed(TRANSACTION_STATE_TOPIC);
+        let mut setup = Setup::default();
+        if !for_groups && !for_transactions {
+            return setup;
+        }
+        let broker = &names.brokers[0];
+        let era = eras::of_node(scenario, era, &broker.name);
+        let settings = of_broker(scenario, &era, &broker.name);
+        let mut config =
+            BrokerConfig::new(&era, BrokerId(broker.id), &settings).expect("it is checked before");
+        let is_given = |setting: &str| settings.iter().any(|(name, _)| name == setting);
+        let brokers = names.brokers.len() as i16;
+        let own = &mut config.transactions;
+        if for_transactions
+            && !is_given(TRANSACTIONS_FACTOR)
+            && !is_given(TRANSACTIONS_MIN_ISR)
+            && own.log_min_isr > brokers as u32
+        {
+            setup.notes.push(lowered(TRANSACTIONS_MIN_ISR, own.log_min_isr.into(), brokers));
+            own.log_min_isr = brokers as u32;
+        }
+        let (offsets, transactions) = (config.offsets_topic_replication_factor, own.log_replication_factor);
+        for (is_needed, topic, setting, wanted) in [
+            (for_groups, of_groups(&config, brokers), OFFSETS_FACTOR, offsets),
+            (for_transactions, of_transactions(&config, brokers), TRANSACTIONS_FACTOR, transactions),
+        ] {
+            if !is_needed {
+                continue;
+            }
+            if era.rules.offsets_topic.replication_factor(names.brokers.len(), wanted).is_none() {
+                if is_given(setting) {
+                    setup.notes.push(format!(
+                        "{setting}={wanted} is more than the number of brokers, {brokers}: as in Kafka, {} cannot \
+                         be created, and clients find no coordinator",
+                        topic.name
+                    ));
+                    continue;
+                }
+                setup.notes.push(lowered(setting, wanted.into(), brokers));
+            }
+            setup.topics.push(topic);
+        }
+        setup
+    }
+}
+
+fn lowered(setting: &str, default: i64, brokers: i16) -> String {
+    format!(
+        "{setting} is lowered from its default, {default}, to the number of brokers, {brokers}; \
+         Kafka does not lower it: set it to see what Kafka does"
+    )
+}
+
+/// What the user should know of the internal topics of a run in this era.
+pub(in crate::scenario) fn notes(ready: &Ready, era: &Era) -> Vec<String> {
+    let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
+    let mut notes = Setup::of(ready, era).notes;
+    for (topic, prefix) in
+        [(OFFSETS_TOPIC, "offsets.topic."), (TRANSACTION_STATE_TOPIC, "transaction.state.log.")]
+    {
+        let settings_of = |broker: &str| {
+            let mut settings = all_of_broker(scenario, broker);
+            settings.retain(|(name, _)| name.starts_with(prefix));
+            settings.sort();
+            settings
+        };
+        let first = settings_of(&brokers[0].name);
+        if brokers.iter().any(|broker| settings_of(&broker.name) != first) {
+            let name = &brokers[0].name;
+            notes.push(format!(
+                "the brokers differ in {prefix}*: {topic} is created with the settings of {name}"
+            ));
+        } else if let (Some((name, _)), Some(_)) = (first.first(), scenario.cluster.topics.get(topic)) {
+            notes.push(format!("{name} has no effect on {topic}, which is created as `cluster.topics` says"));
+        }
+    }
+    notes
 }
 
 impl Runner<'_> {
-    /// Those that somebody needs, and the file does not make.
-    fn internal_topics(&self) -> Vec<(&'static str, TopicSpec)> {
-        let (scenario, names) = (self.ready.scenario(), &self.ready.names);
-        let needed = [(has_groups(names), OFFSETS_TOPIC), (has_transactions(names), TRANSACTION_STATE_TOPIC)];
-        let is_made =
-            |topic: &str| needed.contains(&(true, topic)) && scenario.cluster.topics.get(topic).is_none();
-        if needed.iter().all(|(_, topic)| !is_made(topic)) {
-            return Vec::new();
-        }
-        let broker = &names.brokers[0];
-        let era = eras::of_node(scenario, self.era, &broker.name);
-        let settings = of_broker(scenario, &era, &broker.name);
-        let config = BrokerConfig::new(&era, BrokerId(broker.id), &settings).expect("it is checked before");
-        let brokers = names.brokers.len() as i16;
-        let topics = [of_groups(&config, brokers), of_transactions(&config, brokers)].into_iter();
-        let spec = |topic: InternalTopic| {
+    /// Creates the internal topics that clients need and the file does not list. Returns their partitions.
+    pub(in crate::scenario) fn make_internal_topics(
+        &mut self,
+        path: &Path,
+    ) -> Result<Vec<TopicPartition>, Stop> {
+        let mut partitions = Vec::new();
+        for topic in Setup::of(self.ready, self.era).topics {
             let settings = topic.settings.into_iter().map(|(name, value)| (name, Setting(value)));
             let spec = TopicSpec {
                 assignment: None,
@@ -94,24 +186,9 @@ impl Runner<'_> {
                 replication_factor: Some(topic.replicas),
                 settings: Table(settings.collect()),
             };
-            (topic.name, spec)
-        };
-        topics.filter(|topic| is_made(topic.name)).map(spec).collect()
-    }
-
-    /// Makes them.
-    pub(in crate::scenario) fn make_internal_topics(&mut self, path: &Path) -> Result<(), Stop> {
-        let topics = self.internal_topics();
-        topics.iter().try_for_each(|(topic, spec)| self.operate(create_topic(topic, spec), path))
-    }
-
-    /// Their partitions.
-    pub(in crate::scenario) fn internal_partitions(&self) -> Vec<TopicPartition> {
-        let topics = self.internal_topics();
-        let of = |(topic, spec): &(&'static str, TopicSpec)| {
-            let topic = *topic;
-            (0..spec.partition_count()).map(move |partition| TopicPartition::new(topic, partition))
-        };
-        topics.iter().flat_map(of).collect()
+            self.operate(create_topic(topic.name, &spec), path)?;
+            partitions.extend((0..topic.partitions).map(|number| TopicPartition::new(topic.name, number)));
+        }
+        Ok(partitions)
     }
 }

@@ -114,9 +114,13 @@ impl<'a> Look<'a> {
             nodes.broker_node(broker).ok_or_else(problem)
         };
         match role {
-            Role::Node(name) => {
-                nodes.find(name).ok_or_else(|| Problem::new(format!("there is no node `{name}`")))
-            }
+            Role::Node(name) => nodes.find(name).ok_or_else(|| {
+                let problem = Problem::new(format!("there is no node `{name}`"));
+                match nodes.has_zookeeper() && name.starts_with("controller-") {
+                    true => problem.help("this run has ZooKeeper, and a broker is its controller"),
+                    false => problem,
+                }
+            }),
             Role::Controller => match self.controller().0 {
                 Some(broker) => place(broker),
                 None => Err(Problem::new("nobody is the controller at this moment")),

@@ -7,6 +7,7 @@
 use crate::disk::Journal;
 use crate::scenario::cluster::{Controllers, JournalWord};
 use crate::scenario::eras::{has_quorum, of_node};
+use crate::scenario::file::Scenario;
 use crate::scenario::names::ClientKind;
 use crate::scenario::settings::{BrokerConfigs, pairs};
 use crate::scenario::validate::Ready;
@@ -36,6 +37,14 @@ pub struct Plan {
     pub spec: WorldSpec,
     /// The operator.
     pub operator: NodeId,
+}
+
+/// The levels of features that the file gives for formatting the disks of a quorum.
+pub(in crate::scenario) fn formatted_features(scenario: &Scenario) -> features::Levels {
+    let level = |(name, Setting(level)): &(String, Setting)| {
+        Some((name.as_str().into(), features::parse(name, level)?))
+    };
+    scenario.cluster.features.0.iter().filter_map(level).collect()
 }
 
 /// Plans the world of a run in `era`.
@@ -85,9 +94,9 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
         nodes.push(node(&client.name, kind, OTHERS_START));
     }
     if has_quorum {
-        for name in controllers.apart() {
+        for name in &ready.names.controllers {
             let id = BrokerId(Controllers::id(name).expect("names of controllers are checked when read"));
-            let config = configs.of(scenario, era, name, id).expect(CHECKED);
+            let config = configs.of(scenario, &of_node(scenario, era, name), name, id).expect(CHECKED);
             nodes.push(node(name, NodeKind::Controller(id, Box::new(config)), CONTROLLER_STARTS));
         }
     }
@@ -112,10 +121,6 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
             Some(WrittenBack::After(span)) => Some(span.0),
         },
     };
-    let level = |(name, Setting(level)): &(String, Setting)| {
-        Some((name.as_str().into(), features::parse(name, level)?))
-    };
-    let features = scenario.cluster.features.0.iter().filter_map(level).collect();
     let initial = scenario.cluster.initial_controllers.iter().flatten();
     let spec = WorldSpec {
         nodes,
@@ -123,7 +128,7 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
         disks,
         step_cost: STEP_COST,
         epoch_millis: EPOCH_MILLIS,
-        features,
+        features: formatted_features(scenario),
         initial_controllers: initial.filter_map(|name| Controllers::id(name)).map(BrokerId).collect(),
     };
     Plan { spec, operator }

@@ -18,7 +18,7 @@ use crate::scenario::text::strict::objects;
 use crate::scenario::text::tagged;
 use crate::scenario::validate::{check_topic, replica_list, topic_name};
 use crate::scenario::words::{Many, Partition, Setting, Table};
-use kafka::command::Command;
+use kafka::command::{Command, OperatorError};
 use kafka::config::{self, BrokerConfig, ConfigKind};
 use kafka::error::KafkaError;
 use kafka::ids::{BrokerId, Offset, Topic, TopicPartition};
@@ -147,7 +147,12 @@ objects!(SetTopic, AddPartitions, DeleteTopic, DeleteRecords);
 
 /// Whether Kafka has an error of this name.
 fn known_error(name: &str, path: &Path) -> Result<(), Found> {
-    let known = || KafkaError::ALL.iter().map(|error| error.newest_name());
+    let known = || {
+        KafkaError::ALL
+            .iter()
+            .map(|error| error.newest_name())
+            .chain([OperatorError::TOPIC_DELETION_DISABLED])
+    };
     if known().any(|error| error == name) {
         return Ok(());
     }
@@ -168,7 +173,8 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         }
         // Earlier steps may name partitions of a deleted topic of this name that the new one does not have.
         let earlier = names.topics.get(&create.topic).copied().unwrap_or(0);
-        let known = names.topics.insert(create.topic.clone(), create.spec.partition_count().max(earlier));
+        let partitions = names.with_defaults(&create.spec).partition_count();
+        let known = names.topics.insert(create.topic.clone(), partitions.max(earlier));
         if known.is_some() && !names.deleted.remove(&create.topic) {
             let problem = Problem::new(format!("two topics are called `{}`", create.topic));
             return Err((path.key("topic"), problem));
@@ -184,8 +190,8 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         check_topic(names, &create.spec, path)
     }
 
-    fn size(create: &CreateTopic, size: &mut Size, _: &Names, path: &Path) -> Result<(), Found> {
-        if create.refused.is_some() { Ok(()) } else { size.topic(&create.spec, path) }
+    fn size(create: &CreateTopic, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
+        if create.refused.is_some() { Ok(()) } else { size.topic(&names.with_defaults(&create.spec), path) }
     }
 
     fn settings(create: &CreateTopic, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
@@ -193,7 +199,7 @@ impl Verb<CreateTopic> for verb::CreateTopic {
     }
 
     fn act(create: &CreateTopic, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let command = create_topic(&create.topic, &create.spec);
+        let command = create_topic(&create.topic, &run.ready.names.with_defaults(&create.spec));
         let refused = create.refused.as_ref().and_then(|refused| refused.text(run.era));
         run.order(&format!("create topic {}", create.topic), command, refused, at)
     }

@@ -104,7 +104,7 @@ impl Verb<Role> for verb::Resume {
 
 impl Verb<Role> for verb::Shutdown {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Brokers, path)
+        role(names, whom, Whom::Controllers, path)
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -136,6 +136,11 @@ impl Verb<Role> for verb::Fence {
         let nodes = &run.world.nodes;
         if !nodes.has_zookeeper() && nodes.active_controller().is_none() {
             return Some("nobody is the controller at this moment".to_owned());
+        }
+        if let Some(node) =
+            run.who(whom).filter(|node| nodes.broker_nodes().all(|(_, broker)| broker != *node))
+        {
+            return Some(format!("{} is not a broker, and only brokers are fenced", nodes.name(node)));
         }
         has_no_session(whom, run)
     }

@@ -1,0 +1,180 @@
+//! Notes for the author of a scenario: what the file says that has no effect, and what Trial has chosen where the file is silent.
+//!
+//! None of this is an error. Notes are computed on demand, so that random plans do not pay for them.
+
+use super::settings::all_of_broker;
+use super::validate::Ready;
+use crate::scenario::cluster::Controllers;
+use crate::scenario::eras::{has_quorum, of_node, why_not};
+use crate::scenario::run::internal_topics;
+use crate::scenario::run::plan::formatted_features;
+use crate::scenario::words::Setting;
+use kafka::config::{ConfigKind, is_passed_on};
+use kafka::era::Era;
+use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
+
+const MIN_ISR: &str = "min.insync.replicas";
+
+/// Broker settings that decide what the KRaft controller does. A broker's own value does not change that.
+const READ_BY_CONTROLLERS: [&str; 11] = [
+    "auto.leader.rebalance.enable",
+    "broker.session.timeout.ms",
+    "controller.quorum.append.linger.ms",
+    "controller.quorum.auto.join.enable",
+    "controller.quorum.election.backoff.max.ms",
+    "controller.quorum.election.timeout.ms",
+    "delete.topic.enable",
+    "leader.imbalance.check.interval.seconds",
+    "metadata.max.idle.interval.ms",
+    "unclean.leader.election.enable",
+    "unclean.leader.election.interval.ms",
+];
+
+/// Broker settings that Trial reads from `cluster.settings` only.
+const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
+
+impl Ready {
+    /// What the author should know before trusting a result: one sentence for each part of the file that has no effect, and for
+    /// each choice that Trial has made in the author's place.
+    pub fn notes(&self) -> Vec<String> {
+        let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
+        let mut notes = self.unused_settings();
+        for name in READ_FROM_THE_CLUSTER {
+            let why = "new topics get their defaults from `cluster.settings`";
+            notes.extend(
+                self.broker_with(name).map(|broker| format!("{name} of {broker} has no effect here: {why}")),
+            );
+        }
+        notes.extend(self.unused_load_buffer(eras));
+        let with_quorum: Vec<&Era> = eras.iter().filter(|era| has_quorum(self.scenario(), era)).collect();
+        if with_quorum.is_empty() {
+            notes.extend(self.quorum_keys_with_zookeeper());
+        } else if !self.names.controllers.is_empty() {
+            notes.extend(self.separate_controllers(with_quorum.len() == eras.len()));
+        }
+        notes.extend(with_quorum.iter().find_map(|era| self.overridden_min_isr(era)));
+        for note in eras.iter().flat_map(|era| internal_topics::notes(self, era)) {
+            if !notes.contains(&note) {
+                notes.push(note);
+            }
+        }
+        for client in &self.names.clients {
+            const STRATEGY: &str = "partition.assignment.strategy";
+            if client.spec.assignor.is_some() && client.spec.settings.get(STRATEGY).is_some() {
+                notes.push(format!("{STRATEGY} of {} has no effect: its `assignor` is used", client.name));
+            }
+        }
+        for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
+            notes.push(format!("there is a verdict for {era}, although `not_since` excludes that release"));
+        }
+        notes
+    }
+
+    fn unused_settings(&self) -> Vec<String> {
+        let is_for_plugins = |name: &&str| ConfigKind::ALL.iter().any(|kind| is_passed_on(*kind, name));
+        let (of_plugins, others): (Vec<&str>, Vec<&str>) =
+            self.unused.iter().map(String::as_str).partition(is_for_plugins);
+        let others = (!others.is_empty()).then(|| format!("nothing here depends on {}", others.join(", ")));
+        let of_plugins = of_plugins
+            .iter()
+            .map(|name| format!("{name} has no effect here: listeners and plugins are not simulated"));
+        others.into_iter().chain(of_plugins).collect()
+    }
+
+    /// The size of the buffer in which groups are loaded decides something only where that buffer cannot grow (rule `load-buffer`).
+    fn unused_load_buffer(&self, eras: &[Era]) -> Option<String> {
+        const BUFFER: &str = "offsets.load.buffer.size";
+        let (scenario, brokers) = (self.scenario(), &self.names.brokers);
+        scenario.cluster.settings.get(BUFFER).map(drop).or(self.broker_with(BUFFER).map(drop))?;
+        let grows = |era: &Era| {
+            brokers
+                .iter()
+                .all(|broker| of_node(scenario, era, &broker.name).rules.load_buffer.fits(u64::MAX, 1))
+        };
+        eras.iter()
+            .all(grows)
+            .then(|| format!("nothing here depends on {BUFFER}: from 2.0.1 on the buffer grows"))
+    }
+
+    /// The first broker that has a value of its own for this setting, other than that of `cluster.settings`.
+    fn broker_with(&self, setting: &str) -> Option<&str> {
+        let cluster = &self.scenario().cluster;
+        let differs = |own: Option<&Setting>| own.is_some() && own != cluster.settings.get(setting);
+        let mut brokers = cluster.brokers.0.0.iter();
+        brokers.find(|(_, own)| differs(own.get(setting))).map(|(name, _)| name.as_str())
+    }
+
+    /// Keys that describe a KRaft quorum, in a file whose runs all have ZooKeeper.
+    fn quorum_keys_with_zookeeper(&self) -> Vec<String> {
+        let cluster = &self.scenario().cluster;
+        let keys = [
+            ("`controllers`", cluster.controllers.is_some()),
+            ("`initial_controllers`", cluster.initial_controllers.is_some()),
+            ("`features`", !cluster.features.is_empty()),
+            (
+                "the release of controllers in `eras`",
+                cluster.eras.names().any(|name| name.starts_with("controller")),
+            ),
+        ];
+        let note = |key| {
+            format!(
+                "{key} has no effect: the cluster runs with ZooKeeper, and a broker is its controller; \
+                 for a quorum of controllers write \"controller\": \"kraft\" (3.3.1 and later)"
+            )
+        };
+        keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
+    }
+
+    /// What follows from controllers that are not brokers. `always`: whether no run of the file has ZooKeeper.
+    fn separate_controllers(&self, always: bool) -> Vec<String> {
+        let cluster = &self.scenario().cluster;
+        let mut notes = Vec::new();
+        if cluster.controllers.clone().unwrap_or_default().apart() != self.names.controllers {
+            let names = self.names.controllers.join(", ");
+            notes
+                .push(format!("the controllers are {names}, because brokers have the usual ids from 101 on"));
+        }
+        if always && let Some(broker) = &cluster.controller_at {
+            notes.push(format!(
+                "`controller_at` does not make {broker} the controller: the controllers are separate nodes, \
+                 unless `controllers` is \"combined\""
+            ));
+        }
+        for name in READ_BY_CONTROLLERS {
+            let note = |broker| {
+                format!(
+                    "{name} of {broker} has no effect on the KRaft controllers: they read `cluster.settings`"
+                )
+            };
+            notes.extend(self.broker_with(name).map(note));
+        }
+        notes
+    }
+
+    /// With eligible leader replicas the first controller writes its `min.insync.replicas` as the dynamic default of the cluster,
+    /// which takes precedence over the static value of each broker (KIP-966).
+    fn overridden_min_isr(&self, era: &Era) -> Option<String> {
+        let (scenario, brokers) = (self.scenario(), &self.names.brokers);
+        let first = match scenario.cluster.controllers {
+            Some(Controllers::Combined) => {
+                scenario.cluster.controller_at.as_ref().unwrap_or(&brokers[0].name)
+            }
+            _ => self.names.controllers.first()?,
+        };
+        let features = of_new_cluster(of_node(scenario, era, first).release, &formatted_features(scenario));
+        let minimum = |node: &str| {
+            let given = all_of_broker(scenario, node).into_iter().find(|(name, _)| name == MIN_ISR);
+            given.and_then(|(_, value)| value.trim().parse::<u32>().ok()).unwrap_or(1)
+        };
+        let default = minimum(first);
+        let broker = brokers.iter().find(|broker| minimum(&broker.name) != default)?;
+        features.contains_key(ELR_FEATURE).then(|| {
+            format!(
+                "{MIN_ISR}={} of {} has no effect in {era}: with eligible leader replicas the controller writes \
+                 its own value, {default}, as the default of the cluster, which overrides the value of each broker",
+                minimum(&broker.name),
+                broker.name
+            )
+        })
+    }
+}
