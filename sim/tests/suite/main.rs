@@ -10,6 +10,7 @@ mod assignors;
 mod bad_input;
 mod checker_worlds;
 mod checkers;
+mod cluster_setup;
 mod config;
 mod controllers;
 mod deleted_topics;
@@ -56,6 +57,7 @@ mod release_pairs;
 mod replica_placement;
 mod request_checks;
 mod rules_decide;
+mod settings;
 mod shrink;
 mod slow_link;
 #[cfg(feature = "proptest")]

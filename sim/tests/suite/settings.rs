@@ -1,0 +1,209 @@
+//! The sweep of settings: under both control planes, every setting that `trial help settings` lists changes a run, or Trial says that
+//! it has no effect.
+//!
+//! `settings/rows.tsv` has a row for each broker, producer and consumer setting, and names one of the small scenarios of
+//! `settings/scenarios.json`. Topic settings are checked against the broker settings that are their defaults.
+
+use kafka::config::TopicConfig;
+use kafka::config::{ConfigKind, Definition, Reconfiguration, default_of, has_an_effect, reconfiguration};
+use kafka::era::Era;
+use kafka::ids::TopicPartition;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use trial::scenario::parse::parse;
+use trial::scenario::run::{RunResult, run};
+use trial::scenario::source::Source;
+use trial::scenario::validate::validate;
+
+/// The control planes, each with the releases to try: a row runs in the first that has its setting.
+const CONTROL_PLANES: [(&str, &[&str]); 2] = [("zookeeper", &["3.9"]), ("kraft", &["4.4", "3.9"])];
+
+/// The one setting that is checked, and can only repeat what the name of a broker says.
+const ONLY_CHECKED: &str = "broker.id";
+
+fn read(file: &str) -> String {
+    let path = format!("{}/tests/suite/settings/{file}", env!("CARGO_MANIFEST_DIR"));
+    std::fs::read_to_string(path).expect("the file is there")
+}
+
+struct Row {
+    kind: ConfigKind,
+    name: String,
+    value: String,
+    scenario: String,
+    /// What the same node is given in both runs.
+    others: Vec<(String, String)>,
+}
+
+fn rows() -> Vec<Row> {
+    let row = |line: &str| {
+        let cells: Vec<&str> = line.split('\t').collect();
+        let kind =
+            ConfigKind::ALL.into_iter().find(|kind| kind.name() == cells[0]).expect("a kind of setting");
+        let others = cells[4..].iter().map(|cell| cell.split_once('=').expect("NAME=VALUE"));
+        let others = others.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
+        Row {
+            kind,
+            name: cells[1].to_owned(),
+            value: cells[2].to_owned(),
+            scenario: cells[3].to_owned(),
+            others,
+        }
+    };
+    read("rows.tsv").lines().filter(|line| !line.starts_with('#')).map(row).collect()
+}
+
+/// Runs a scenario that has only `cluster` and `steps`. Returns its result, and Trial's notes.
+fn run_in(scenario: &Value, controller: &str, release: &str) -> (RunResult, Vec<String>) {
+    let mut file = scenario.clone();
+    file["title"] = json!("a setting");
+    file["may_miss"] = json!(true);
+    file["verdicts"] = json!({ release: "holds" });
+    file["cluster"]["controller"] = json!(controller);
+    let ready =
+        parse(Source::of("sweep.json", &file.to_string())).and_then(|parsed| validate(parsed, None, &[]));
+    let ready = ready.unwrap_or_else(|problem| panic!("{}", problem.render(false)));
+    let result =
+        run(&ready, &ready.eras[0], 0, false).unwrap_or_else(|_| panic!("the run is aborted: {file}"));
+    (result, ready.notes())
+}
+
+#[test]
+fn every_listed_setting_has_a_row() {
+    let rows = rows();
+    for kind in [ConfigKind::Broker, ConfigKind::Producer, ConfigKind::Consumer] {
+        let listed = Definition::all(kind).iter().map(|definition| definition.name);
+        let listed: Vec<&str> = listed.filter(|name| has_an_effect(kind, name)).collect();
+        let of_kind = rows.iter().filter(|row| row.kind == kind);
+        let with_row: Vec<&str> = of_kind.map(|row| row.name.as_str()).collect();
+        let missing: Vec<_> = listed.iter().filter(|name| !with_row.contains(name)).collect();
+        assert!(
+            missing.is_empty(),
+            "settings/rows.tsv has no row for these {} settings: {missing:?}",
+            kind.name()
+        );
+    }
+}
+
+#[test]
+fn a_setting_changes_a_run_unless_trial_warns() {
+    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("it is JSON");
+    let mut hashes_without = BTreeMap::new();
+    let mut wrong = Vec::new();
+    for Row { kind, name, value, scenario, others } in rows() {
+        let set = |scenario: &mut Value, name: &str, value: &str| {
+            let settings = match kind {
+                ConfigKind::Broker => &mut scenario["cluster"]["settings"],
+                client => &mut scenario["cluster"]["clients"][format!("{}-1", client.name())],
+            };
+            // Kafka ignores spaces around a value.
+            settings[name] = json!(format!(" {value} "));
+        };
+        let mut without = scenarios[&scenario].clone();
+        others.iter().for_each(|(name, value)| set(&mut without, name, value));
+        for ((controller, releases), value) in CONTROL_PLANES.into_iter().zip(value.split('|').cycle()) {
+            let mut with = without.clone();
+            set(&mut with, &name, value);
+            let has_it =
+                |release: &&&str| default_of(kind, &Era::parse(release).expect("a release"), &name).is_some();
+            // A release without the setting refuses the file.
+            let Some(release) = releases.iter().find(has_it) else { continue };
+            let key = (without.to_string(), controller, *release);
+            let before =
+                *hashes_without.entry(key).or_insert_with(|| run_in(&without, controller, release).0.hash);
+            let (after, notes) = run_in(&with, controller, release);
+            let is_about_it = |note: &&String| note.split([' ', ',']).any(|word| word == name);
+            let warns =
+                notes.iter().filter(is_about_it).any(|note| note.starts_with("nothing here depends on"));
+            let place = format!("{} setting {name} in {release} with {controller}", kind.name());
+            match (before != after.hash, warns) {
+                (false, false) if name != ONLY_CHECKED => {
+                    wrong.push(format!("{place}: no effect, and no warning"))
+                }
+                (true, true) => wrong.push(format!("{place}: a warning, although it has an effect")),
+                _ => {}
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn settings_about_producers_change_while_a_broker_runs() {
+    let scenarios: Value = serde_json::from_str(&read("scenarios.json")).expect("it is JSON");
+    let run_after = |scenario: &str, name: &str, value: &str| {
+        let mut scenario = scenarios[scenario].clone();
+        let set = json!({ "set_broker": { "settings": { name: value } } });
+        scenario["steps"].as_array_mut().expect("steps").insert(0, set);
+        run_in(&scenario, "kraft", "3.9").0
+    };
+    // Without verification a leader sends no request to the transaction coordinator.
+    let events = |value| run_after("transaction", "transaction.partition.verification.enable", value).events;
+    assert!(events("False") < events("True"));
+    let producers = |value| {
+        let result = run_after("producer-idle", "producer.id.expiration.ms", value);
+        let (_, broker) = result.world.nodes.brokers().next().expect("one broker");
+        broker.replica(TopicPartition::new("orders", 0)).expect("its replica").log.producers().known().len()
+    };
+    assert_eq!((producers("1000"), producers("86400000")), (0, 1));
+}
+
+/// The settings of the log of `orders-0` on each of two brokers, after these keys of `cluster` and these steps.
+fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str) -> Vec<TopicConfig> {
+    let mut scenario = json!({
+        "cluster": { "brokers": 2, "controllers": 1, "topics": { "orders": {} } },
+        "steps": ([steps, &[json!({ "run_for": "100ms" })]].concat()),
+    });
+    for (key, value) in cluster.as_object().expect("keys of a cluster") {
+        scenario["cluster"][key] = value.clone();
+    }
+    scenario["cluster"]["topics"]["orders"]["assignment"] = json!([[0, 1]]);
+    let (result, _) = run_in(&scenario, controller, release);
+    let replicas =
+        result.world.nodes.brokers().map(|(_, broker)| broker.replica(TopicPartition::new("orders", 0)));
+    replicas.map(|replica| replica.expect("each broker has a replica").log.config().clone()).collect()
+}
+
+/// The row of a broker setting shows that the logs depend on it. Every other way to give the setting must reach the same logs.
+#[test]
+fn a_topic_setting_reaches_the_logs_however_it_is_given() {
+    let (mut of_brokers, mut of_topic) = (json!({}), json!({}));
+    for row in rows().iter().filter(|row| row.kind == ConfigKind::Broker) {
+        if let Reconfiguration::OfTopics(name) = reconfiguration(&row.name) {
+            of_brokers[&row.name] = json!(format!(" {} ", row.value));
+            of_topic[name] = of_brokers[&row.name].clone();
+        }
+    }
+    for name in Definition::all(ConfigKind::Topic).iter().map(|definition| definition.name) {
+        assert_eq!(has_an_effect(ConfigKind::Topic, name), of_topic.get(name).is_some(), "{name}");
+    }
+    // In 3.9 there are no eligible leader replicas, so that one broker can have its own `min.insync.replicas`.
+    for (controller, release) in [("zookeeper", "3.9"), ("kraft", "3.9"), ("kraft", "4.4")] {
+        let configs = |cluster: Value, steps: &[Value]| log_configs(&cluster, steps, controller, release);
+        let default = configs(json!({}), &[]).remove(0);
+        let changed = configs(json!({ "settings": of_brokers }), &[]).remove(0);
+        let era = Era::parse(release).expect("a release");
+        for (name, value) in of_topic.as_object().expect("settings") {
+            let one = [(name.clone(), value.as_str().expect("a text").to_owned())];
+            assert_ne!(default.with(&era, &one).as_ref(), Ok(&default), "{name} has its default");
+            assert_eq!(changed.with(&era, &one).as_ref(), Ok(&changed), "the broker's default for {name}");
+        }
+        let (both, second) = ([changed.clone(), changed.clone()], [default, changed]);
+        let place = format!("in {release} with {controller}");
+        assert_eq!(configs(json!({ "topics": { "orders": of_topic } }), &[]), both, "an override {place}");
+        let set = json!({ "set": { "topic": "orders", "settings": of_topic } });
+        assert_eq!(configs(json!({}), &[set]), both, "`set` {place}");
+        if release == "3.9" {
+            let one_broker = json!({ "brokers": { "broker-0": {}, "broker-1": of_brokers } });
+            assert_eq!(configs(one_broker, &[]), second, "one broker {place}");
+        }
+        if controller == "kraft" {
+            let set = json!({ "set_broker": { "settings": of_brokers } });
+            assert_eq!(configs(json!({}), &[set]), both, "`set_broker` {place}");
+        }
+        if (controller, release) == ("kraft", "3.9") {
+            let set = json!({ "set_broker": { "broker": "broker-1", "settings": of_brokers } });
+            assert_eq!(configs(json!({}), &[set]), second, "`set_broker` for one broker {place}");
+        }
+    }
+}
