@@ -175,3 +175,20 @@ fn a_topic_can_be_created_again_with_fewer_partitions() {
         "verdicts": { "4.4": "holds" } }"#;
     assert_eq!(violations(text), [""; 0]);
 }
+
+#[test]
+fn a_broker_that_keeps_settings_of_a_deleted_topic_is_reported_only_if_the_topic_exists_again() {
+    let create = r#"{ "create_topic": { "topic": "t" } },"#;
+    for (between, expected) in [("", &[][..]), (create, &["metadata-arrives"][..])] {
+        let text = format!(
+            r#"{{ "title": "A restart after a deletion", "cluster": {{ "brokers": 2,
+            "topics": {{ "t": {{ "flush.messages": 1 }} }} }},
+            "in_force": ["metadata-arrives"],
+            "steps": [
+                {{ "delete_topic": {{ "topic": "t" }} }}, {between}
+                {{ "kill": "broker-1" }}, {{ "restart": "broker-1" }}, {{ "run_for": "20s" }} ],
+            "verdicts": {{ "4.4": "holds" }} }}"#
+        );
+        assert_eq!(violations(&text), expected, "{between}");
+    }
+}

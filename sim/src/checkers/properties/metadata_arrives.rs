@@ -3,7 +3,9 @@
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Nodes, Status};
 use kafka::era::Release;
-use kafka::ids::Offset;
+use kafka::ids::{Offset, Topic};
+use kafka::metadata::fields::ConfigResourceType;
+use kafka::metadata::image::MetadataImage;
 use kafka::raft::metadata_log::MetadataLog;
 use kafka::time::{Micros, Time};
 
@@ -44,7 +46,7 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
         return Vec::new();
     }
     let is_behind = |(node, broker): &(_, &kafka::broker::Broker)| {
-        runs(*node) && broker.metadata_image() != Some(controller.committed())
+        runs(*node) && !broker.metadata_image().is_some_and(|image| is_current(image, controller.committed()))
     };
     let behind = nodes.brokers().filter(is_behind);
     let line = |(node, broker): (_, &kafka::broker::Broker)| {
@@ -57,4 +59,13 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
         }
     };
     behind.map(line).collect()
+}
+
+/// Whether a broker's image is the committed one. Settings of a deleted topic that the broker still has (rule `deleted-settings`) do
+/// not count: they have no effect unless a topic of that name exists again.
+fn is_current(image: &MetadataImage, committed: &MetadataImage) -> bool {
+    let mut image = image.clone();
+    let exists = |name: &str| committed.topic_ids.contains_key(&Topic::new(name));
+    image.configs.retain(|(kind, name), _| *kind != ConfigResourceType::Topic || exists(name));
+    image == *committed
 }
