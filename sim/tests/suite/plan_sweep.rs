@@ -69,15 +69,18 @@ fn note_plan(plan: &Scenario, used: &mut BTreeSet<String>) {
 
 #[test]
 fn plans_use_every_verb_and_every_client_option() {
-    let mut used = BTreeSet::new();
-    for era in ["2.8", "4.4"] {
-        let questions = Profile::ALL.map(|profile| Question::read(era, &[], profile.name(), &[]));
-        for question in questions.into_iter().flatten() {
-            (0..150).for_each(|seed| note_plan(&question.plan(seed).0.scenario, &mut used));
+    let read = |era| Profile::ALL.map(|profile| Question::read(era, &[], profile.name(), &[]));
+    let questions: Vec<Question> = ["2.8", "4.4"].into_iter().flat_map(read).flatten().collect();
+    let excused: BTreeSet<String> = NOT_DRAWN.iter().map(|(what, _)| (*what).to_owned()).collect();
+    let mut unused = everything();
+    for (seed, question) in (0..10_000).zip(questions.iter().cycle()) {
+        let mut used = BTreeSet::new();
+        note_plan(&question.plan(seed).0.scenario, &mut used);
+        unused.retain(|what| !used.contains(what));
+        if unused.is_subset(&excused) {
+            break;
         }
     }
-    let unused: BTreeSet<String> = everything().difference(&used).cloned().collect();
-    let excused: BTreeSet<String> = NOT_DRAWN.iter().map(|(what, _)| (*what).to_owned()).collect();
     assert_eq!(unused, excused, "draw it in sim/src/explore/extras/, or give the reason in NOT_DRAWN");
 }
 

@@ -65,6 +65,22 @@ pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
     Some(())
 }
 
+/// A controller of the quorum, often the active one, is shut down and restarted.
+pub(super) fn shut_down_controller(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
+    require(plan.has_quorum())?;
+    let names = controllers::names(&plan.cluster);
+    let controller = if draw.one_in(3, 2) { Role::Controller } else { Role::Node(draw.of(4, &names)) };
+    let at = plan.moment(draw);
+    plan.at(at, Step::Shutdown(controller));
+    // The second restart is for a shutdown that takes longer than the first wait.
+    for after in [draw.between(5, 100, 3_000), 8_000] {
+        for name in &names {
+            plan.at(at + millis(after), Step::Restart(Role::Node(name.clone())));
+        }
+    }
+    Some(())
+}
+
 /// The wall clock of a broker runs too fast or too slow, until NTP corrects it.
 pub(super) fn skew_clock(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile.kinds().iter().any(|(kind, _)| *kind == FaultKind::StepClock))?;

@@ -30,7 +30,7 @@ use kafka::time::Micros;
 type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
 
 /// Every extra. Its position selects its random draws.
-const EXTRAS: [Extra; 21] = [
+const EXTRAS: [Extra; 22] = [
     topics::delete_and_recreate,
     topics::add_partitions,
     topics::cancel_reassignment,
@@ -38,6 +38,7 @@ const EXTRAS: [Extra; 21] = [
     cluster::set_broker,
     cluster::upgrade_feature,
     cluster::replace_voter,
+    cluster::shut_down_controller,
     cluster::skew_clock,
     clients::vary_settings,
     clients::fetch_from_followers,
