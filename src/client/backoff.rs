@@ -20,6 +20,11 @@ impl ExponentialBackoff {
         ExponentialBackoff { first: first.min(longest), longest }
     }
 
+    /// Whether the wait after `failures` earlier failures is still below the longest one, apart from jitter.
+    pub(super) fn is_growing(&self, failures: u32) -> bool {
+        Micros(self.first.0.saturating_mul(1 << failures.min(40))) < self.longest
+    }
+
     /// The wait after `failures` failures that went before this one.
     pub fn wait(&self, failures: u32, entropy: &mut dyn Entropy) -> Micros {
         if self.first == self.longest || self.first == Micros::ZERO {

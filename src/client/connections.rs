@@ -126,6 +126,11 @@ impl Connection {
         matches!(self.state, ConnectionState::Connecting { .. })
     }
 
+    /// Whether the connection is established or being established.
+    pub(super) fn is_open(&self) -> bool {
+        !matches!(self.state, ConnectionState::Disconnected { .. } | ConnectionState::Lost)
+    }
+
     /// Whether it waits for the answer to ApiVersions.
     pub fn checks_versions(&self) -> bool {
         matches!(self.state, ConnectionState::CheckingApiVersions { .. })

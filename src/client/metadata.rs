@@ -10,20 +10,23 @@
 //! 4. An answer that names no broker counts as none.
 //! 5. A consumer goes on asking for topics that are missing (rule `missing-topic`).
 //! 6. From 3.7 on a former leader names the new one in its refusal, and the client goes there (KIP-951).
+//! 7. A client that rebootstraps forgets all brokers, topics and leaders. A producer also forgets idle topics.
 //!
-//! Left out: topics that are forgotten when unused (`metadata.max.idle.ms`), updates of single topics (KIP-526), the
-//! address of a leader that a refusal names. Releases differ in whether a leaderless partition makes the
-//! client ask again by itself; here it asks again when it needs that leader, and so does a producer for a missing topic.
+//! Left out: requests for new topics only (KIP-526). The leader's address in an error response (KIP-951). Refreshing
+//! for a leaderless partition or a missing topic that the client does not need at that moment.
 
 use super::backoff::ExponentialBackoff;
+use super::idle_topics::IdleTopics;
 use super::topic_pattern::TopicPattern;
 use crate::era::Era;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata};
 use crate::node::Env;
+use crate::note::{ClientNote, Note};
 use crate::partition_map::PartitionMap;
 use crate::phases::{Periodic, Phase};
+use crate::rules::idle_topic::IdleTopic;
 use crate::rules::metadata_epochs::{MetadataEpochs, Told};
 use crate::rules::overtaken_metadata::OvertakenMetadata;
 use crate::rules::unconfirmed_epoch::UnconfirmedEpoch;
@@ -77,6 +80,8 @@ pub struct Metadata {
     /// Whether it goes on asking for topics that are missing, and how often it has in vain.
     awaits_topics: bool,
     in_vain: u32,
+    /// When the topics of a producer expire. Other clients keep their topics.
+    idle_topics: Option<IdleTopics>,
     /// All topics that match are wanted, too.
     pattern: Option<TopicPattern>,
     partitions: PartitionMap<KnownPartition>,
@@ -114,6 +119,7 @@ impl Metadata {
             topic_ids: BTreeMap::new(),
             awaits_topics: false,
             in_vain: 0,
+            idle_topics: None,
             pattern: None,
             partitions: PartitionMap::default(),
             requested: false,
@@ -145,16 +151,54 @@ impl Metadata {
         self.bootstrap = Some(self.nodes.clone());
     }
 
-    /// Goes back to the first list, and forgets who leads. False if it does not do that, or has nobody else there.
+    /// Replaces all metadata by `bootstrap.servers` (`Metadata.rebootstrap`). Only the last seen leader epochs are
+    /// kept. Returns false if the client does not rebootstrap, or has no metadata to replace.
     pub fn rebootstrap(&mut self) -> bool {
-        let Some(bootstrap) = self.bootstrap.as_ref().filter(|first| **first != self.nodes) else {
+        let Some(bootstrap) = self.bootstrap.as_ref().filter(|_| !self.brokers.is_empty()) else {
             return false;
         };
         self.nodes.clone_from(bootstrap);
         self.brokers.clear();
         self.partitions.iter_mut().for_each(|(_, known)| known.leader = None);
+        self.topics.values_mut().for_each(|count| *count = None);
+        self.topic_ids.clear();
+        self.racks.clear();
+        self.version += 1;
         self.requested = true;
         true
+    }
+
+    /// Whether the brokers are known from a Metadata response, and not only from `bootstrap.servers`.
+    pub(super) fn knows_brokers(&self) -> bool {
+        !self.brokers.is_empty()
+    }
+
+    /// Makes topics expire as a producer's do. `max_idle` is `metadata.max.idle.ms`, in releases that have the setting.
+    pub(crate) fn expire_idle_topics(&mut self, rule: IdleTopic, max_idle: Option<Micros>) {
+        self.idle_topics = Some(IdleTopics::new(rule, max_idle));
+    }
+
+    /// A producer has a record for this topic: it wants the topic's metadata, and restarts its idle time.
+    pub(crate) fn use_topic(&mut self, topic: Topic, now: Time) {
+        if self.idle_topics.as_mut().is_none_or(|idle| idle.on_send(topic, now)) {
+            self.want(topic);
+            self.new_topics = true;
+        }
+    }
+
+    /// Removes the topics that expire with this Metadata response, together with their leader epochs.
+    fn forget_idle_topics(&mut self, env: &mut Env<'_>) {
+        let Some(idle) = &mut self.idle_topics else { return };
+        let forgotten = idle.on_response(env);
+        for topic in forgotten.iter().copied() {
+            self.topics.remove(&topic);
+            self.topic_ids.remove(&topic);
+            env.note(|| Note::Client(ClientNote::TopicForgotten { topic }));
+        }
+        if !forgotten.is_empty() {
+            let topics = &self.topics;
+            self.partitions.retain(|partition| topics.contains_key(&partition.topic));
+        }
     }
 
     /// Whom to ask.
@@ -280,6 +324,11 @@ impl Metadata {
         self.racks.get(&partition).cloned().unwrap_or_else(|| vec![None])
     }
 
+    /// Whether the back-off after the next failed update is still below `retry.backoff.max.ms`.
+    pub(super) fn back_off_is_growing(&self) -> bool {
+        self.back_off.is_growing(self.failures)
+    }
+
     /// Whether the last update has failed.
     pub fn has_failed(&self) -> bool {
         self.failures > 0
@@ -313,10 +362,14 @@ impl Metadata {
         Some(self.brokers[index].1)
     }
 
-    /// When the next update is due (`timeToNextUpdate`); never while nothing is wanted.
+    /// When the next update is due (`timeToNextUpdate`); never while nothing is wanted. A producer that has forgotten
+    /// all its topics still refreshes the list of brokers.
     #[inline]
     pub fn due_at(&self) -> Time {
-        if self.topics.is_empty() && self.pattern.is_none() {
+        if self.topics.is_empty()
+            && self.pattern.is_none()
+            && (self.idle_topics.is_none() || self.version == 0)
+        {
             Time::NEVER
         } else if self.new_topics {
             Time::ZERO
@@ -359,6 +412,7 @@ impl Metadata {
         self.nodes.extend(answer.brokers.iter().map(|(_, node)| *node));
         self.brokers = answer.brokers;
         self.brokers.sort_unstable();
+        self.forget_idle_topics(env);
         if let Some(pattern) = &self.pattern {
             self.topics.values_mut().for_each(|count| *count = None);
             let new = answer.topics.iter().map(|told| told.topic).filter(|topic| pattern.matches(*topic));
@@ -397,6 +451,13 @@ impl Metadata {
                 let change = self.update_partition(partition, &told, version);
                 changes.extend(change.filter(|_| env.notes_wanted));
             }
+        }
+        if self.pattern.is_some() {
+            // A response about all topics does not list the deleted ones.
+            let topics = &self.topics;
+            let is_deleted = |topic: Topic| topics.get(&topic).is_none_or(Option::is_none);
+            let deleted = self.partitions.iter_mut().filter(|(partition, _)| is_deleted(partition.topic));
+            deleted.for_each(|(_, known)| known.leader = None);
         }
         if misses && self.awaits_topics {
             self.requested = true;

@@ -11,16 +11,16 @@
 //! 5. [`fetch_session`]: what a broker that is fetched from knows already (`FetchSessionHandler`); followers have it, too.
 //! 6. [`backoff`]: how long to wait (`ExponentialBackoff`).
 //! 7. [`awaited`]: what a client waits for, for stories.
+//! 8. `idle_topics`: when a producer forgets a topic (`ProducerMetadata`).
 //!
-//! Left out: going back to that list after five minutes without metadata (KIP-1102), `connections.max.idle.ms`,
-//! throttling, the ApiVersions request (a peer's release is told on connecting, or when a frozen peer wakes up),
-//! DNS. Kafka keeps bootstrap connections apart from those to brokers; here a broker has one connection, however it was
-//! found.
+//! Left out: throttling. The ApiVersions request: a client learns a broker's release when it connects, or when a frozen
+//! broker resumes. DNS. Separate bootstrap connections for consumers and transactional producers.
 
 pub mod awaited;
 pub mod backoff;
 pub mod connections;
 pub mod fetch_session;
+mod idle_topics;
 pub mod metadata;
 pub mod network;
 #[cfg(test)]

@@ -11,10 +11,15 @@
 //! 5. Metadata is asked from the least loaded broker: connected with the fewest requests in flight, else one that is
 //!    being connected to, else the one not tried for the longest time. While an update is due and not asked for,
 //!    nothing else is sent. Up to 2.2 a new connection is better than a busy one (rule `least-loaded`).
-//! 6. If none of the brokers that it knows can be asked, it begins with its first list again: by default from 4.0 on (KIP-899).
+//! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
+//! 7. A client closes idle connections (`idle`).
 //!
-//! Left out: see [`super`]. From 2.4.1 on every connection that fails delays an update that is due; here only one does that carried
-//! the request or waited for ApiVersions. Up to 2.2 a new connection is as good as an idle one; here the idle one is taken.
+//! Left out: the metadata back-off after a failed connection (from 2.4.1 on), unless the connection carried the
+//! Metadata request, waited for ApiVersions, or was the last one of a client that rebootstraps and whose back-off still
+//! grows. The choice between a new connection and an idle one (up to 2.2): the client takes the idle one.
+
+mod bootstrap;
+mod idle;
 
 use super::Awaited;
 use super::backoff::ExponentialBackoff;
@@ -28,6 +33,7 @@ use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input, Purpo
 use crate::note::{ClientNote, Note};
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
+use bootstrap::Bootstrap;
 use std::collections::VecDeque;
 
 /// The settings of a client's network, whoever's they are.
@@ -105,6 +111,19 @@ struct MetadataCall {
     version: i16,
 }
 
+/// Why a connection has ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Loss {
+    /// The broker or the network has closed or refused the connection.
+    ByPeer,
+    /// The client has closed the connection because a request or the connection attempt timed out.
+    TimedOut,
+    /// The client has closed the connection after `connections.max.idle.ms`.
+    Idle,
+    /// The client has closed the connection in order to rebootstrap.
+    Rebootstrap,
+}
+
 /// A client's network.
 #[derive(Clone, Debug)]
 pub struct NetworkClient {
@@ -114,6 +133,11 @@ pub struct NetworkClient {
     pub metadata: Metadata,
     /// In order of route.
     connections: Vec<Connection>,
+    /// For each of `connections`, when it is closed unless it is used before.
+    idle_at: Vec<Time>,
+    /// `connections.max.idle.ms`.
+    max_idle: Option<Micros>,
+    bootstrap: Bootstrap,
     metadata_call: Option<MetadataCall>,
     /// Which part of its node its calls are of.
     part: u8,
@@ -134,6 +158,9 @@ impl NetworkClient {
             settings,
             metadata,
             connections: Vec::new(),
+            idle_at: Vec::new(),
+            max_idle: None,
+            bootstrap: Bootstrap::UNUSED,
             metadata_call: None,
             part: 0,
             calls: 0,
@@ -157,7 +184,7 @@ impl NetworkClient {
             Input::Answer { call, answer: Ok(response) } => self.on_response(call, response, env),
             Input::Answer { call, answer: Err(Disconnected) } => {
                 if let Some(index) = self.connection_of(call) {
-                    self.lose(index, false, env);
+                    self.lose(index, Loss::ByPeer, env);
                 }
                 None
             }
@@ -210,16 +237,18 @@ impl NetworkClient {
             if self.connections[index].gives_up_at() <= env.now {
                 let Route { node: to, channel } = self.connections[index].route;
                 env.push(Effect::Disconnect { to, channel });
-                self.lose(index, true, env);
+                self.lose(index, Loss::TimedOut, env);
             }
+            self.close_if_idle(index, env);
         }
+        self.rebootstrap_if_triggered(env);
         self.maybe_update_metadata(env);
     }
 
     /// When [`Self::poll`] has something to do if no event comes before.
     pub fn deadline(&self, now: Time) -> Time {
         let gives_up = self.connections.iter().map(Connection::gives_up_at).min().unwrap_or(Time::NEVER);
-        gives_up.min(self.next_metadata(now))
+        gives_up.min(self.next_timer(now))
     }
 
     /// The same for the sender of a producer, which may sleep through the end of an attempt to connect.
@@ -229,7 +258,13 @@ impl NetworkClient {
             true => now + self.settings.request_timeout,
             false => connection.gives_up_at(),
         };
-        self.connections.iter().map(looks_at).fold(self.next_metadata(now), Time::min)
+        self.connections.iter().map(looks_at).fold(self.next_timer(now), Time::min)
+    }
+
+    /// When the next metadata update, rebootstrap or close of an idle connection is due.
+    #[inline]
+    fn next_timer(&self, now: Time) -> Time {
+        self.next_metadata(now).min(self.bootstrap.triggers_at).min(self.next_idle())
     }
 
     /// Whether a request can be sent to a broker; opens its connection if there is none.
@@ -324,6 +359,8 @@ impl NetworkClient {
     ) -> CallId {
         let index = self.connection(to);
         let call = self.next_call();
+        self.classify_connection(index);
+        self.mark_active(index, env.now);
         let connection = &mut self.connections[index];
         assert!(connection.peer().is_some(), "a request goes only to a broker that is ready");
         self.calls += 1;
@@ -340,6 +377,7 @@ impl NetworkClient {
     fn connection(&mut self, to: Route) -> usize {
         self.connections.binary_search_by_key(&to, |connection| connection.route).unwrap_or_else(|index| {
             self.connections.insert(index, Connection::new(to));
+            self.idle_at.insert(index, Time::NEVER);
             index
         })
     }
@@ -351,6 +389,7 @@ impl NetworkClient {
     }
 
     fn connect(&mut self, index: usize, env: &mut Env<'_>) {
+        self.classify_connection(index);
         let connection = &mut self.connections[index];
         let give_up_at = match &self.settings.connection_setup {
             Some(time) => env.now + time.wait(connection.setup_failures, env.entropy),
@@ -384,6 +423,7 @@ impl NetworkClient {
                 connection.state = ConnectionState::Ready { peer, transaction_version };
                 connection.failures = 0;
                 connection.setup_failures = 0;
+                self.mark_active(index, env.now);
             }
             (ChannelEvent::Failed, ConnectionState::Connecting { .. })
             | (
@@ -392,7 +432,7 @@ impl NetworkClient {
                 | ConnectionState::CheckingApiVersions { .. }
                 | ConnectionState::Ready { .. },
             ) => {
-                self.lose(index, false, env);
+                self.lose(index, Loss::ByPeer, env);
                 self.back_off(index, env);
             }
             (ChannelEvent::Disconnected, ConnectionState::Lost) => self.back_off(index, env),
@@ -401,14 +441,18 @@ impl NetworkClient {
         }
     }
 
-    /// A connection is gone: everything in flight on it is lost. `closed`: by this client, so no event follows.
-    fn lose(&mut self, index: usize, closed: bool, env: &mut Env<'_>) {
+    /// A connection is gone: everything in flight on it is lost. No event follows if this client has closed it.
+    fn lose(&mut self, index: usize, loss: Loss, env: &mut Env<'_>) {
+        self.idle_at[index] = Time::NEVER;
         let connection = &mut self.connections[index];
-        let node = connection.route.node;
+        let Route { node, channel } = connection.route;
+        let timed_out = loss == Loss::TimedOut;
         if connection.is_connecting() {
             connection.setup_failures += 1;
-        } else {
-            env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out: closed }));
+        } else if loss == Loss::Idle {
+            env.note(|| Note::Client(ClientNote::IdleConnectionClosed { node }));
+        } else if loss != Loss::Rebootstrap {
+            env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out }));
         }
         let held_up_metadata =
             connection.checks_versions() && self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
@@ -422,17 +466,27 @@ impl NetworkClient {
             if Some(request.call) == of_metadata {
                 metadata_lost = true;
             } else {
-                self.lost.push_back((request.call, closed));
+                self.lost.push_back((request.call, timed_out));
             }
         }
         if metadata_lost {
             self.metadata_call = None;
         }
-        if (metadata_lost || held_up_metadata) && self.era.rules.lost_metadata.backs_off() {
+        self.metadata.request_update();
+        // The metadata back-off starts at twice the reconnect back-off. While it grows, a broker can be tried whenever
+        // an update is due, so the client does not rebootstrap. After that, jitter decides in Kafka; here it
+        // rebootstraps.
+        let delays_rebootstrap = self.settings.rebootstraps
+            && channel == Channel::Data
+            && self.metadata.back_off_is_growing()
+            && !self.waits_for_connection()
+            && self.metadata.due_at() <= env.now;
+        if (metadata_lost || held_up_metadata || delays_rebootstrap)
+            && self.era.rules.lost_metadata.backs_off()
+        {
             self.metadata.failed(env);
         }
-        self.metadata.request_update();
-        if closed {
+        if loss != Loss::ByPeer {
             self.back_off(index, env);
         }
     }
@@ -441,12 +495,13 @@ impl NetworkClient {
     pub fn disconnect(&mut self, from: Route, env: &mut Env<'_>) {
         let index = self.connection(from);
         let connection = &mut self.connections[index];
-        if matches!(connection.state, ConnectionState::Lost | ConnectionState::Disconnected { .. }) {
+        if !connection.is_open() {
             return;
         }
         let lost = connection.in_flight.drain(..).map(|request| (request.call, false));
         assert!(from.channel != Channel::Data, "metadata are asked for on that channel, and would be lost");
         self.lost.extend(lost);
+        self.idle_at[index] = Time::NEVER;
         env.push(Effect::Disconnect { to: from.node, channel: from.channel });
         self.back_off(index, env);
     }
@@ -475,10 +530,14 @@ impl NetworkClient {
             return None;
         };
         self.connections[index].in_flight.pop_front();
+        self.mark_active(index, env.now);
         match (self.metadata_call, response) {
             (Some(asked), Response::Metadata(answer)) if asked.call == call => {
                 self.metadata_call = None;
                 let changes = self.metadata.update(answer, asked.version, env);
+                if !self.metadata.has_failed() {
+                    self.bootstrap.triggers_at = Time::NEVER;
+                }
                 let broker = asked.node;
                 env.note(|| Note::Client(ClientNote::MetadataRefreshed { broker, changes }));
                 None
@@ -493,9 +552,9 @@ impl NetworkClient {
         if self.metadata_call.is_some() || self.metadata.due_at() > env.now {
             return;
         }
+        self.bootstrap.start_timer(env.now);
         let mut next = self.least_loaded(env);
-        if next.is_none() && !self.waits_for_connection() && self.metadata.rebootstrap() {
-            env.note(|| Note::Client(ClientNote::Rebootstraps));
+        if next.is_none() && !self.waits_for_connection() && self.rebootstrap(env) {
             next = self.least_loaded(env);
         }
         let Some(index) = next else { return };
@@ -523,11 +582,7 @@ impl NetworkClient {
 
     /// Whether a broker that could be asked is being connected to, or has enough to do.
     fn waits_for_connection(&self) -> bool {
-        let known = self.connections.iter().filter(|connection| self.is_for_data(&connection.route));
-        let is_there = |connection: &Connection| {
-            connection.is_connecting() || connection.checks_versions() || connection.peer().is_some()
-        };
-        known.into_iter().any(is_there)
+        self.connections.iter().any(|connection| connection.is_open() && self.is_for_data(&connection.route))
     }
 
     /// Whether it leads to a broker that is known, and to no coordinator.
@@ -542,7 +597,11 @@ impl NetworkClient {
             self.connection(node.into());
         }
         let max_in_flight = self.settings.max_in_flight;
-        let known = |index: &usize| self.is_for_data(&self.connections[*index].route);
+        let ignores_bootstrap = self.ignores_bootstrap_connections();
+        let known = |index: &usize| {
+            let route = &self.connections[*index].route;
+            self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
+        };
         let all = || (0..self.connections.len()).filter(known);
         // The smaller, the better: requests in flight if connected, else the time of the last attempt.
         let ready = |index: &usize| {

@@ -39,6 +39,10 @@ pub struct ConsumerConfig {
     pub connection_setup_timeout_max: Option<Micros>,
     /// `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
+    /// `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
+    pub rebootstrap_trigger: Option<Micros>,
+    /// `connections.max.idle.ms`; `None` keeps idle connections open.
+    pub connections_max_idle: Option<Micros>,
     /// `auto.offset.reset`.
     pub auto_offset_reset: OffsetReset,
     /// `client.rack` (KIP-392).
@@ -119,6 +123,8 @@ settings! {
         connection_setup_timeout: span_if_known("socket.connection.setup.timeout.ms") else None,
         connection_setup_timeout_max: span_if_known("socket.connection.setup.timeout.max.ms") else None,
         recovery: text("metadata.recovery.strategy") else None,
+        rebootstrap_trigger: span_if_known("metadata.recovery.rebootstrap.trigger.ms") else None,
+        connections_max_idle: span_limit("connections.max.idle.ms") else None,
         auto_offset_reset: offset_reset("auto.offset.reset") else OffsetReset::Latest,
         client_rack: text("client.rack") else None,
         isolation: isolation("isolation.level") else IsolationLevel::ReadUncommitted,

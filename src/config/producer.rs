@@ -4,9 +4,6 @@
 //! refused beside `enable.idempotence=true`, and beside the default they turn it off; which default a release has is rule
 //! `default-idempotence`.
 //!
-//! `buffer.memory` counts only where it is written: by default it is 32 MB. So does `linger.ms`, but for the delivery
-//! time-out: without it, and without `compression.type`, every send has batches of its own.
-//!
 //! `transactional.id` turns idempotence on, and is refused beside `enable.idempotence=false`.
 
 use super::values::{Values, settings};
@@ -47,7 +44,7 @@ pub struct ProducerConfig {
     pub batch_size: u32,
     /// `max.request.size`.
     pub max_request_size: u32,
-    /// `buffer.memory`, if it was written.
+    /// `buffer.memory`; `None` is unlimited.
     pub buffer_memory: Option<u64>,
     /// `partitioner.ignore.keys` (from 3.3 on).
     pub ignores_keys: bool,
@@ -72,6 +69,12 @@ pub struct ProducerConfig {
     /// `trial.first.sequence`, which is not a setting of Kafka: the sequence number of the first batch for each partition, while
     /// an idempotent producer without transactions has its first producer id and epoch. In Kafka it is always 0.
     pub first_sequence: i32,
+    /// `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
+    pub rebootstrap_trigger: Option<Micros>,
+    /// `connections.max.idle.ms`; `None` keeps idle connections open.
+    pub connections_max_idle: Option<Micros>,
+    /// `metadata.max.idle.ms`; absent before 2.5 (KIP-526).
+    pub metadata_max_idle: Option<Micros>,
 }
 
 const ACKS: &str = "acks";
@@ -111,6 +114,9 @@ settings! {
         transaction_timeout: span("transaction.timeout.ms") else Micros::ZERO,
         recovery: text("metadata.recovery.strategy") else None,
         first_sequence: number("trial.first.sequence") else 0,
+        rebootstrap_trigger: span_if_known("metadata.recovery.rebootstrap.trigger.ms") else None,
+        connections_max_idle: span_limit("connections.max.idle.ms") else None,
+        metadata_max_idle: span_if_known("metadata.max.idle.ms") else None,
         ..
     }
 }
@@ -124,7 +130,6 @@ impl ProducerConfig {
         let values = Values::over_defaults(ConfigKind::Producer, era, settings)?;
         let mut config = read(&values)?;
         config.delivery_timeout = config.configure_delivery_timeout(&values)?;
-        config.buffer_memory = config.buffer_memory.filter(|_| values.is_given("buffer.memory"));
         config.configure_idempotence(era, &values)?;
         if config.first_sequence != 0 && (!config.idempotence || config.transactional_id.is_some()) {
             let expected = "0, unless the producer is idempotent and has no `transactional.id`";

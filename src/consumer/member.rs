@@ -221,6 +221,13 @@ impl Member {
         commits.into_iter().filter_map(sent).collect()
     }
 
+    /// Whether a commit of this kind waits to be sent, or for its response.
+    pub(super) fn has_pending(&self, commit: Commit) -> bool {
+        let unsent = self.outbox.iter().map(|(_, about)| about);
+        let mut all = unsent.chain(self.calls.iter().map(|(_, about)| about));
+        all.any(|about| matches!(about, About::Commit(sent) if sent.commit == commit))
+    }
+
     /// Nobody waits any more for a commit that is on its way.
     pub(super) fn forget_commit(&mut self, commit: Commit) {
         for (_, about) in &mut self.calls {

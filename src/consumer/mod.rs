@@ -71,6 +71,8 @@ pub struct Consumer {
     calls: Vec<PendingCall>,
     /// The version of the metadata that positions were last compared with.
     metadata_seen: u64,
+    /// The version of the metadata that a member's subscription was last compared with.
+    topics_seen: u64,
     wake_at: Time,
     /// When a ListOffsets that waits for its connection is given up.
     unsent_until: Time,
@@ -115,6 +117,8 @@ impl Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
         let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
+        client.set_rebootstrap_trigger(config.rebootstrap_trigger);
+        client.set_max_idle(config.connections_max_idle);
         Consumer {
             rule: era.rules.position_validation,
             planted: era.rules.planted,
@@ -123,6 +127,7 @@ impl Consumer {
             subscriptions: Subscriptions::default(),
             calls: Vec::new(),
             metadata_seen: 0,
+            topics_seen: 0,
             wake_at: Time::NEVER,
             unsent_until: Time::NEVER,
             targets: Vec::new(),

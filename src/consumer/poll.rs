@@ -34,7 +34,7 @@ impl Consumer {
     pub(super) fn turn(&mut self, env: &mut Env<'_>) {
         self.client.poll(env);
         self.take_losses(env);
-        self.see_metadata();
+        self.see_metadata(env.now);
         self.run_in_background(env);
         self.leave_coordinator(env);
         self.tell_of_work(env);
@@ -71,16 +71,28 @@ impl Consumer {
         }
     }
 
-    fn see_metadata(&mut self) {
-        if self.client.metadata.version() != self.metadata_seen {
+    fn see_metadata(&mut self, now: Time) {
+        if self.client.metadata.version() != self.topics_seen {
             let topics = self.partitions_of_topics();
             if let Some(matching) = self.client.metadata.matching() {
                 self.member_mut().membership.subscribe(matching);
             }
             self.member_mut().membership.on_metadata(&topics);
-            self.check_leaders();
-            self.metadata_seen = self.client.metadata.version();
+            self.topics_seen = self.client.metadata.version();
         }
+        // `poll` validates positions after it has committed. So the commit includes the partitions of a deleted topic.
+        let is_synchronous = self.era.rules.commit_before_joining.is_synchronous();
+        let member = self.member_mut();
+        let commits_next = member.auto_commit.is_some() && member.membership.is_about_to_join(now);
+        if !(is_synchronous && commits_next || self.is_blocked_by_commit()) {
+            self.check_leaders();
+        }
+    }
+
+    /// Whether `poll` is inside the synchronous commit that precedes a rejoin (`maybeAutoCommitOffsetsSync`).
+    fn is_blocked_by_commit(&self) -> bool {
+        let is_committing = self.member.as_ref().is_some_and(|member| member.commits_in_vain());
+        is_committing && self.era.rules.commit_before_joining.is_synchronous()
     }
 
     fn run_in_background(&mut self, env: &mut Env<'_>) {
@@ -142,7 +154,9 @@ impl Consumer {
             }
             again = again.min(fetches);
         }
-        if until <= env.now && !self.era.rules.poll_timeout.returns(is_settled) {
+        if until <= env.now
+            && (self.is_blocked_by_commit() || !self.era.rules.poll_timeout.returns(is_settled))
+        {
             self.member_mut().application.doing = Doing::Polls { until: env.now + POLL_TIMEOUT };
             return None;
         }
@@ -157,13 +171,13 @@ impl Consumer {
     /// What the group wants (`ConsumerCoordinator.poll`). Says whether it waits for a commit before it joins, and returns
     /// nothing meanwhile.
     fn take_part(&mut self, env: &mut Env<'_>) -> bool {
-        if !self.knows_matching_topics(env) {
-            return false;
-        }
         let rule = self.era.rules.commit_before_joining;
+        let meanwhile = rule.meanwhile(self.member_mut().membership.is_eager());
+        if !self.is_blocked_by_commit() && !self.knows_matching_topics(env) {
+            return self.member_mut().commits_in_vain() && !meanwhile.reads;
+        }
         let patience = self.config.group.max_poll_interval;
         let member = self.member_mut();
-        let meanwhile = rule.meanwhile(member.membership.is_eager());
         match member.before_join {
             BeforeJoin::Open => member.before_join_until = env.now + patience,
             // It reads nothing between its last try and its JoinGroup.
@@ -176,7 +190,10 @@ impl Consumer {
         }
         let commits_first = member.auto_commit.is_some() && member.membership.is_about_to_join(env.now);
         if commits_first && matches!(member.before_join, BeforeJoin::Open | BeforeJoin::Again) {
-            let is_sent = self.commit(Commit::BeforeJoin, env);
+            // The coordinator handles one request per connection at a time, so more commits in flight would only queue
+            // up.
+            let is_pending = meanwhile.commits_again && member.has_pending(Commit::BeforeJoin);
+            let is_sent = is_pending || self.commit(Commit::BeforeJoin, env);
             if is_sent && meanwhile.commits_again {
                 return !meanwhile.reads;
             }

@@ -124,8 +124,19 @@ notes! {
             /// Which send.
             send: SendId,
         },
-        /// None of the brokers that it knows can be asked: it begins with those that it was told of first.
+        /// The client cannot get metadata from any known broker. It discards its metadata and uses `bootstrap.servers`
+        /// again.
         Rebootstraps,
+        /// A producer has forgotten the metadata of a topic that it has not sent to for a while.
+        TopicForgotten {
+            /// The topic.
+            topic: crate::ids::Topic,
+        },
+        /// The client has closed a connection after `connections.max.idle.ms`.
+        IdleConnectionClosed {
+            /// The broker at the other end.
+            node: NodeId,
+        },
         /// A connection to a broker was lost.
         ConnectionLost {
             /// Which broker's.

@@ -10,11 +10,8 @@
 //!    not (KIP-91); before, `request.timeout.ms` after it was created or, for a retry, after its back-off, and not while
 //!    its partition is muted.
 //!
-//! 6. Where `linger.ms` or `compression.type` is written, a new send goes into the last batch of its partition, if
-//!    there is room, and that batch waits: until it is full or another one stands behind it, until `linger.ms` is over,
-//!    or until a producer that has no memory left needs it. Where it is not written, every batch may be sent at once.
-//!
-//! Left out: Kafka puts several sends into one batch also by default, whenever that batch has to wait for something else.
+//! 6. A new send goes into the last batch of its partition, if that has room. The batch is ready when it is full, when
+//!    another batch follows it, when `linger.ms` has passed, or when the producer has no memory left.
 
 use super::batches::{Part, ProducerBatch};
 use super::open_batch::{CompressionRatios, OpenBatch, Shape};

@@ -28,7 +28,10 @@ impl Producer {
             let (key, value) = (record.key.clone(), record.value.clone());
             let (effects, left) = (env.effects.len(), records.len());
             self.on_send_in_turn(send, to, vec![record], env);
-            self.admit(env);
+            // No memory is released during the loop, so all later records wait behind the first one that has to.
+            if !self.accumulator.is_exhausted {
+                self.admit(env);
+            }
             // In the old format each record is an entry of the log, which can be lost by itself.
             if self.format == MessageFormat::V2 {
                 self.add_followers(send, to, key, &mut records, env);
@@ -49,8 +52,9 @@ impl Producer {
         records: &mut IntoIter<ProducerRecord>,
         env: &Env<'_>,
     ) {
+        let most = self.largest_record();
         let Some((partition, batch)) = self.accumulator.just_gathered(send) else { return };
-        let (before, most) = (batch.size(), u64::from(self.config.max_request_size));
+        let before = batch.size();
         let is_free = self.partitioner.is_free(to, key.as_deref());
         let stays = self.partitioner.stays_after(to.topic);
         while let [next, ..] = records.as_slice()

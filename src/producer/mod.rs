@@ -5,6 +5,7 @@
 //!    wait in the queue of their partition ([`accumulator`]).
 //!    Each takes `batch.size` bytes of `buffer.memory`, or more if it is larger, until it is done. If there is too little
 //!    left the application waits in `send()`, up to `max.block.ms`, and so does what it sends next.
+//!    A record that is larger than `buffer.memory` or `max.request.size` is rejected.
 //! 3. The sender sends what can be sent and takes what comes of it (`sender`): acknowledged, sent again, or failed.
 //! 4. The application is told once (`sends`); of a failed send also whether it may be in the log ([`outcome`]).
 //!
@@ -88,6 +89,11 @@ pub struct Producer {
     held_by_blocked: u64,
     /// How many of them, from the first, were looked at with the metadata of this version.
     looked_at: (usize, u64),
+    /// An upper bound of how much of `buffer.memory` is in use. It is exact while a send waits for memory.
+    memory_in_use: u64,
+    /// When the last send returned that had waited for memory. The application has one thread, so the `max.block.ms` of
+    /// the sends behind it starts only then.
+    resumed_at: Time,
     in_flight: Vec<InFlightProduce>,
     /// When the first batch in flight expires.
     in_flight_expires: Time,
@@ -127,6 +133,15 @@ impl Producer {
     pub fn new(config: ProducerConfig, era: Era, bootstrap: Vec<NodeId>) -> Producer {
         let settings =
             ClientSettings { max_in_flight: config.max_in_flight as usize, ..ClientSettings::from(&config) };
+        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
+        client.set_rebootstrap_trigger(config.rebootstrap_trigger);
+        client.set_max_idle(config.connections_max_idle);
+        client.metadata.expire_idle_topics(era.rules.idle_topic, config.metadata_max_idle);
+        // Kafka's transactional producer can also request metadata on the connection to its coordinator. Here that is a
+        // separate channel, so the bootstrap connection is used instead.
+        if config.transactional_id.is_none() {
+            client.distinguish_bootstrap_connections();
+        }
         Producer {
             retry: settings.retry,
             format: MessageFormat::of(&era),
@@ -142,10 +157,12 @@ impl Producer {
             knows_transactions: transactions::known_in(&era),
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::new(&config, MessageFormat::of(&era)),
-            client: NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap),
+            client,
             blocked: VecDeque::new(),
             held_by_blocked: 0,
             looked_at: (0, 0),
+            memory_in_use: 0,
+            resumed_at: Time::ZERO,
             in_flight: Vec::new(),
             in_flight_expires: Time::NEVER,
             sends: Sends::default(),
@@ -224,7 +241,7 @@ impl Producer {
                 may_have_been_appended,
             }));
         }
-        let most = u64::from(self.config.max_request_size);
+        let most = self.largest_record();
         if records.iter().any(|record| is_larger_than(most, record, self.format)) {
             let error = ClientError::Kafka(KafkaError::MessageTooLarge);
             let may_have_been_appended = false;
@@ -237,13 +254,23 @@ impl Producer {
             }
             return;
         }
-        self.client.metadata.want(partition.topic);
+        self.client.metadata.use_topic(partition.topic, env.now);
         self.held_by_blocked += size_at_most(&records);
         let gives_up_at = env.now + self.config.max_block;
         let waits_for_memory = false;
         let since = self.client.metadata.version();
         let blocked = BlockedSend { send, partition, records, gives_up_at, since, waits_for_memory };
         self.blocked.push_back(blocked);
+    }
+
+    /// The size above which `send()` rejects a record (`KafkaProducer.ensureValidRecordSize`).
+    fn largest_record(&self) -> u64 {
+        u64::from(self.config.max_request_size).min(self.config.buffer_memory.unwrap_or(u64::MAX))
+    }
+
+    /// When a blocked send has waited for `max.block.ms`.
+    fn gives_up_at(&self, blocked: &BlockedSend) -> Time {
+        blocked.gives_up_at.max(self.resumed_at + self.config.max_block)
     }
 
     /// Whether `send()` never returns from this.
@@ -262,19 +289,20 @@ impl Producer {
         let waits_for_memory = self.accumulator.is_exhausted;
         let (mut place, mut is_full) = (0, false);
         while let Some(blocked) = self.blocked.get(place) {
-            let BlockedSend { send, partition, gives_up_at, records, since, .. } = blocked;
-            let (send, partition, mut gives_up_at) = (*send, *partition, *gives_up_at);
+            let BlockedSend { send, partition, since, .. } = *blocked;
+            let mut gives_up_at = self.gives_up_at(blocked);
             let known_count = self.client.metadata.partition_count(partition.topic);
             let count = known_count.filter(|count| partition.partition < *count);
             let throws =
-                known_count.is_some() && count.is_none() && self.new_partition.gives_up(version > *since);
+                known_count.is_some() && count.is_none() && self.new_partition.gives_up(version > since);
             if throws {
                 gives_up_at = env.now;
             }
-            is_full = is_full || count.is_some() && !self.has_memory_for(partition, records, env.wall);
+            is_full = is_full || count.is_some() && !self.has_memory_for(place, env.wall);
             let goes = count.filter(|_| !is_full);
             if goes.is_none() && gives_up_at > env.now {
                 if count.is_none() {
+                    self.client.metadata.use_topic(partition.topic, env.now);
                     self.client.metadata.request_update();
                 } else if !std::mem::replace(&mut self.blocked[place].waits_for_memory, true) {
                     env.note(|| Note::Client(ClientNote::BufferFull { send }));
@@ -286,7 +314,11 @@ impl Producer {
                 continue;
             }
             known -= usize::from(place < known);
-            let records = self.blocked.remove(place).expect("it was just looked at").records;
+            let blocked = self.blocked.remove(place).expect("it was just looked at");
+            if goes.is_some() && blocked.waits_for_memory {
+                self.resumed_at = env.now;
+            }
+            let records = blocked.records;
             self.held_by_blocked -= size_at_most(&records);
             if let Some(count) = goes {
                 let had_to = !self.partitioner.is_free(partition, records[0].key.as_deref());
@@ -324,7 +356,13 @@ impl Producer {
         }
         self.add_to_transaction(partition);
         let before = self.accumulator.last_batch(partition, &records[0], env.wall).has_room;
+        let is_one_record = records.len() == 1;
         let size = self.accumulator.gather(send, partition, records, (env.now, env.wall));
+        if !is_one_record {
+            self.memory_in_use = self.count_memory();
+        } else if !before {
+            self.memory_in_use += size.max(u64::from(self.config.batch_size));
+        }
         self.partitioner.appended(partition, had_to, size, !before);
     }
 
@@ -352,17 +390,31 @@ impl Producer {
         TopicPartition { partition, ..to }
     }
 
-    /// Whether `buffer.memory` has room for a send. One that is larger than all of it has to be alone.
-    fn has_memory_for(&self, to: TopicPartition, records: &[ProducerRecord], wall: Timestamp) -> bool {
+    /// Whether `buffer.memory` has room for the blocked send at `place`. A send of several records that is larger than
+    /// the whole buffer waits until the buffer is empty.
+    fn has_memory_for(&mut self, place: usize, wall: Timestamp) -> bool {
         let Some(memory) = self.config.buffer_memory else { return true };
-        if records.len() == 1 && self.accumulator.last_batch(to, &records[0], wall).has_room {
+        let BlockedSend { partition, records, .. } = &self.blocked[place];
+        if records.len() == 1 && self.accumulator.last_batch(*partition, &records[0], wall).has_room {
             return true;
         }
+        let needed = size_at_most(records).max(u64::from(self.config.batch_size));
+        if self.memory_in_use + needed > memory {
+            self.memory_in_use = self.count_memory();
+        }
+        self.memory_in_use == 0 || self.memory_in_use + needed <= memory
+    }
+
+    /// Whether a send waits for memory, and batches were released after the send was last checked.
+    fn has_released_memory(&self) -> bool {
+        self.accumulator.is_exhausted && self.count_memory() < self.memory_in_use
+    }
+
+    /// How much of `buffer.memory` the unfinished batches use.
+    fn count_memory(&self) -> u64 {
         let batch_size = u64::from(self.config.batch_size);
         let in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
-        let taken = in_flight.chain(self.accumulator.all()).map(|batch| batch.size().max(batch_size));
-        let taken: u64 = taken.sum();
-        taken == 0 || taken + size_at_most(records).max(batch_size) <= memory
+        in_flight.chain(self.accumulator.all()).map(|batch| batch.size().max(batch_size)).sum()
     }
 
     /// Something came over the network.
@@ -379,7 +431,7 @@ impl Producer {
     fn run(&mut self, env: &mut Env<'_>) {
         if !self.has_sender {
             self.admit(env);
-            self.wake_at = self.blocked.front().map_or(Time::NEVER, |blocked| blocked.gives_up_at);
+            self.wake_at = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
             return;
         }
         if self.client.metadata.has_failed() {
@@ -409,7 +461,7 @@ impl Producer {
         let call_ends =
             self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
         // Who came first gives up first.
-        let gives_up = self.blocked.front().map_or(Time::NEVER, |blocked| blocked.gives_up_at);
+        let gives_up = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
         self.wake_at = retry_at
             .min(gives_up)
             .min(call_ends)
@@ -449,7 +501,7 @@ impl Node for Producer {
             },
         }
         self.run(env);
-        while self.is_in_close() && self.go_on_closing(env) {
+        while self.has_released_memory() || self.is_in_close() && self.go_on_closing(env) {
             self.run(env);
         }
     }

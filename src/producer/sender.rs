@@ -131,7 +131,11 @@ impl Producer {
                     self.leaders.push((leader.node, leader.broker));
                 }
                 Some(_) => {}
-                None => unknown = true,
+                None => {
+                    // The topic may have expired from the metadata while this batch was waiting.
+                    self.client.metadata.use_topic(partition.topic, env.now);
+                    unknown = true;
+                }
             }
         }
         if unknown {

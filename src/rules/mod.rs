@@ -421,6 +421,8 @@ rules! {
     blocking_calls: blocking_calls::BlockingCalls,
     repeated_call: repeated_call::RepeatedCall,
     closing_producer: closing_producer::ClosingProducer,
+    idle_topic: idle_topic::IdleTopic,
+    empty_offsets: empty_offsets::EmptyOffsets,
     compacted_topic: compacted_topic::CompactedTopic,
     timed_out_transaction: timed_out_transaction::TimedOutTransaction,
     failed_fence: failed_fence::FailedFence,

@@ -113,9 +113,15 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::Rebootstraps => {
-            let text =
-                "can ask none of the brokers that it knows, and begins with its bootstrap.servers again";
+            let text = "reaches no known broker: discards its metadata, and uses bootstrap.servers again";
             Wording { once: true, ..plain(Zoom::Story, text) }
+        }
+        ClientNote::TopicForgotten { topic } => {
+            plain(Zoom::Story, format!("forgets the metadata of idle topic {topic}"))
+        }
+        ClientNote::IdleConnectionClosed { node } => {
+            let node = scene.nodes.name(*node);
+            plain(Zoom::Story, format!("closes its idle connection to {node} (connections.max.idle.ms)"))
         }
         ClientNote::ConnectionLost { node, timed_out } => {
             let node = scene.nodes.name(*node);

@@ -246,6 +246,10 @@ fn every_field_is_made_by_its_default() {
             "transactional.id" => producer.transactional_id.written(),
             "transaction.timeout.ms" => producer.transaction_timeout.written(),
             "max.block.ms" => producer.max_block.written(),
+            "buffer.memory" => producer.buffer_memory.map_or(String::new(), |bytes| bytes.written()),
+            "metadata.max.idle.ms" => producer.metadata_max_idle.written(),
+            "connections.max.idle.ms" => producer.connections_max_idle.written(),
+            "metadata.recovery.rebootstrap.trigger.ms" => producer.rebootstrap_trigger.written(),
             "linger.ms" => producer.linger.written(),
             "batch.size" => producer.batch_size.written(),
             "compression.type" => producer.compression.name().to_owned(),
@@ -259,7 +263,7 @@ fn every_field_is_made_by_its_default() {
             "socket.connection.setup.timeout.ms" => producer.connection_setup_timeout.written(),
             "socket.connection.setup.timeout.max.ms" => producer.connection_setup_timeout_max.written(),
         };
-        complete(ConfigKind::Producer, &checked, &["enable.idempotence", "buffer.memory"]);
+        complete(ConfigKind::Producer, &checked, &["enable.idempotence"]);
 
         let consumer = ConsumerConfig::new(&era, &[]).expect("defaults");
         let checked = fields! { ConfigKind::Consumer, version;
@@ -276,6 +280,8 @@ fn every_field_is_made_by_its_default() {
             "socket.connection.setup.timeout.ms" => consumer.connection_setup_timeout.written(),
             "socket.connection.setup.timeout.max.ms" => consumer.connection_setup_timeout_max.written(),
             "metadata.recovery.strategy" => consumer.recovery.clone().unwrap_or_default().to_string(),
+            "connections.max.idle.ms" => consumer.connections_max_idle.written(),
+            "metadata.recovery.rebootstrap.trigger.ms" => consumer.rebootstrap_trigger.written(),
             "default.api.timeout.ms" => consumer.group.api_timeout.written(),
             "auto.offset.reset" => consumer.auto_offset_reset.written(),
             "isolation.level" => consumer.isolation.written(),

@@ -10,6 +10,7 @@ mod assignors;
 mod bad_input;
 mod checker_worlds;
 mod checkers;
+mod clients;
 mod cluster_setup;
 mod config;
 mod controllers;

@@ -281,6 +281,11 @@ impl Producer {
         let call = command.call();
         let max_block = self.config.max_block;
         let transactions = self.transactions_mut();
+        if matches!(&command, TransactionCommand::SendOffsets(_, offsets) if offsets.is_empty())
+            && env.decide(transactions.rules.empty_offsets, |rule| rule.returns_at_once())
+        {
+            return tell(call, Ok(()), env);
+        }
         let begun = match transactions.repeats(call) {
             Err(error) => Err(error),
             Ok(Some(Open { outcome: Some(outcome), .. })) => {

@@ -17,8 +17,8 @@
 //! 5. With `transaction.version` 2 (KIP-890) leaders tell the coordinator of their partitions themselves, and every end brings a new
 //!    epoch. The level may rise between two transactions; only new producers notice that it was lowered.
 //!
-//! Left out: two-phase commits (KIP-939). Kafka's producer speaks with a coordinator on the
-//! connection that it also sends batches on; here on one of its own.
+//! Left out: two-phase commits (KIP-939). Sharing one connection between Produce requests and requests to a
+//! coordinator.
 
 mod answers;
 mod calls;

@@ -34,6 +34,12 @@ pub struct Meanwhile {
 }
 
 impl CommitBeforeJoining {
+    /// Whether the commit and its retries are one synchronous call. Then `poll` does not return before the commit ends,
+    /// and does nothing else: it does not wait for metadata, and does not validate positions.
+    pub fn is_synchronous(self) -> bool {
+        self == CommitBeforeJoining::Waits
+    }
+
     /// What a member does until its commit is answered; `eager`: it gives up all that it owns before it joins.
     pub fn meanwhile(self, eager: bool) -> Meanwhile {
         match self {
@@ -67,6 +73,7 @@ mod tests {
             (StopsReading, false, false, false, true),
         ] {
             let expected = Meanwhile { gives_up, commits_again, reads };
+            assert_eq!(rule.is_synchronous(), rule == Waits);
             assert_eq!(rule.meanwhile(eager), expected, "{rule}, eager: {eager}");
         }
     }

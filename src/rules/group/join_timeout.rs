@@ -11,7 +11,13 @@ rule! {
         /// joins as somebody new, and leaves a ghost.
         OfRequests("of-requests", "before KAFKA-7050", [(Release::FIRST, Release::new(2, 0, 1))]),
         /// `max.poll.interval.ms` and five seconds, if that is longer.
-        OfRebalance("of-rebalance", "KAFKA-7231", [(Release::new(2, 0, 1), Release::NEXT)]),
+        OfRebalance("of-rebalance", "KAFKA-7231, KAFKA-13126", [
+            (Release::new(2, 0, 1), Release::new(2, 6, 0)),
+            (Release::new(3, 1, 0), Release::NEXT),
+        ]),
+        /// The same, but the sum overflows if `max.poll.interval.ms` is close to the largest int. Then the member waits
+        /// for `request.timeout.ms` only.
+        Overflows("overflows", "before KAFKA-13126", [(Release::new(2, 6, 0), Release::new(3, 1, 0))]),
     }
 }
 
@@ -20,7 +26,8 @@ impl JoinTimeout {
     pub fn wait(self, usual: Micros, rebalance: Micros) -> Micros {
         match self {
             JoinTimeout::OfRequests => usual,
-            JoinTimeout::OfRebalance => usual.max(rebalance),
+            JoinTimeout::Overflows if i32::try_from(rebalance.millis()).is_err() => usual,
+            JoinTimeout::OfRebalance | JoinTimeout::Overflows => usual.max(rebalance),
         }
     }
 }
@@ -35,5 +42,10 @@ mod tests {
         assert_eq!(JoinTimeout::OfRequests.wait(short, long), short);
         assert_eq!(JoinTimeout::OfRebalance.wait(short, long), long);
         assert_eq!(JoinTimeout::OfRebalance.wait(long, short), long);
+        let largest = Micros::from_millis(i64::from(i32::MAX));
+        let beyond = largest + Micros::from_millis(1);
+        assert_eq!(JoinTimeout::Overflows.wait(short, largest), largest);
+        assert_eq!(JoinTimeout::Overflows.wait(short, beyond), short);
+        assert_eq!(JoinTimeout::OfRebalance.wait(short, beyond), beyond);
     }
 }

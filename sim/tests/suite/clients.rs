@@ -1,0 +1,176 @@
+//! The built-in clients against Kafka's Java clients, in everything that decides whether a record is written or read.
+//!
+//! Each modelled behaviour has a scenario file in `client_cases/`. Each item that a header in `src/client`,
+//! `src/producer` or `src/consumer` lists as left out has a row in [`LEFT_OUT`] with its effect on records.
+
+use kafka::config::{self, ConfigKind};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+/// What an omission means for the records of a run.
+enum Effect {
+    /// It cannot change whether a record is written or read, for this reason.
+    None(&'static str),
+    /// It changes only when something happens, as described. That matters only to a record that is close to a timeout.
+    Timing(&'static str),
+    /// It matters only if this setting is given, and Trial warns that the setting is not modelled.
+    Setting(ConfigKind, &'static str),
+    /// It matters only in a situation that no scenario can describe.
+    Unreachable(&'static str),
+    /// It can change whether or when records are read. `docs/fidelity.md` says so, in these words.
+    Documented(&'static str),
+}
+
+/// The file below `src/`, words from one sentence of its "Left out" paragraph, and the effect.
+const LEFT_OUT: &[(&str, &str, Effect)] = &[
+    ("client/mod.rs", "throttling", Effect::Unreachable("brokers have no quotas")),
+    ("client/mod.rs", "ApiVersions", Effect::Timing("one round trip per connection")),
+    ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
+    ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
+    ("client/network.rs", "metadata back-off", Effect::Documented("the jitter of two back-offs decides")),
+    ("client/network.rs", "idle one", Effect::Timing("the time to open one connection")),
+    (
+        "client/metadata.rs",
+        "KIP-526",
+        Effect::None("the response contains more topics, and the same leaders"),
+    ),
+    ("client/metadata.rs", "KIP-951", Effect::Timing("a client reaches an unknown broker one refresh later")),
+    (
+        "client/metadata.rs",
+        "does not need",
+        Effect::Timing("the client refreshes as soon as it needs the leader"),
+    ),
+    (
+        "client/topic_pattern.rs",
+        "exclude.internal.topics",
+        Effect::Setting(ConfigKind::Consumer, "exclude.internal.topics"),
+    ),
+    ("client/topic_pattern.rs", "KIP-848", Effect::Unreachable("only the classic group protocol exists")),
+    ("client/topic_pattern.rs", "Java's expressions", Effect::Unreachable("such a pattern is refused")),
+    (
+        "client/fetch_session.rs",
+        "KAFKA-7109",
+        Effect::None("a fetch without a session returns the same records"),
+    ),
+    ("client/fetch_session.rs", "KAFKA-8052", Effect::Timing("one fetch is repeated in a new session")),
+    ("producer/open_batch.rs", "KAFKA-3995", Effect::Documented("compression ratio")),
+    ("producer/open_batch.rs", "KAFKA-9700", Effect::Documented("compression ratio")),
+    (
+        "producer/partitioner.rs",
+        "partitioner.class",
+        Effect::Setting(ConfigKind::Producer, "partitioner.class"),
+    ),
+    (
+        "producer/partitioner.rs",
+        "availability",
+        Effect::Setting(ConfigKind::Producer, "partitioner.availability.timeout.ms"),
+    ),
+    (
+        "producer/partitioner.rs",
+        "order of their numbers",
+        Effect::None("the first partition is random in both"),
+    ),
+    ("producer/turns.rs", "order of their names", Effect::Timing("which batch waits for the next request")),
+    (
+        "producer/transactions/mod.rs",
+        "KIP-939",
+        Effect::Setting(ConfigKind::Producer, "transaction.two.phase.commit.enable"),
+    ),
+    (
+        "producer/transactions/mod.rs",
+        "connection",
+        Effect::Timing("a request does not queue behind Produce requests"),
+    ),
+    (
+        "producer/transactions/calls.rs",
+        "plain KafkaException",
+        Effect::None("the call fails with another class"),
+    ),
+    (
+        "producer/transactions/errors.rs",
+        "plain KafkaException",
+        Effect::None("the batch fails with another class"),
+    ),
+    (
+        "producer/transactions/errors.rs",
+        "CommitFailedException",
+        Effect::None("the call fails with another class"),
+    ),
+    (
+        "producer/transactions/requests.rs",
+        "here once",
+        Effect::Timing("a new coordinator is found one back-off later"),
+    ),
+    (
+        "consumer/mod.rs",
+        "max.poll.records",
+        Effect::None("such a consumer processes records at once, and cannot pause"),
+    ),
+    ("consumer/application.rs", "exceptions out of `poll`", Effect::Documented("does not call `poll` again")),
+    ("consumer/assignor/sticky.rs", "logged", Effect::None("log lines decide nothing")),
+    (
+        "consumer/commits.rs",
+        "callbacks",
+        Effect::Unreachable("applications have no callbacks, and commit positions"),
+    ),
+    ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
+    ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("does not call `poll` again")),
+    ("consumer/member.rs", "place of its own", Effect::None("the same requests are sent in the same order")),
+    ("consumer/membership.rs", "KAFKA-9823", Effect::Documented("KAFKA-9823")),
+    ("consumer/poll.rs", "timers", Effect::Timing("a heartbeat is sent up to retry.backoff.ms sooner")),
+    ("consumer/protocol.rs", "user data", Effect::Unreachable("only Kafka's own assignors exist")),
+];
+
+fn repository() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is in its workspace")
+}
+
+fn files_below(directory: &Path) -> Vec<PathBuf> {
+    let entries = std::fs::read_dir(directory).expect("the directory exists");
+    let paths = entries.map(|entry| entry.expect("the entry is readable").path());
+    paths.flat_map(|path| if path.is_dir() { files_below(&path) } else { vec![path] }).collect()
+}
+
+/// The sentences of the "Left out" paragraph in the header of a source file. A semicolon also ends a sentence.
+fn left_out_of(file: &Path) -> Vec<String> {
+    let text = std::fs::read_to_string(file).expect("the file is readable");
+    let header = text.lines().map_while(|line| line.strip_prefix("//!")).map(str::trim);
+    let paragraph =
+        header.skip_while(|line| !line.starts_with("Left out:")).take_while(|line| !line.is_empty());
+    let paragraph = paragraph.collect::<Vec<_>>().join(" ").replace("; ", ". ");
+    paragraph.split(". ").filter(|sentence| !sentence.is_empty()).map(str::to_owned).collect()
+}
+
+#[test]
+fn every_omission_of_the_clients_has_a_known_effect() {
+    let source = repository().join("src");
+    for file in ["client", "producer", "consumer"].iter().flat_map(|folder| files_below(&source.join(folder)))
+    {
+        let rows = LEFT_OUT.iter().filter(|(name, ..)| source.join(name) == file);
+        for sentence in left_out_of(&file) {
+            let is_listed = rows.clone().any(|(_, words, _)| sentence.contains(words));
+            assert!(is_listed, "{}: model this, or add a row to LEFT_OUT: {sentence}", file.display());
+        }
+    }
+    let fidelity = std::fs::read_to_string(repository().join("docs/fidelity.md")).expect("the page exists");
+    let fidelity = fidelity.split_whitespace().collect::<Vec<_>>().join(" ");
+    for (file, words, effect) in LEFT_OUT {
+        let is_current = left_out_of(&source.join(file)).iter().any(|sentence| sentence.contains(words));
+        assert!(is_current, "{file} no longer leaves out `{words}`");
+        match effect {
+            Effect::None(why) | Effect::Timing(why) | Effect::Unreachable(why) => {
+                assert!(!why.is_empty(), "{file}: `{words}` needs a reason");
+            }
+            Effect::Setting(kind, name) => assert!(!config::has_an_effect(*kind, name), "{name} is modelled"),
+            Effect::Documented(text) => assert!(fidelity.contains(text), "docs/fidelity.md lacks `{text}`"),
+        }
+    }
+}
+
+#[test]
+fn clients_write_and_read_what_kafkas_clients_do() {
+    let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
+    trial.args(["run", "sim/tests/suite/client_cases"]).current_dir(repository()).env("NO_COLOR", "1");
+    let output = trial.output().expect("trial starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+}

@@ -1,0 +1,73 @@
+//! A producer forgets the metadata of topics that it no longer sends to (`ProducerMetadata.retainTopic`).
+//!
+//! Topics expire only when a Metadata response arrives. The next `send()` to a forgotten topic waits for metadata, for
+//! up to `max.block.ms`. Rule `idle-topic` says when the idle time starts, and which response removes the topic.
+
+use crate::ids::Topic;
+use crate::node::Env;
+use crate::rules::idle_topic::IdleTopic;
+use crate::time::{Micros, Time};
+use std::collections::BTreeMap;
+
+/// The idle time of releases without `metadata.max.idle.ms` (`TOPIC_EXPIRY_MS`).
+const TOPIC_EXPIRY: Micros = Micros::from_millis(300_000);
+
+/// When the topics of a producer expire.
+#[derive(Clone, Debug)]
+pub(super) struct IdleTopics {
+    rule: IdleTopic,
+    max_idle: Micros,
+    topics: BTreeMap<Topic, Expiry>,
+}
+
+/// When one topic expires.
+#[derive(Copy, Clone, Debug)]
+enum Expiry {
+    /// The idle time starts with the next Metadata response.
+    NotStarted,
+    /// The topic expires at this time, but not with the first Metadata response after it was added.
+    NewUntil(Time),
+    /// The topic expires with the first Metadata response at or after this time.
+    At(Time),
+    /// The topic has expired. Its cached metadata is used until the next Metadata response.
+    Expired,
+}
+
+impl IdleTopics {
+    /// `max_idle` is `metadata.max.idle.ms`, in releases that have the setting.
+    pub(super) fn new(rule: IdleTopic, max_idle: Option<Micros>) -> IdleTopics {
+        IdleTopics { rule, max_idle: max_idle.unwrap_or(TOPIC_EXPIRY), topics: BTreeMap::new() }
+    }
+
+    /// Restarts the idle time of a topic. Returns whether the topic is new or had expired.
+    pub(super) fn on_send(&mut self, topic: Topic, now: Time) -> bool {
+        let expiry = self.topics.entry(topic).or_insert(Expiry::Expired);
+        let is_new = matches!(expiry, Expiry::Expired);
+        *expiry = match *expiry {
+            _ if !self.rule.counts_from_send() => Expiry::NotStarted,
+            Expiry::Expired | Expiry::NewUntil(_) => Expiry::NewUntil(now + self.max_idle),
+            Expiry::NotStarted | Expiry::At(_) => Expiry::At(now + self.max_idle),
+        };
+        is_new
+    }
+
+    /// A Metadata response has arrived. Returns the topics that the producer forgets now.
+    pub(super) fn on_response(&mut self, env: &mut Env<'_>) -> Vec<Topic> {
+        let (rule, max_idle) = (self.rule, self.max_idle);
+        let mut forgotten = Vec::new();
+        self.topics.retain(|topic, expiry| {
+            *expiry = match *expiry {
+                Expiry::NotStarted => Expiry::At(env.now + max_idle),
+                Expiry::NewUntil(at) => Expiry::At(at),
+                Expiry::At(at) if at > env.now => Expiry::At(at),
+                Expiry::At(_) if env.decide(rule, IdleTopic::keeps_last_response) => Expiry::Expired,
+                Expiry::At(_) | Expiry::Expired => {
+                    forgotten.push(*topic);
+                    return false;
+                }
+            };
+            true
+        });
+        forgotten
+    }
+}
