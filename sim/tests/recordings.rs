@@ -10,7 +10,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use trial::recording::compare::{compare, compare_within};
+use trial::recording::compare::{Comparison, compare, compare_within};
 use trial::recording::file::Recording;
 use trial::recording::report;
 use trial::scenario::source::Source;
@@ -39,6 +39,8 @@ fn main() -> std::process::ExitCode {
     if is_ours {
         tests.push(Trial::test("bad input", bad_input));
         tests.push(Trial::test("voters that change", voters_that_change));
+        tests.push(Trial::test("fields that are compared", fields_that_are_compared));
+        tests.push(Trial::test("late checkpoint", late_checkpoint));
     }
     libtest_mimic::run(&Arguments::from_args(), tests).exit_code()
 }
@@ -189,6 +191,55 @@ fn voters_that_change() -> Result<(), Failed> {
         Some(4) => Ok(()),
         _ => Err(Failed::from(told)),
     }
+}
+
+/// Compares a stored recording in which the value at one JSON pointer is replaced. An error is the message for bad
+/// input.
+fn compare_with(name: &str, pointer: &str, value: Value) -> Result<Comparison, String> {
+    let text =
+        std::fs::read_to_string(format!("sim/vectors/clusters/{name}.json")).expect("the recording exists");
+    let mut whole: Value = serde_json::from_str(&text).expect("the recording is JSON");
+    *whole.pointer_mut(pointer).unwrap_or_else(|| panic!("{name} has no {pointer}")) = value;
+    let read = Recording::parse(Source::of("changed.json", &whole.to_string()));
+    Ok(compare_within(&read.map_err(|problem| problem.render(false))?, 16))
+}
+
+/// A wrong value in any of these fields is a difference in its step, or is refused with these words.
+fn fields_that_are_compared() -> Result<(), Failed> {
+    const NAME: &str = "kraft-4.4.0/last-replica-killed";
+    for (pointer, value, expected) in [
+        ("/steps/4/then/partitions/k-0/error", json!(6), Ok(Some(5))),
+        ("/steps/0/then/replicas/k-0/1/batches/0/pepoch", json!(1), Ok(Some(1))),
+        ("/steps/0/then/states/k-0/leaderRecoveryState", json!("RECOVER"), Err("is not a recovery state")),
+        ("/start/registrations/1/inControlledShutdown", json!(true), Err("controlled shutdown")),
+    ] {
+        let found =
+            compare_with(NAME, pointer, value).map(|compared| compared.difference.map(|one| one.step));
+        match (&found, expected) {
+            (Ok(step), Ok(expected)) if *step == expected => {}
+            (Err(said), Err(words)) if said.contains(words) => {}
+            _ => return Err(Failed::from(format!("{pointer}: expected {expected:?}, found {found:?}"))),
+        }
+    }
+    Ok(())
+}
+
+/// A follower's checkpoint may show the value before its last write. An older value differs, and so does the leader's.
+fn late_checkpoint() -> Result<(), Failed> {
+    // Step 5 appends the record at offset 6, and broker 1 is the leader.
+    for (broker, offset, differs_in) in [(2, 6, None), (2, 5, Some(5)), (1, 6, Some(5))] {
+        let pointer = format!("/steps/4/then/replicas/t-0/{broker}/highWatermarkCheckpoint");
+        let compared = compare_with("kraft-4.0.2/leader-killed", &pointer, json!(offset))?;
+        let found = compared.difference.map(|difference| difference.step);
+        let is_named = compared.forced.iter().any(|(_, race)| race.contains("follower broker-2"));
+        if found != differs_in || found.is_none() && !is_named {
+            return Err(Failed::from(format!(
+                "{offset} at broker {broker}: {found:?}, {:?}",
+                compared.forced
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Every bad recording has its own error.

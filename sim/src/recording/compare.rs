@@ -5,12 +5,13 @@
 //!    the same.
 //! 2. What decides a step may have happened in an earlier one, without a trace there. So once no race has helped a step, it is
 //!    only played plainly, each time that an earlier step went another way; the second half of the search leaves nothing out.
-//! 3. The budget of steps played is bounded. If it is spent, the difference told is that of the deepest step reached,
-//!    played in the way that comes closest.
+//! 3. The search has a budget of steps and a budget of work. If either is spent, the difference told is that of the
+//!    deepest step reached, played in the way that comes closest. Work is counted in events and looks, so it is the
+//!    same on any machine.
 
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
-use super::play::Player;
+use super::play::{LOOK, Player};
 use super::play_transactions::first_controllers;
 use super::race::{self, Race};
 use super::then::{Kind, Seen, Whole};
@@ -28,6 +29,9 @@ use std::collections::BTreeSet;
 pub const BUDGET: u32 = 1500;
 /// The same where the cluster has controllers: there are more processes, and less is left to chance.
 pub const BUDGET_OF_QUORUM: u32 = 300;
+/// The work that the search may do for one recording: events, plus facts collected while the cluster settles. This much
+/// takes a few seconds.
+const WORK: u64 = 3_000_000;
 
 /// What a comparison came to.
 #[derive(Clone, Debug)]
@@ -74,13 +78,16 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
     crate::kernel::host::host(0, || {
         let firsts = first_controllers(recording);
         let budget = budget.div_ceil(firsts.len() as u32);
+        let work = WORK / firsts.len() as u64;
         let mut deepest = None;
         for first in &firsts {
             let half = budget.div_ceil(2);
-            let mut search = Search { recording, budget: half, deepest, in_vain: Some(BTreeSet::new()) };
+            let mut search =
+                Search { recording, budget: half, work: work / 2, deepest, in_vain: Some(BTreeSet::new()) };
             let player = Player::new(recording, *first);
             let found = search.all_steps(&player).or_else(|| {
                 (search.budget, search.in_vain) = (search.budget + budget / 2, None);
+                search.work += work / 2;
                 search.all_steps(&player)
             });
             if let Some((equal, mut forced)) = found {
@@ -158,6 +165,8 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
 struct Search<'a> {
     recording: &'a Recording,
     budget: u32,
+    /// The work that is left for races.
+    work: u64,
     /// Of the deepest step that failed: what was equal before it, what was forced, what differs.
     deepest: Option<(Found, Difference)>,
     /// Steps that no race has helped: they are only played plainly. `None`: nothing is left out.
@@ -190,12 +199,15 @@ impl<'a> Search<'a> {
         }
         let mut was_equal = false;
         for race in races {
-            if self.budget == 0 {
+            // The first attempt at each step is free, so that the length of a recording does not use up the budget.
+            let is_new = self.deepest.as_ref().is_none_or(|(_, deepest)| deepest.step <= index);
+            if self.budget == 0 || self.work == 0 && !is_new {
                 return None;
             }
             self.budget -= 1;
+            let (events, began) = (player.world.events(), player.world.now());
             let mut player = player.clone();
-            let (equal, differs) = match (step, &self.recording.last) {
+            let (mut equal, mut differs) = match (step, &self.recording.last) {
                 (Some(step), _) => played(&mut player, step, &race),
                 (None, Some(last)) => {
                     player.stop(&race);
@@ -203,16 +215,26 @@ impl<'a> Search<'a> {
                 }
                 (None, None) => unreachable!("then there is nothing to play"),
             };
+            let looks = player.world.now().since(began).0 / LOOK.0;
+            let work = player.world.events() - events + looks * (equal + differs.len()) as u64;
+            self.work = self.work.saturating_sub(if is_new { 0 } else { work });
+            let mut words: Vec<String> = race.in_words().into_iter().collect();
+            let late = |one: &Differs| player.checkpoints.explain(&player, &one.about, &one.recorded);
+            if let Some(late) =
+                differs.iter().map(late).collect::<Option<Vec<String>>>().filter(|_| step.is_some())
+            {
+                equal += differs.drain(..).len();
+                words.extend(late);
+            }
+            let forced = (!words.is_empty()).then(|| (index + 1, words.join("; ")));
             if !differs.is_empty() {
                 self.note(index, before, trail, differs);
                 continue;
             }
             was_equal = true;
             if step.is_none() {
-                let forced = race.in_words().map(|words| (index + 1, words));
                 return Some((before + equal, forced.into_iter().collect()));
             }
-            let forced = race.in_words().map(|words| (index + 1, words));
             let length = trail.len();
             trail.extend(forced.clone());
             let rest = self.go(index + 1, &player, before + equal, trail);

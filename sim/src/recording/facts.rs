@@ -123,6 +123,30 @@ pub fn metadata(leader: i32, epoch: Option<i32>, replicas: String, isr: String) 
     format!("leader {leader}, leader epoch {epoch}, replicas {replicas}, ISR {isr}")
 }
 
+/// What precedes the error code of a partition in Metadata.
+const ERROR: &str = ", error ";
+
+/// Appends a partition's error code to the text from [`metadata`].
+pub(super) fn with_error(metadata: String, code: Option<i64>) -> String {
+    match code {
+        None | Some(0) => metadata,
+        Some(code) => format!("{metadata}{ERROR}{code}"),
+    }
+}
+
+/// Removes what [`with_error`] has appended.
+pub(super) fn without_error(metadata: &str) -> &str {
+    metadata.split_once(ERROR).map_or(metadata, |(before, _)| before)
+}
+
+/// Appends the producer epoch to the text from [`batch`], if the batch has a sequence number and the epoch is not 0.
+pub(super) fn with_producer_epoch(batch: String, sequence: Option<i64>, epoch: i64) -> String {
+    match epoch != 0 && sequence.is_some_and(|sequence| sequence >= 0) {
+        true => format!("{batch}(producer epoch {epoch})"),
+        false => batch,
+    }
+}
+
 /// A batch: its offsets, its epoch, its values, and the sequence number of its first record if its producer counts them.
 pub fn batch(first: i64, last: i64, epoch: Option<i64>, values: &[String], sequence: Option<i64>) -> String {
     let epoch = epoch.filter(|epoch| *epoch >= 0).map_or("-".to_owned(), |epoch| epoch.to_string());

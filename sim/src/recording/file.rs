@@ -280,8 +280,13 @@ fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     let mut fenced = Vec::new();
     for (id, registration) in at.get("registrations").map_or(Ok(Vec::new()), |all| all.entries())? {
         let id = id.parse().map_err(|_| registration.bad(format!("`{id}` is not a broker")))?;
-        if registration.get("fenced").map_or(Ok(false), |fenced| fenced.yes_or_no())? {
+        let is = |key: &str| registration.get(key).map_or(Ok(false), |yes| yes.yes_or_no());
+        if is("fenced")? {
             fenced.push(id);
+        } else if is("inControlledShutdown")? {
+            return Err(registration.bad(format!(
+                "broker {id} is in a controlled shutdown: expected a recording that starts before or after it"
+            )));
         }
     }
     Ok(Some(Start { active: active.id()?, fenced }))

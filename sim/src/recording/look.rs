@@ -15,6 +15,7 @@ use kafka::messages::ApiKey;
 use kafka::messages::metadata::{MetadataRequest, PartitionMetadata};
 use kafka::messages::offsets_for_leader_epoch::{EpochQuestion, OffsetsForLeaderEpochResponse};
 use kafka::zookeeper::znode::ZnodeData;
+use std::collections::BTreeMap;
 
 /// A sentence for what live brokers do not agree about.
 const DISAGREE: &str = "live brokers disagree: ";
@@ -102,7 +103,9 @@ fn metadata(world: &World, found: &mut Facts) {
 fn partition_metadata(told: &PartitionMetadata) -> String {
     let ids = |brokers: &[BrokerId]| facts::list(brokers.iter().map(|broker| broker.0));
     let epoch = told.leader_epoch.map(|epoch| epoch.0);
-    facts::metadata(told.leader.map_or(-1, |leader| leader.0), epoch, ids(&told.replicas), ids(&told.isr))
+    let leader = told.leader.map_or(-1, |leader| leader.0);
+    let text = facts::metadata(leader, epoch, ids(&told.replicas), ids(&told.isr));
+    facts::with_error(text, told.error.map(|error| i64::from(error.code())))
 }
 
 /// Whether a fact is one of those that a recording of an older release, or of one that disagrees, may show otherwise.
@@ -110,12 +113,12 @@ pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     if recorded == ours {
         return true;
     }
+    // A partition's error is compared if the recording has one.
+    let matches = |one: &str| one == recorded || facts::without_error(one) == recorded;
     match about {
-        About::Metadata(_) => {
-            // A recorder asks one of the brokers.
-            let of_one = ours.strip_prefix(DISAGREE);
-            of_one.is_some_and(|all| all.split("; ").any(|one| one == recorded))
-        }
+        // A recorder asks one of the brokers.
+        About::Metadata(_) => ours.strip_prefix(DISAGREE).unwrap_or(ours).split("; ").any(matches),
+        About::MetadataOf(..) => matches(ours),
         _ => false,
     }
 }
@@ -123,8 +126,7 @@ pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
 fn logs(world: &World, node: NodeId, broker: BrokerId, found: &mut Facts) {
     let mut disk = world.disk(node).to_look_at();
     let Ok(partitions) = inspect::log_directory(LOG_DIRECTORY, &mut disk) else { return };
-    let path = format!("{LOG_DIRECTORY}/replication-offset-checkpoint");
-    let high_watermarks = checkpoint::read_offsets(&path, &mut disk).unwrap_or_default();
+    let high_watermarks = checkpointed_high_watermarks(&mut disk);
     for (of, inspection) in partitions {
         if of.topic.name() == METADATA_TOPIC {
             continue;
@@ -147,6 +149,12 @@ fn logs(world: &World, node: NodeId, broker: BrokerId, found: &mut Facts) {
     }
 }
 
+/// The contents of a broker's `replication-offset-checkpoint`.
+pub(super) fn checkpointed_high_watermarks(disk: &mut dyn Disk) -> BTreeMap<TopicPartition, Offset> {
+    let path = format!("{LOG_DIRECTORY}/replication-offset-checkpoint");
+    checkpoint::read_offsets(&path, disk).unwrap_or_default()
+}
+
 /// The base offset of the newest segment.
 fn base_offset(directory: &str, disk: &mut dyn Disk) -> i64 {
     let names = disk.list(directory).unwrap_or_default();
@@ -165,7 +173,8 @@ fn cell(batch: &RecordBatch) -> String {
     let header = &batch.header;
     let epoch = i64::from(header.partition_leader_epoch.0);
     let sequence = Some(i64::from(header.base_sequence));
-    facts::batch(header.base_offset.0, header.last_offset().0, Some(epoch), &values, sequence)
+    let text = facts::batch(header.base_offset.0, header.last_offset().0, Some(epoch), &values, sequence);
+    facts::with_producer_epoch(text, sequence, i64::from(header.producer_epoch))
 }
 
 /// What the leader of a partition answers when asked where an epoch ended; `None` if nobody leads.

@@ -25,6 +25,15 @@ pub(super) struct Pulse {
     replicas: Vec<(Offset, Offset)>,
 }
 
+impl Pulse {
+    /// Whether anything differs apart from the high watermarks of replicas, which a recorder cannot observe.
+    pub(super) fn differs_visibly(&self, other: &Pulse) -> bool {
+        let log_ends = |pulse: &Pulse| pulse.replicas.iter().map(|(end, _)| *end).collect::<Vec<_>>();
+        (self.active, &self.versions, &self.unfenced) != (other.active, &other.versions, &other.unfenced)
+            || log_ends(self) != log_ends(other)
+    }
+}
+
 /// The same, now.
 pub(super) fn pulse(world: &World) -> Pulse {
     let look = Look(world);

@@ -11,6 +11,7 @@
 //!    may differ.
 
 mod answers;
+mod checkpoints;
 mod cluster;
 pub mod compare;
 pub mod facts;

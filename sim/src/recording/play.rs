@@ -8,6 +8,7 @@
 //!    shown changes for a second. Whatever can happen by itself has had [`AFTERMATH`] to happen.
 
 use super::answers;
+use super::checkpoints::LateCheckpoints;
 use super::cluster::{latency, spec};
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
@@ -45,6 +46,8 @@ pub(super) struct Player<'a> {
     pub(super) since: Offset,
     /// Of a recording of transactions.
     pub(super) watched: Watched,
+    /// The checkpoints that a recorder may have read too early after the last step.
+    pub(super) checkpoints: LateCheckpoints,
 }
 
 impl<'a> Player<'a> {
@@ -73,7 +76,8 @@ impl<'a> Player<'a> {
 
     pub(super) fn of(recording: &'a Recording, world: World, operator: NodeId, reader: NodeId) -> Player<'a> {
         let (since, watched) = (Offset::ZERO, Watched::default());
-        Player { recording, world, operator, reader, sends: 0, refused: None, since, watched }
+        let checkpoints = LateCheckpoints::default();
+        Player { recording, world, operator, reader, sends: 0, refused: None, since, watched, checkpoints }
     }
 
     pub(super) fn broker(&self, id: i32) -> NodeId {
@@ -241,7 +245,8 @@ impl<'a> Player<'a> {
             Operation::Wait(span) => self.run_for(*span),
             Operation::Produce { to, settings, values, fresh } => {
                 let same_client = fresh.map_or(race.same_client, |fresh| !fresh);
-                return Some(self.produce(*to, settings, values, same_client).join(", "));
+                let producer = self.producer(settings, same_client, race.refresh_is_due);
+                return Some(self.produce(producer, *to, values).join(", "));
             }
             Operation::EpochEnds(of, epochs) => {
                 let answer = |epoch: &i32| {
@@ -292,6 +297,9 @@ impl<'a> Player<'a> {
                 brokers.iter().all(|id| !Look(&player.world).is_registered(BrokerId(*id)))
             };
             self.until(PATIENCE, &gone);
+        }
+        if race.startup > Micros::ZERO {
+            self.run_for(race.startup);
         }
         let in_turn = race.start_order.iter().filter(|id| brokers.contains(id));
         for broker in in_turn {

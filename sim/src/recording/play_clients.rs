@@ -5,25 +5,38 @@ use super::facts::NOTHING;
 use super::play::{PATIENCE, Player};
 use crate::scenario::look::Look;
 use crate::scenario::run::exceptions;
+use crate::world::nodes::Process;
 use bytes::Bytes;
 use kafka::command::{Command, Delivery, ProducerRecord, SendId, StartAt};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
+use std::sync::Arc;
 
 impl Player<'_> {
-    /// Records go one after the other, each when the caller was told of the one before.
-    pub(super) fn produce(
+    /// The producer with these settings: a new process, or the one of an earlier step. `refresh_is_due` moves the timer
+    /// of its periodic metadata refresh to the end of its period.
+    pub(super) fn producer(
         &mut self,
-        to: TopicPartition,
         settings: &[(String, String)],
-        values: &[String],
         same_client: bool,
-    ) -> Vec<String> {
+        refresh_is_due: bool,
+    ) -> NodeId {
         let node = self.world.nodes.find(&producer_name(settings)).expect("producers are nodes");
         if !same_client || !Look(&self.world).runs(node) {
             self.world.kill(node);
             self.world.restart(node);
+        } else if refresh_is_due {
+            let now = self.world.now();
+            let process = Arc::make_mut(&mut self.world.nodes.slots[usize::from(node.0)].process);
+            if let Process::Producer(producer) = process {
+                producer.shift_phases(now, &|_, period| period);
+            }
         }
+        node
+    }
+
+    /// Records go one after the other, each when the caller was told of the one before.
+    pub(super) fn produce(&mut self, node: NodeId, to: TopicPartition, values: &[String]) -> Vec<String> {
         values.iter().map(|value| self.send(node, to, value)).collect()
     }
 

@@ -5,6 +5,7 @@
 //! 3. A step has settled when whatever the recorder saw has had the time that it took, no broker that is down is unfenced, and nothing
 //!    has changed for a second.
 
+use super::checkpoints::LateCheckpoints;
 use super::cluster::{latency, operator_name, spec};
 use super::facts::{About, Facts};
 use super::file::{Recording, Step};
@@ -156,6 +157,7 @@ impl<'a> Player<'a> {
         let expectation = self.world.now() + EXPECTATION;
         let until = (self.world.now() + PATIENCE).max(not_before);
         let (mut last, mut since) = (look_quorum::pulse(&self.world), self.world.now());
+        self.checkpoints = LateCheckpoints::since_now(&self.world);
         loop {
             let now = self.world.now();
             let has_come = !expects || now >= expectation || self.is_as_expected();
@@ -164,6 +166,10 @@ impl<'a> Player<'a> {
             }
             self.run_for(LOOK);
             let is = look_quorum::pulse(&self.world);
+            match is.differs_visibly(&last) {
+                true => self.checkpoints = LateCheckpoints::since_now(&self.world),
+                false => self.checkpoints.update(&self.world),
+            }
             if is != last {
                 (last, since) = (is, self.world.now());
             }

@@ -4,7 +4,7 @@
 //! timers that run by themselves (session expiry, the leader's check for laggards), somebody looks sooner. No process is
 //! told how to decide.
 
-use super::facts::About;
+use super::facts::{self, About};
 use super::file::{Recording, Step};
 use super::operation::Operation;
 use super::{race_quorum, race_transactions};
@@ -24,6 +24,10 @@ pub(super) struct Race {
     pub looked: Looked,
     /// The client of an earlier step went on, with the metadata it had.
     pub same_client: bool,
+    /// The periodic metadata refresh of that client is due when it sends.
+    pub refresh_is_due: bool,
+    /// How long a restarted process takes to start.
+    pub startup: Micros,
     /// How operations of a step follow each other.
     pub pace: Pace,
     /// The order in which brokers start that are restarted together; all at once if empty.
@@ -138,6 +142,12 @@ impl fmt::Display for Race {
         if self.same_client {
             parts.push("by the client of an earlier step".to_owned());
         }
+        if self.refresh_is_due {
+            parts.push("its periodic metadata refresh is due while a broker is paused".to_owned());
+        }
+        if self.startup > Micros::ZERO {
+            parts.push(format!("the restarted process takes {} ms to start", self.startup.millis()));
+        }
         match self.pace {
             Pace::Usual => {}
             Pace::Known => {
@@ -186,6 +196,11 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let is_fault = operations().any(leaves_aftermath);
     if operations().any(|operation| matches!(operation, Operation::Produce { .. })) {
         all.push(Race { same_client: true, ..plain.clone() });
+        // A producer sends its refresh on the connection that it has, and that may lead to the paused broker.
+        let paused = step.then.as_ref().and_then(|then| then.facts.get(&About::Paused));
+        if paused.is_some_and(|paused| *paused != facts::list([])) {
+            all.push(Race { same_client: true, refresh_is_due: true, ..plain.clone() });
+        }
     }
     if step.operations.len() > 1 {
         all.push(Race { pace: Pace::Other, ..plain.clone() });

@@ -11,6 +11,10 @@ use kafka::time::Micros;
 const DRAWS: u64 = 12;
 /// A broker speaks to the controller every two seconds.
 const PHASES: u64 = 8;
+/// The start-up times that are tried for a restarted broker. A JVM takes a few seconds.
+const STARTUPS: [i64; 7] = [500, 1000, 1500, 2000, 2500, 3000, 3500];
+/// Half the period of the controller's check for expired sessions, with the default session timeout.
+const HALF_A_CHECK: Micros = Micros::from_millis(560);
 
 /// The ways in which a step can go, the plain one first.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
@@ -56,6 +60,21 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.extend(slow.map(|slow| Race { slow: Some(slow), ..pace.clone() }));
         let phases = (1..PHASES).map(|phase| Micros(phase * PHASE.0));
         all.extend(phases.map(|phase| Race { phase, ..pace.clone() }));
+    }
+    // A restarted broker retries its registration until its old session expires. Whether a retry arrives before the
+    // controller fences the old registration depends on when the process started, and on the phase of the controller's
+    // check.
+    let is_broker = |id: &i32| recording.brokers.contains(id);
+    if operations()
+        .any(|done| matches!(done, Operation::Restart { brokers, .. } if brokers.iter().any(is_broker)))
+    {
+        for phase in [Micros::ZERO, HALF_A_CHECK] {
+            all.extend(STARTUPS.map(|millis| Race {
+                startup: Micros::from_millis(millis),
+                phase,
+                ..plain.clone()
+            }));
+        }
     }
     all
 }

@@ -111,7 +111,8 @@ pub(super) fn metadata(one: &At<'_>) -> Result<String, Found> {
     let leader = one.get("leader").map_or(Ok(-1), |leader| leader.id())?;
     let replicas = facts::list(one.need("replicas")?.ids()?);
     let isr = facts::list(one.need("isr")?.ids()?);
-    Ok(facts::metadata(leader, epoch, replicas, isr))
+    let error = one.get("error").map(|code| code.integer()).transpose()?;
+    Ok(facts::with_error(facts::metadata(leader, epoch, replicas, isr), error))
 }
 
 /// Reads `final`: topic, partition, broker.
@@ -213,7 +214,12 @@ fn batch(at: &At<'_>) -> Result<String, Found> {
     let values = at.need("values")?.list()?.iter().map(text).collect::<Result<Vec<String>, Found>>()?;
     // Producer ids are drawn from a block that any broker may have got.
     let sequence = at.get("seq").map(|sequence| sequence.integer()).transpose()?;
-    Ok(facts::batch(first, last, epoch, &values, sequence))
+    let producer_epoch = at.get("pepoch").map_or(Ok(0), |epoch| epoch.integer())?;
+    Ok(facts::with_producer_epoch(
+        facts::batch(first, last, epoch, &values, sequence),
+        sequence,
+        producer_epoch,
+    ))
 }
 
 /// A partition by its number, or by topic and number.

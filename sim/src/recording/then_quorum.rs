@@ -112,9 +112,7 @@ fn state(at: &At<'_>) -> Result<String, Found> {
         leader: at.need("leader")?.id()?,
         leader_epoch: at.need("leaderEpoch")?.id()?,
         partition_epoch: at.need("partitionEpoch")?.id()?,
-        is_recovering: at
-            .get("leaderRecoveryState")
-            .map_or(Ok(false), |state| Ok(state.text()? == "RECOVERING"))?,
+        is_recovering: at.get("leaderRecoveryState").map_or(Ok(false), |state| is_recovering(&state))?,
         lists: [
             ("replicas", ids("replicas")?),
             ("ISR", ids("isr")?),
@@ -124,6 +122,16 @@ fn state(at: &At<'_>) -> Result<String, Found> {
             ("last known ELR", ids("lastKnownElr")?),
         ],
     }))
+}
+
+fn is_recovering(state: &At<'_>) -> Result<bool, Found> {
+    match state.text()? {
+        "RECOVERING" => Ok(true),
+        "RECOVERED" => Ok(false),
+        other => {
+            Err(state.bad(format!("`{other}` is not a recovery state: expected `RECOVERED` or `RECOVERING`")))
+        }
+    }
 }
 
 /// When the last thing happened that the recorder saw, in milliseconds since the step began.

@@ -140,6 +140,11 @@ pub(super) fn committed_offset(group: &str, of: &str, offset: i64) -> String {
 
 fn aborted(at: &At<'_>) -> Result<AbortedShown, Found> {
     at.only(&["version", "producerId", "firstOffset", "lastOffset", "lastStableOffset"])?;
+    if let Some(version) = at.get("version")
+        && version.integer()? != 0
+    {
+        return Err(version.bad("expected 0: entries of `.txnindex` have no other version"));
+    }
     let number = |key: &str| at.need(key)?.integer();
     Ok(AbortedShown {
         producer: number("producerId")?,

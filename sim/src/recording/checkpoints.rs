@@ -1,0 +1,67 @@
+//! A race of the recorder: it may read a follower's `replication-offset-checkpoint` just before the follower rewrites
+//! it.
+//!
+//! A recorder looks one second after the last change that it can observe. A follower learns the final high watermark
+//! from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it up to
+//! `replica.high.watermark.checkpoint.interval.ms` later. If these two add up to a second or more, the recording may
+//! show the value that the file had before that write. No other value is accepted, and none for a leader.
+
+use super::facts::About;
+use super::look::checkpointed_high_watermarks;
+use super::play::{Player, QUIET};
+use crate::scenario::look::Look;
+use crate::world::World;
+use kafka::config::BrokerConfig;
+use kafka::ids::{BrokerId, Offset, TopicPartition};
+use std::collections::BTreeMap;
+
+/// Checkpointed high watermarks, by partition and broker id.
+type Checkpoints = BTreeMap<(TopicPartition, i32), Offset>;
+
+/// The checkpoints that were rewritten after the last change that a recorder can observe.
+#[derive(Clone, Default, Debug)]
+pub(super) struct LateCheckpoints {
+    current: Checkpoints,
+    /// For each rewritten checkpoint, its value before the last write.
+    previous: Checkpoints,
+}
+
+impl LateCheckpoints {
+    /// Starts to watch for checkpoints that are rewritten.
+    pub fn since_now(world: &World) -> LateCheckpoints {
+        LateCheckpoints { current: read(world), previous: Checkpoints::new() }
+    }
+
+    /// Reads the checkpoints again.
+    pub fn update(&mut self, world: &World) {
+        let before = std::mem::replace(&mut self.current, read(world));
+        let current = &self.current;
+        self.previous
+            .extend(before.into_iter().filter(|(replica, offset)| current.get(replica) != Some(offset)));
+    }
+
+    /// Describes the race if it explains the recorded value of a fact that differs.
+    pub fn explain(&self, player: &Player<'_>, about: &About, recorded: &str) -> Option<String> {
+        let About::HighWatermark(of, broker) = *about else { return None };
+        let config =
+            BrokerConfig::new(&player.recording.era, BrokerId(broker), &player.recording.settings).ok()?;
+        let may_be_late = config.replica_fetch_wait_max + config.high_watermark_checkpoint_interval >= QUIET;
+        let is_follower = Look(&player.world).leader(of).is_some_and(|leader| leader.0 != broker);
+        let is_previous =
+            self.previous.get(&(of, broker)).is_some_and(|offset| offset.to_string() == recorded);
+        (may_be_late && is_follower && is_previous).then(|| {
+            format!(
+                "looked at before follower broker-{broker} had checkpointed the last high watermark of {of}"
+            )
+        })
+    }
+}
+
+fn read(world: &World) -> Checkpoints {
+    let mut all = Checkpoints::new();
+    for (broker, node) in world.nodes.broker_nodes() {
+        let offsets = checkpointed_high_watermarks(&mut world.disk(node).to_look_at());
+        all.extend(offsets.into_iter().map(|(of, offset)| ((of, broker.0), offset)));
+    }
+    all
+}
