@@ -482,8 +482,9 @@ impl OperatorError {
     /// The name of error 73, which only tools receive, and for which [`KafkaError`] has no variant.
     pub const TOPIC_DELETION_DISABLED: &'static str = "TOPIC_DELETION_DISABLED";
 
-    /// The refusal of DeleteTopics with `delete.topic.enable=false`. Its code and message are those that Kafka sends before version 3
-    /// of the request; [`OperatorError::name`] gives the name that tools get from version 3 on, and so from every KRaft controller.
+    /// The refusal of DeleteTopics with `delete.topic.enable=false`. Its code and message are those that Kafka sends
+    /// before version 3 of the request; [`OperatorError::name`] gives the name that tools get from version 3 on, and so
+    /// from every KRaft controller.
     pub(crate) fn topic_deletion_disabled() -> OperatorError {
         OperatorError::new(KafkaError::InvalidRequest, "Topic deletion is disabled.")
     }

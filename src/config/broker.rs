@@ -1,7 +1,7 @@
 //! A broker's settings (`KafkaConfig`), as far as anything here depends on them.
 //!
-//! From 4.0 on the settings of ZooKeeper and those for retries of a controlled shutdown are gone. They read as zero there, and no
-//! release without ZooKeeper looks at them.
+//! From 4.0 on the settings of ZooKeeper and those for retries of a controlled shutdown are gone. They read as zero
+//! there, and no release without ZooKeeper looks at them.
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind, QuorumTimeouts, TopicConfig, TransactionConfig};
@@ -189,7 +189,8 @@ settings! {
     }
 }
 
-/// The group coordinator reads this setting, but it changes no run: the consumers here commit no metadata with their offsets.
+/// The group coordinator reads this setting, but it changes no run: the consumers here commit no metadata with their
+/// offsets.
 const OFFSET_METADATA: &str = "offset.metadata.max.bytes";
 
 /// The settings of a broker that have an effect.

@@ -1,4 +1,5 @@
-//! Settings that Kafka accepts although no `ConfigDef` lists them: overrides for one listener, and what Kafka passes on to plugins.
+//! Settings that Kafka accepts although no `ConfigDef` lists them: overrides for one listener, and what Kafka passes on
+//! to plugins.
 //!
 //! None of them has an effect in the simulation, and their values are not checked.
 

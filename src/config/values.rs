@@ -44,7 +44,8 @@ macro_rules! settings {
 }
 pub(super) use settings;
 
-/// A checked value of a boolean setting, read as `ConfigDef.parseType` reads it: in any case, without surrounding spaces.
+/// A checked value of a boolean setting, read as `ConfigDef.parseType` reads it: in any case, without surrounding
+/// spaces.
 pub(crate) fn parse_boolean(text: &str) -> bool {
     text.trim().eq_ignore_ascii_case("true")
 }

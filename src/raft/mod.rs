@@ -80,8 +80,8 @@ impl Voter {
     }
 }
 
-/// The settings of a quorum, `controller.quorum.*`. The defaults are the same in all releases; the settings of a node override them
-/// ([`crate::config::QuorumTimeouts`]).
+/// The settings of a quorum, `controller.quorum.*`. The defaults are the same in all releases; the settings of a node
+/// override them ([`crate::config::QuorumTimeouts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumConfig {
     /// `voters`; with `kraft.version` 1 `bootstrap.servers`, who are asked where the leader is: then the metadata log says who votes.

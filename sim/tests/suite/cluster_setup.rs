@@ -1,4 +1,5 @@
-//! A cluster is set up as its file says, as Kafka would. Where Trial chooses for the user, or ignores a part of the file, a note says so.
+//! A cluster is set up as its file says, as Kafka would. Where Trial chooses for the user, or ignores a part of the
+//! file, a note says so.
 
 use trial::scenario::parse::parse;
 use trial::scenario::problem::Problem;
@@ -48,7 +49,8 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
     (
         "the controller of a combined node reads the dynamic settings of that node",
         &["3.9"],
-        r#""controller": "kraft", "controllers": "combined", "brokers": 5, "topics": { "t": { "assignment": [[3, 4]] } }"#,
+        r#""controller": "kraft", "controllers": "combined", "brokers": 5,
+           "topics": { "t": { "assignment": [[3, 4]] } }"#,
         r#"{ "set_broker": { "broker": "broker-0", "settings": { "unclean.leader.election.enable": true } } },
            { "kill": "broker-4" }, { "run_until": { "fenced": "broker-4" } }, { "kill": "broker-3" },
            { "run_until": { "fenced": "broker-3" } }, { "restart": "broker-4" },
@@ -93,7 +95,8 @@ const AS_IN_KAFKA: &[(&str, &[&str], &str, &str)] = &[
     (
         "one replica of the transaction log is fewer than its default minimum",
         &["2.8"],
-        r#""brokers": 1, "settings": { "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1 },
+        r#""brokers": 1,
+           "settings": { "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1 },
            "clients": { "producer-1": { "transactional.id": "shop", "max.block.ms": 3000 } }"#,
         r#"{ "init": "producer-1" }, { "run_for": "4s" },
            { "expect": { "told": { "by": "producer-1", "call": "init", "error": "TimeoutException" } } }"#,
@@ -204,7 +207,8 @@ fn what_trial_chooses_or_ignores_has_a_note() {
         (&["4.1"], r#""brokers": 2, "settings": { "min.insync.replicas": 2 }"#, &[]),
         (
             &["3.9"],
-            r#""brokers": 1, "settings": { "listener.name.internal.plain.sasl.jaas.config": "x", "super.users": "User:a" }"#,
+            r#""brokers": 1,
+               "settings": { "listener.name.internal.plain.sasl.jaas.config": "x", "super.users": "User:a" }"#,
             &["sasl.jaas.config has no effect here", "super.users has no effect here"],
         ),
     ];

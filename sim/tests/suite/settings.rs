@@ -1,8 +1,8 @@
-//! The sweep of settings: under both control planes, every setting that `trial help settings` lists changes a run, or Trial says that
-//! it has no effect.
+//! The sweep of settings: under both control planes, every setting that `trial help settings` lists changes a run, or
+//! Trial says that it has no effect.
 //!
-//! `settings/rows.tsv` has a row for each broker, producer and consumer setting, and names one of the small scenarios of
-//! `settings/scenarios.json`. Topic settings are checked against the broker settings that are their defaults.
+//! `settings/rows.tsv` has a row for each broker, producer and consumer setting, and names one of the small scenarios
+//! of `settings/scenarios.json`. Topic settings are checked against the broker settings that are their defaults.
 
 use kafka::config::TopicConfig;
 use kafka::config::{ConfigKind, Definition, Reconfiguration, default_of, has_an_effect, reconfiguration};
@@ -164,7 +164,8 @@ fn log_configs(cluster: &Value, steps: &[Value], controller: &str, release: &str
     replicas.map(|replica| replica.expect("each broker has a replica").log.config().clone()).collect()
 }
 
-/// The row of a broker setting shows that the logs depend on it. Every other way to give the setting must reach the same logs.
+/// The row of a broker setting shows that the logs depend on it. Every other way to give the setting must reach the
+/// same logs.
 #[test]
 fn a_topic_setting_reaches_the_logs_however_it_is_given() {
     let (mut of_brokers, mut of_topic) = (json!({}), json!({}));

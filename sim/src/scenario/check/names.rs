@@ -152,7 +152,8 @@ impl Names {
         Ok(names)
     }
 
-    /// A topic with the brokers' defaults for the number of partitions and the replication factor, where it gives none itself.
+    /// A topic with the brokers' defaults for the number of partitions and the replication factor, where it gives none
+    /// itself.
     pub(crate) fn with_defaults(&self, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if spec.assignment.is_none() {

@@ -1,4 +1,5 @@
-//! Notes for the author of a scenario: what the file says that has no effect, and what Trial has chosen where the file is silent.
+//! Notes for the author of a scenario: what the file says that has no effect, and what Trial has chosen where the file
+//! is silent.
 //!
 //! None of this is an error. Notes are computed on demand, so that random plans do not pay for them.
 
@@ -34,8 +35,8 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
 
 impl Ready {
-    /// What the author should know before trusting a result: one sentence for each part of the file that has no effect, and for
-    /// each choice that Trial has made in the author's place.
+    /// What the author should know before trusting a result: one sentence for each part of the file that has no effect,
+    /// and for each choice that Trial has made in the author's place.
     pub fn notes(&self) -> Vec<String> {
         let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
         let mut notes = self.unused_settings();
@@ -81,7 +82,8 @@ impl Ready {
         others.into_iter().chain(of_plugins).collect()
     }
 
-    /// The size of the buffer in which groups are loaded decides something only where that buffer cannot grow (rule `load-buffer`).
+    /// The size of the buffer in which groups are loaded decides something only where that buffer cannot grow (rule
+    /// `load-buffer`).
     fn unused_load_buffer(&self, eras: &[Era]) -> Option<String> {
         const BUFFER: &str = "offsets.load.buffer.size";
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
@@ -151,8 +153,8 @@ impl Ready {
         notes
     }
 
-    /// With eligible leader replicas the first controller writes its `min.insync.replicas` as the dynamic default of the cluster,
-    /// which takes precedence over the static value of each broker (KIP-966).
+    /// With eligible leader replicas the first controller writes its `min.insync.replicas` as the dynamic default of
+    /// the cluster, which takes precedence over the static value of each broker (KIP-966).
     fn overridden_min_isr(&self, era: &Era) -> Option<String> {
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
         let first = match scenario.cluster.controllers {

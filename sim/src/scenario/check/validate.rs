@@ -165,8 +165,8 @@ pub fn validate_with(
     Ok(Ready { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
-/// Counts the partitions of topics again, and checks the file again, if settings from the command line have changed the defaults of
-/// new topics.
+/// Counts the partitions of topics again, and checks the file again, if settings from the command line have changed the
+/// defaults of new topics.
 fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     let counted = Names::of(changed)?;
     if counted.topic_defaults == names.topic_defaults {

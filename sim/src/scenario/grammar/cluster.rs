@@ -32,8 +32,8 @@ pub struct Cluster {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controller_at: Option<String>,
     /// The controllers of a quorum: a number (`3`: `controller-101` to `controller-103`), a list of names, or `combined`: each
-    /// broker is a controller, too, in the same process. Three if left out. A number skips the ids of brokers. Without a
-    /// quorum they do not exist.
+    /// broker is a controller, too, in the same process. Three if left out. A number skips the ids of brokers. Without
+    /// a quorum they do not exist.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controllers: Option<Controllers>,
     /// With `kraft.version` 1 the controllers that vote from the beginning; the others only read until they are added. All if left
@@ -97,8 +97,8 @@ const COMBINED: &str = "combined";
 const FIRST_CONTROLLER: u64 = 101;
 
 impl Cluster {
-    /// The names of the controllers that are separate nodes. Controllers that are only counted get the first ids from 101 on that no
-    /// broker has.
+    /// The names of the controllers that are separate nodes. Controllers that are only counted get the first ids from
+    /// 101 on that no broker has.
     pub(crate) fn controller_names(&self) -> Vec<String> {
         let controllers = self.controllers.clone().unwrap_or_default();
         let count = controllers.apart().len();

@@ -1,9 +1,9 @@
-//! The topics in which brokers keep groups and transactions. They exist when the story begins, as in a cluster that has had groups
-//! and transactions before, and are created with the settings of the first broker.
+//! The topics in which brokers keep groups and transactions. They exist when the story begins, as in a cluster that has
+//! had groups and transactions before, and are created with the settings of the first broker.
 //!
-//! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not exist (rule
-//! `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to the number of brokers, so
-//! that a small cluster works without further settings. A note tells the user of both.
+//! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
+//! exist (rule `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to
+//! the number of brokers, so that a small cluster works without further settings. A note tells the user of both.
 
 use super::boot::create_topic;
 use super::{Runner, Stop};
