@@ -61,13 +61,13 @@ impl Recorded {
         if !self.found_in(result).is_empty() {
             return false;
         }
-        let failed = match &self.properties[..] {
-            [] => "failed".to_owned(),
-            properties => format!("failed by {}", properties.join(", ")),
+        let failure = match &self.properties[..] {
+            [] => "any failure".to_owned(),
+            properties => properties.join(" or "),
         };
         let (version, seed) = (env!("CARGO_PKG_VERSION"), result.seed);
         let text = format!(
-            "This plan no longer fails as recorded: it {failed}, and with trial {version} and seed {seed} it does not."
+            "This plan no longer fails as recorded: with trial {version} and seed {seed} it does not show {failure}."
         );
         out.line("");
         wrapped(&text, PAGE).iter().for_each(|line| out.line(line));

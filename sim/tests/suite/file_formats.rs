@@ -254,8 +254,5 @@ fn replay_says_when_a_recorded_failure_is_gone() {
     let (code, said, _) = trial_in(folder.path(), &line);
     assert!(code == 0 && !said.contains("no longer"), "{said}");
     let (code, said, _) = trial_in(folder.path(), &[&line[..], &["fails=log-matching"]].concat());
-    assert!(
-        code == 1 && said.contains("it failed by log-matching") && said.contains("No seed from 1 to 100"),
-        "{said}"
-    );
+    assert!(code == 1 && said.contains("log-matching.") && said.contains("No seed from 1 to 100"), "{said}");
 }
