@@ -23,7 +23,7 @@
 //! | partitions that move         | `reassignment`        |
 //! | requests of admin clients    | `admin_requests`      |
 //!
-//! Left out: dynamic broker settings, topic ids, features, delegation tokens. What admin clients may ask for instead of writing a
+//! Left out: dynamic broker settings, features, delegation tokens. What admin clients may ask for instead of writing a
 //! znode is done by znode here. `ZkClient`, up to 1.0, reads children and sets the
 //! watch again when it fires; here the event does so when its turn comes, as from 1.1 on. Events of answers that change
 //! nothing are not queued.
