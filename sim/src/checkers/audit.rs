@@ -480,7 +480,7 @@ fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, cop
         return Fate::NotPromised;
     };
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
-    if ghost.deletion == Deletion::Begun && leader.is_none() {
+    if ghost.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node)) {
         return Fate::TopicDeleted;
     }
     // Its bytes may be on disk all the same. What a crash has brought back is there again.

@@ -6,7 +6,7 @@
 //! 3. Clients are not told topic ids with their records. A response belongs to the deleted topic if a log of that topic explains it
 //!    and the log of the new topic does not. Only the properties that compare a response with no log are checked for it.
 
-use super::history::{History, holding};
+use super::history::{Ghost, History, holding};
 use super::ledger::{Ledger, Outcome, Send};
 use super::no_silent_gap::is_committed;
 use super::{Checks, Context, Finding, Observed, committed_read, fenced_producer, read_below_high_watermark};
@@ -124,16 +124,16 @@ fn is_of_deleted_topic(
         Delivery::Polled { batches, .. } => batches.iter().any(|batch: &RecordBatch| {
             deleted.holds(batch.header.base_offset, batch.header.crc) && !is_committed(batch, ghost)
         }),
-        Delivery::EndOffset { offset, .. } => only_deleted_reaches(*offset) || is_still_led(partition, nodes),
-        Delivery::PositionReset { .. } | Delivery::OffsetOutOfRange { .. } => is_still_led(partition, nodes),
+        Delivery::EndOffset { offset, .. } => only_deleted_reaches(*offset) || is_still_led(ghost, nodes),
+        Delivery::PositionReset { .. } | Delivery::OffsetOutOfRange { .. } => is_still_led(ghost, nodes),
         _ => false,
     }
 }
 
 /// Whether a broker still leads a deleted partition with this name.
-fn is_still_led(partition: TopicPartition, nodes: &Nodes) -> bool {
-    nodes.brokers().any(|(_, broker)| {
-        broker.replica(partition).is_some_and(|view| view.role == Role::Leader)
-            && nodes.replica(broker, partition).is_none()
+fn is_still_led(ghost: &Ghost, nodes: &Nodes) -> bool {
+    nodes.brokers().any(|(node, broker)| {
+        broker.replica(ghost.partition).is_some_and(|view| view.role == Role::Leader)
+            && ghost.replica(node).is_none()
     })
 }

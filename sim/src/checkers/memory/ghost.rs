@@ -624,6 +624,10 @@ impl Ghost {
         }
         if let Some(index) = self.replicas.iter().position(|seen| seen.node == node) {
             let seen = self.replicas.remove(index);
+            if self.deletion == Deletion::Begun {
+                // A new controller can create the replica again, empty and in the ISR, before it resumes the deletion.
+                self.deleted = self.deleted.max(self.committed_end()).max(seen.end);
+            }
             let out = self.out.iter().find(|(broker, _)| *broker == seen.broker).map(|(_, epoch)| *epoch);
             if self.deletion == Deletion::NotOrdered && is_untimely(seen.leader_epoch, out) {
                 self.untimely = Some(Untimely { node, epoch: seen.leader_epoch });

@@ -273,15 +273,35 @@ impl History {
         }
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
         let ghost = self.ghost_mut(partition);
-        if !nodes.has_zookeeper() {
-            // In KRaft mode the deletion of a topic removes replicas only after the topic is gone.
-            ghost.deletion = Deletion::NotOrdered;
-        } else if is_being_deleted && ghost.state.is_some() {
-            // The partition may have been created after the operator's request.
-            ghost.deletion = ghost.deletion.max(Deletion::Ordered);
+        if ghost.deletion != Deletion::Begun {
+            // The operator's request may have been refused, or be older than the partition. In KRaft mode replicas are removed only
+            // after the topic is gone.
+            let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
+            ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }
         ghost.note_who_is_out(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
         ghost.forget(node, at);
+    }
+
+    /// Whether a replica was left behind by a deleted topic with the same name: its log has another topic id, or its broker has not
+    /// been assigned to the new partition. With ZooKeeper a reassignment can leave a replica that the deletion does not remove.
+    #[inline]
+    fn is_stray(
+        &self,
+        node: NodeId,
+        broker: BrokerId,
+        partition: TopicPartition,
+        view: &ReplicaView<'_>,
+        nodes: &Nodes,
+    ) -> bool {
+        if !self.get(partition).is_some_and(|ghost| ghost.is_made_anew && ghost.replica(node).is_none()) {
+            return false;
+        }
+        let agreed = nodes.control_plane();
+        match view.log.topic_id() {
+            Some(id) => Some(id) != agreed.topic_id(partition.topic),
+            None => !agreed.assigned(partition).contains(&broker),
+        }
     }
 
     fn look_at<'nodes>(
@@ -293,7 +313,8 @@ impl History {
         at: Time,
     ) -> Option<(Change, ReplicaView<'nodes>, &mut Ghost)> {
         let slot = nodes.slot(node);
-        let Some(view) = nodes.replica(broker, partition) else {
+        let view = nodes.replica(broker, partition);
+        let Some(view) = view.filter(|view| !self.is_stray(node, broker.id(), partition, view, nodes)) else {
             self.on_no_replica(node, partition, broker, nodes, at);
             return None;
         };
