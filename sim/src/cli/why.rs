@@ -6,18 +6,19 @@ use super::jobs::Processors;
 use super::out::Out;
 use super::shrink::subject;
 use crate::scenario::problem::Problem;
-use crate::shrink::diagnose;
+use crate::shrink::{Diagnosis, diagnosis};
 use crate::why::case::Case;
 use crate::why::chances::chances;
 use crate::why::otherwise::{needed, rules, steps};
-use crate::why::report::{Why, data, text};
+use crate::why::report::{Why, supported_data, supported_text};
 use crate::why::slice::slice;
 
 /// Runs `trial why`.
 pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
     let (case, failure, _) = subject(&arguments.failing, out)?;
-    let diagnosed = diagnose(&case, failure.as_ref());
-    let (failure, reason, events) = diagnosed.map_err(|problem| problem.help(arguments.failing.place()))?;
+    let diagnosed = diagnosis(&case, failure.as_ref());
+    let Diagnosis { failure, reason, support, events } =
+        diagnosed.map_err(|problem| problem.help(arguments.failing.place()))?;
     let budget = Case::budget(events);
     let steps = steps(&case, &failure, budget, &Processors);
     let slice = slice(&case, &failure, &needed(&steps))?;
@@ -28,8 +29,8 @@ pub fn why(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let why = Why { case, failure, reason, slice, rules, steps, chances };
     match arguments.format {
-        Format::Text => out.text(&text(&why)),
-        Format::Json => out.line(&data(&why).to_string()),
+        Format::Text => out.text(&supported_text(&why, support.as_ref())),
+        Format::Json => out.line(&supported_data(&why, support.as_ref()).to_string()),
     }
     Ok(Outcome::AsExpected)
 }

@@ -8,6 +8,7 @@ use crate::checkers::transactions::Count;
 use crate::trace::layout::{PAGE, table, wrapped};
 use crate::why::causes::Explained;
 use crate::why::cure::Cause;
+use crate::why::explain::NO_CAUSE;
 use crate::why::known::Known;
 use kafka::rules::Rules;
 use serde_json::{Value, json};
@@ -62,7 +63,9 @@ fn cause_json(cause: &Cause) -> Value {
             json!({ "rule": change.rule, "value": change.to, "source": change.source, "since": change.since.to_string() })
         }
         Cause::Release(release) => json!({ "release": release.to_string() }),
-        Cause::Known(name) => json!({ "known": name, "source": cause.source() }),
+        Cause::Known(name) => {
+            json!({ "known": name, "source": cause.source(), "see": Known::named(name).map(Known::link) })
+        }
     }
 }
 
@@ -172,15 +175,17 @@ fn causes(summary: &Summary) -> String {
     if rows.len() > 1 {
         text = format!("\n{}", table(&rows, &[]));
     }
-    text += &match summary.unattributed {
-        0 => "\n0 unattributed: the cause of every failure is known".to_owned(),
-        some => format!("\nunattributed, so that the cause is not known: {}", trials(some)),
-    };
-    text + &match summary.alone {
-        0 => "\n".to_owned(),
-        some => {
-            format!("\nseen from one seed alone, so that the cause may be another: {}\n", trials(some))
+    for cause in summary.causes.keys() {
+        if let Cause::Known(name) = cause {
+            text += &format!("{name} is explained in {}\n", Known::named(name).expect("it is listed").link());
         }
+    }
+    text + &match summary.unattributed {
+        0 => "\n0 unattributed: the cause of every failure is known\n".to_owned(),
+        some => format!(
+            "\nunattributed: {}; {NO_CAUSE}\n`trial shrink` may make a rare failure frequent enough to find its cause\n",
+            trials(some)
+        ),
     }
 }
 

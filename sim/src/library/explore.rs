@@ -209,9 +209,10 @@ impl ExploreCheck {
             format!("trial {} of {profile} in {era} fails by {}", summary.trials, fails_by.join(", "));
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
-            Some(_) => "no later release mends it, and no known flaw explains it".to_owned(),
+            Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
             None if self.known_flaws_fail => "it was not asked why".to_owned(),
-            None => "a later release mends it".to_owned(),
+            None => "this run holds with the rules of the newest release; `trial why` looks for the cause"
+                .to_owned(),
         };
         if let Some(first) = failure.violations.first() {
             first.report.iter().for_each(|line| heading += &format!("\n  {line}"));

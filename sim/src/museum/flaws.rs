@@ -99,6 +99,7 @@ pub const FLAWS: &[Flaw] = &[
     ),
     flaw!("isr/forgotten-members", Never("leaving-members")),
     flaw!("isr/old-list-of-brokers", Never("live-brokers")),
+    flaw!("isr/stopped-follower", Never("stopped-follower")),
     flaw!("election/last-replica-standing", Never("page-cache")),
     flaw!("failover/zombie-controller", Rule("controller-session", "drops-events")),
     flaw!("failover/zombie-controller-in-session", Rule("controller-writes", "fenced-by-epoch")),

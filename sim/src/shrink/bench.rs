@@ -113,6 +113,10 @@ impl<'a, C: Crew> Bench<'a, C> {
             let first = before.iter().position(|change| change.since == mender.since);
             before.truncate(first.unwrap_or(0));
         }
+        // A rule with which the plan holds already was rejected as its cause: it must not reject every candidate.
+        before.retain(|change| {
+            case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
+        });
         let mut plan = case.plan.clone();
         // Rules of the asker become the plan's own.
         for (rule, value) in &case.rules {

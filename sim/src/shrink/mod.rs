@@ -30,6 +30,7 @@ pub use crate::why::crew::{Alone, Crew};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::RunResult;
+use crate::why::Support;
 use crate::why::case::Case;
 use crate::why::cure::Reason;
 use crate::why::failure::{Failure, NEVER_ENDS};
@@ -96,7 +97,12 @@ impl Shrunk {
                 case.release,
                 scenario.steps.len()
             ),
-            reason.to_string(),
+            match (failure, reason) {
+                (Failure::Loses(loss), Reason::Unattributed(_)) => {
+                    format!("{} allows this loss", loss.name())
+                }
+                _ => reason.to_string(),
+            },
         ]
     }
 }
@@ -111,6 +117,21 @@ pub const FEW_SEEDS: u64 = 20;
 /// # Errors
 /// If it does not fail, or not so.
 pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason, u64), Problem> {
+    diagnosis(case, asked).map(|Diagnosis { failure, reason, events, .. }| (failure, reason, events))
+}
+
+/// How a case fails, and why.
+pub(crate) struct Diagnosis {
+    pub failure: Failure,
+    pub reason: Reason,
+    /// The test that the cause has passed, if one was found.
+    pub support: Option<Support>,
+    /// The events of the failing run.
+    pub events: u64,
+}
+
+/// The same as [`diagnose`], with the support for the cause.
+pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosis, Problem> {
     let gone = case.first(false)?;
     let all = Failure::all(&gone.result);
     let failure = match asked {
@@ -133,9 +154,12 @@ pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason
     };
     let budget = Case::budget(gone.result.events);
     let last_copy = failure.last_copy(&gone.result);
-    let cure = Search::new(case, &[failure.name()], &names, budget).cure();
+    let fails_by = [failure.name()];
+    let search = Search::new(case, &fails_by, &names, budget);
+    let cure = search.cure();
+    let support = cure.as_ref().and_then(|cure| search.support(cure));
     let reason = cure.map_or(Reason::Unattributed(last_copy), Reason::MendedBy);
-    Ok((failure, reason, gone.result.events))
+    Ok(Diagnosis { failure, reason, support, events: gone.result.events })
 }
 
 /// What a run fails by.
@@ -153,6 +177,10 @@ pub fn shrink<C: Crew>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
     let mut bench = Bench::new(case, failure, reason, events, crew, most_tries, go_on)?;
     reduce::all(&mut bench);
+    // A failure that was too rare to be attributed often recurs reliably in the smaller plan.
+    if bench.reason.cure().is_none() && !bench.stopped {
+        bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
+    }
     bench.say("every era, and other seeds");
     Ok(tell::tell(bench))
 }

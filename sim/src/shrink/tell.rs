@@ -24,12 +24,11 @@ use crate::scenario::validate::{Ready, validate};
 use crate::scenario::words::Table;
 use crate::scenario::write::write;
 use crate::why::case::Case;
-use crate::why::change::Change;
 use crate::why::cure::Reason;
+use crate::why::explain::sentences;
 use crate::why::failure::Failure;
 use crate::why::slice::{Part, Slice, slice};
 use kafka::era::{Era, Release};
-use kafka::rules::Rules;
 
 /// Tells it.
 pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
@@ -147,43 +146,19 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
         }
         Failure::Loses(loss) => format!("In {here} records are lost, as {} allows", loss.name()),
     };
-    scenario.about = Vec::new();
+    scenario.about = sentences(failure, reason, &here);
     scenario.read = Vec::new();
     let changes = reason.changes();
     for change in changes {
-        let (question, before, after) = (asks(change), change.value_before(), change.value());
-        scenario.about.push(format!("Rule {}: {question}.", change.rule));
-        scenario.about.push(format!("In {here}: {} ({}).", answer(before.about), before.name));
-        let Change { source, since, .. } = change;
-        scenario.about.push(format!(
-            "What mends it, since {since} ({source}): {} ({}).",
-            answer(after.about),
-            after.name
-        ));
-        scenario.read.extend(after.source.split(", ").filter(|source| is_number(source)).map(str::to_owned));
+        scenario.read.extend(change.source.split(", ").filter(|source| is_number(source)).map(str::to_owned));
         scenario.read.push(change.rule.to_owned());
     }
-    scenario.lesson =
-        changes.first().map(|change| format!("{}: {}.", asks(change), answer(change.value().about)));
-    match reason {
-        Reason::MendedBy(cure) => {
-            for known in &cure.known {
-                scenario.about.push(known.about.to_owned());
-                let nobody = known.end.nobody().replacen('n', "N", 1);
-                scenario.about.push(format!("{nobody} mends that ({}).", known.source));
-                scenario.read.push(known.source.to_owned());
-            }
-            if let (Some(mended), true) = (cure.release, cure.rules.is_empty()) {
-                let text =
-                    format!("It is not a rule that fixes it, but something else that {mended} changed.");
-                scenario.about.push(text);
-            }
-        }
-        Reason::Unattributed(why) => {
-            let why = why.as_ref().map_or(String::new(), |why| format!(" The last copy went by {why}."));
-            scenario.about.push(format!("No rule of a later release mends it.{why}"));
-        }
-    }
+    let known = reason.cure().into_iter().flat_map(|cure| &cure.known);
+    scenario.read.extend(known.map(|known| known.source.to_owned()));
+    scenario.lesson = changes.first().map(|change| {
+        let question = change.question().trim_end_matches('.');
+        format!("{question}. Since {}: {}.", change.since, answer(change.value().about))
+    });
     let mut read: Vec<String> = Vec::new();
     for one in std::mem::take(&mut scenario.read) {
         if !read.contains(&one) {
@@ -191,13 +166,6 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
         }
     }
     scenario.read = read;
-}
-
-/// What a rule decides, without its full stop.
-fn asks(change: &Change) -> String {
-    let rules = Rules::list();
-    let info = rules.iter().find(|info| info.name == change.rule).expect("the rule exists");
-    info.about.trim().trim_end_matches('.').to_owned()
 }
 
 /// What a rule's value says, to go on with after a colon: `Nothing.` as `nothing`, but `LeaderAndIsr ...` as it is.

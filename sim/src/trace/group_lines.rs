@@ -70,8 +70,10 @@ pub(super) fn member_on(node: NodeId, nodes: &Nodes) -> Option<&Member> {
 /// What the thread of an application does at this moment, as `jstack` would say; `spins`: it computes without end.
 pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     let name = nodes.name(node);
-    let doing = member_on(node, nodes).map(|member| member.application.doing);
-    let does = match doing {
+    let member = member_on(node, nodes);
+    let has_ended = member.is_some_and(|member| member.application.has_ended());
+    let does = match member.map(|member| member.application.doing) {
+        _ if has_ended => "its application has ended, and polls no more".to_owned(),
         Some(Doing::Polls { .. }) if spins => {
             "RUNNABLE in KafkaConsumer.poll: it computes, and nothing comes of it".to_owned()
         }
@@ -141,8 +143,10 @@ pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (
         RebalanceEvent::ReadsOn(had) => {
             format!("takes itself for a member, and READS ON what it had: {}", partitions(had))
         }
-        RebalanceEvent::Threw(what) => format!("`poll` THROWS {what}"),
-        RebalanceEvent::Refused(error) => format!("`poll` THROWS {}", error.name(era)),
+        RebalanceEvent::Threw(what) => format!("`poll` THROWS {what}, which ends its application"),
+        RebalanceEvent::Refused(error) => {
+            format!("`poll` THROWS {}, which ends its application", error.name(era))
+        }
     };
     (Zoom::Story, text)
 }

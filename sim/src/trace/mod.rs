@@ -29,6 +29,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod transaction_lines;
+mod unowned;
 mod waits;
 
 use kafka::time::Micros;

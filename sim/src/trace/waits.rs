@@ -4,6 +4,7 @@
 //! is off, a process that stands still, a link that is cut, a message that is held, a partition that nobody may lead, a session
 //! that has not ended. A wait without such a reason is one that ends by itself.
 
+use super::unowned::unowned;
 use crate::checkers::excuse::known_brokers;
 use crate::net::Network;
 use crate::world::facts::Wait;
@@ -29,6 +30,8 @@ const PERIOD: Micros = Micros(1_000_000);
 pub(super) struct Waits {
     due: Time,
     since: BTreeMap<(NodeId, Awaited), Since>,
+    /// The same for members whose group leaves partitions of a topic without an owner.
+    unowned: BTreeMap<(NodeId, Topic), Since>,
 }
 
 #[derive(Clone, Debug)]
@@ -74,6 +77,15 @@ impl Waits {
                 }
                 self.since.insert(key, since);
             }
+        }
+        let before = std::mem::take(&mut self.unowned);
+        for (client, topic, wait) in unowned(nodes) {
+            let mut since = before.get(&(client, topic)).cloned().unwrap_or(Since { began: now, told: None });
+            if now.since(since.began) >= LONG && since.told.as_ref() != Some(&wait.why) {
+                since.told = Some(wait.why.clone());
+                long.push((client, wait));
+            }
+            self.unowned.insert((client, topic), since);
         }
         long
     }

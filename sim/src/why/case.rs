@@ -92,8 +92,23 @@ impl Case {
 
     /// Runs the case from its beginning on a budget, while somebody looks on, who may end it. `None` if it cannot be.
     pub fn watched(&self, budget: Budget, onlooker: Onlooker<'_>) -> Option<Gone> {
+        self.go(Going { budget, ..Going::default() }, onlooker)
+    }
+
+    /// The same with more options, such as a fork of this case to begin at.
+    pub(super) fn go(&self, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
-        let going = Going { budget, forgiving: true, onlooker: Some(onlooker), ..Going::default() };
+        let Going { record, count_notes, budget, from, reseed, keep, .. } = going;
+        let going = Going {
+            record,
+            count_notes,
+            budget,
+            forgiving: true,
+            from,
+            reseed,
+            keep,
+            onlooker: Some(onlooker),
+        };
         Some(go(&ready, era_of(&ready), self.seed, going))
     }
 

@@ -1,15 +1,16 @@
-//! The causes of a failing trial: for every way in which it fails, what mends it ([`super::search`]), or nothing, and then it
-//! is *unattributed*.
+//! The causes of a failing trial: for every property that it violates, the cause that [`super::search`] finds, or none. Then
+//! the failure is *unattributed*.
 //!
-//! The strongest failure first. What mends it is kept, and if others of the trial's failures are still there, they are
-//! attributed next, and so on.
+//! The strongest failure comes first. Other violations that its fix prevents count as its consequences if they are in the same
+//! partition; otherwise they get a search of their own. Violations that remain with the fix are attributed next, and so on.
 //!
 //! A pure function of the trial: nothing is remembered from one to the next, so the answer depends on nothing else.
 
 use super::case::Case;
-use super::cure::Cause;
+use super::cure::{Cause, Cure};
 use super::failure::BUDGET;
 use super::failure::strongest_first;
+use super::scope::Scope;
 use super::search::{Judge, Search};
 use std::fmt;
 
@@ -23,7 +24,7 @@ pub struct Explained {
     pub fails_by: Vec<&'static str>,
     /// What makes it fail so; nothing if that is not known.
     pub causes: Vec<Cause>,
-    /// How many other seeds fail alike, all of which this mends, too.
+    /// In how many runs with other seeds or timings the failure recurred.
     pub alike: usize,
 }
 
@@ -60,27 +61,55 @@ impl fmt::Display for Attribution {
 
 /// The causes of a trial that fails by `fails_by`.
 pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attribution {
-    let mut left = strongest_first(fails_by);
     let mut all = Attribution::default();
-    let mut base = case.clone();
-    for _ in 0..ROUNDS {
+    let mut pending = vec![(case.clone(), strongest_first(fails_by))];
+    let mut searches = 0;
+    while let Some((base, left)) = pending.pop() {
         if left.is_empty() {
-            return all;
+            continue;
         }
+        searches += 1;
         let search = Search::new(&base, &left, judge, BUDGET);
-        let Some(cure) = search.cure() else { break };
-        let mended = cure.given_to(&base).expect("it was tried");
-        let names = search.fails_by(&mended).expect("it was tried");
-        let (still, mut gone): (Vec<_>, Vec<_>) = left.iter().copied().partition(|name| names.contains(name));
-        if gone.is_empty() {
-            // It is broken again much later, by something else.
-            gone.push(left[0]);
+        let Some(cure) = (searches <= ROUNDS).then(|| search.cure()).flatten() else {
+            all.0.push(Explained { fails_by: left.clone(), causes: Vec::new(), alike: search.alike() });
+            continue;
+        };
+        let fixed = cure.given_to(&base).expect("the fix was tested");
+        let names = search.fails_by(&fixed).expect("the fix was tested");
+        // The strongest failure is among these if something else causes it again much later.
+        let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
+        let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
+        let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);
+        let alike = search.support(&cure).map_or(0, |support| support.without_fix);
+        let fails_by = [left[0]].into_iter().chain(consequences).collect();
+        let explained = Explained { fails_by, causes: cure.causes(), alike };
+        match all.0.iter_mut().find(|earlier| earlier.causes == explained.causes) {
+            Some(earlier) => earlier.fails_by.extend(explained.fails_by),
+            None => all.0.push(explained),
         }
-        all.0.push(Explained { fails_by: gone, causes: cure.causes(), alike: search.alike() });
-        (left, base) = (still, mended);
-    }
-    if !left.is_empty() {
-        all.0.push(Explained { fails_by: left, causes: Vec::new(), alike: 0 });
+        pending.extend([(fixed, remaining), (base.clone(), unrelated)]);
     }
     all
+}
+
+/// Divides the failures that are gone with the fix of the `strongest` into its consequences and the others.
+fn consequences(
+    case: &Case,
+    strongest: &str,
+    cure: &Cure,
+    gone: Vec<&'static str>,
+) -> (Vec<&'static str>, Vec<&'static str>) {
+    let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();
+    let violations = run.map(|run| run.result.violations).unwrap_or_default();
+    let partitions = |name: &str| -> Vec<_> {
+        violations.iter().filter(|own| own.property == name).map(|own| own.partition).collect()
+    };
+    let affected = partitions(strongest);
+    let rules = cure.rules.iter().map(|change| change.subject());
+    let subjects: Vec<_> = rules.chain(cure.known.iter().map(|known| known.subject)).collect();
+    gone.into_iter().partition(|name| {
+        let can_follow =
+            subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));
+        can_follow && partitions(name).iter().any(|partition| affected.contains(partition))
+    })
 }

@@ -28,9 +28,19 @@ impl Change {
         (self.rule.to_owned(), self.to.to_owned())
     }
 
+    /// What its rule is about.
+    pub(super) fn subject(&self) -> Subject {
+        info(self.rule).subject
+    }
+
+    /// What its rule decides, in a sentence.
+    pub(crate) fn question(&self) -> &'static str {
+        info(self.rule).about.trim()
+    }
+
     /// Whether its rule is about transactions, or about what a producer sends.
     pub(super) fn is_about_writing(&self) -> bool {
-        matches!(info(self.rule).subject, Subject::Transactions | Subject::Producing)
+        matches!(self.subject(), Subject::Transactions | Subject::Producing)
     }
 
     /// What is known of the later value.

@@ -2,6 +2,7 @@
 
 use super::case::Case;
 use super::change::{Change, overrides};
+use super::explain::NO_CAUSE;
 use super::known::Known;
 use kafka::era::Release;
 use std::fmt;
@@ -113,7 +114,7 @@ impl fmt::Display for Cure {
             parts.push(format!("something that {release} changed beside the rules"));
         }
         parts.extend(
-            known.iter().map(|known| format!("the known flaw {} ({}) kept away", known.name, known.source)),
+            known.iter().map(|known| format!("the known flaw {} ({}) prevented", known.name, known.source)),
         );
         f.write_str(&parts.join(" together with "))?;
         match (release, rules.is_empty()) {
@@ -128,7 +129,7 @@ impl fmt::Display for Cure {
 pub enum Reason {
     /// This makes it hold.
     MendedBy(Cure),
-    /// Nothing later mends it, and no flaw is known by which it fails. What removed the last copy.
+    /// No cause was found. The text says what removed the last copy of the record, if the failure is about one.
     Unattributed(Option<Arc<str>>),
 }
 
@@ -163,15 +164,13 @@ impl fmt::Display for Reason {
         match self {
             Reason::MendedBy(cure) => {
                 match (&cure.known[..], cure.rules.is_empty() && cure.release.is_none()) {
-                    ([known], true) => {
-                        let nobody = known.end.nobody();
-                        write!(f, "{nobody} mends it; known flaw {} ({})", known.name, known.source)
-                    }
-                    _ => write!(f, "fixed by {cure}"),
+                    ([known], true) => write!(f, "known flaw {} ({})", known.name, known.source)?,
+                    _ => write!(f, "fixed by {cure}")?,
                 }
+                cure.known.iter().try_for_each(|known| write!(f, "; see {}", known.link()))
             }
-            Reason::Unattributed(Some(why)) => write!(f, "no later release mends it; {why}"),
-            Reason::Unattributed(None) => write!(f, "no later release mends it"),
+            Reason::Unattributed(Some(why)) => write!(f, "{NO_CAUSE}; the last copy was removed by {why}"),
+            Reason::Unattributed(None) => f.write_str(NO_CAUSE),
         }
     }
 }

@@ -1,20 +1,21 @@
-//! Flaws that no release mends, or none with ZooKeeper: each is known by a counterfactual of its own.
+//! Known flaws: failures of Kafka that no rule of a later release prevents, or none with ZooKeeper.
 //!
-//! A failure is attributed to a rule of a later release if that mends it ([`super::search`]). What was never mended
-//! before KRaft, or cannot be, has an entry here instead: the same case, with one thing about it otherwise, in which the
-//! flaw cannot show: a step of its plan, or a rule decided as no release decides it. The thing must be as small as possible,
-//! for whatever else it keeps away is hidden with the flaw; each entry says what that is.
+//! Each entry has a counterfactual: the same case with one change that prevents the flaw. That is a value of a rule that no
+//! release has, or a change of the plan. The change must be as small as possible, since it may prevent other failures too. A
+//! change of the plan therefore comes with `Evidence` that the failing run must contain. [`super::search`] tests both.
 //!
-//! **To add one**: an entry at the end of [`KNOWN`], so that what has a cause keeps it, and the function that changes a case;
-//! `None` if there is nothing in it to change.
+//! **To add one**: an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is nothing to change),
+//! and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
 
 use super::case::Case;
 use super::change::{has_quorum, rules_of};
+use super::evidence::Evidence;
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{DiskStep, Fault, Step, When};
 use crate::scenario::words::{Role, Setting, Table};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::{Era, Release};
+use kafka::rules::Subject;
 use std::fmt;
 
 /// A flaw that no release of the ladder mends.
@@ -28,6 +29,10 @@ pub struct Known {
     pub about: &'static str,
     /// Where it ends.
     pub end: End,
+    /// The part of Kafka that has the flaw.
+    pub(super) subject: Subject,
+    /// What a failing run must contain.
+    pub(super) evidence: Evidence,
     /// The same case without what the flaw needs.
     without: fn(&Case) -> Option<Case>,
 }
@@ -68,41 +73,54 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "page-cache",
         source: "KIP-966",
-        about: "A record is acknowledged when it is in the page caches of the ISR. A replica that loses its page cache \
-                stays in the ISR, and may be elected without the record. Eligible leader replicas fix it, with KRaft from 4.1 on.",
+        about: "A record is acknowledged when it is in the page caches of the ISR. A replica that loses its page \
+                cache stays in the ISR, and may be elected without the record.",
         end: End::In(Release::new(4, 1, 0)),
+        subject: Subject::Committing,
+        evidence: Evidence::CommittedRecordLost,
         without: written_back,
     },
     Known {
         name: "own-isr-write",
         source: "KIP-497",
-        about: "If the answer to the controller's write of an ISR is lost, it writes again, meets its own write, and \
-                refuses: the leader waits with its change for ever, and its ISR stands still.",
+        about: "If the response to the controller's write of an ISR is lost, it writes again, fails on the version \
+                of its own write, and refuses the change. The leader keeps the change pending, and its ISR stops \
+                changing.",
         end: End::KRaft,
+        subject: Subject::Controlling,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "own-isr-write", "recognised"),
     },
     Known {
         name: "missed-deletion",
         source: "KAFKA-5642",
-        about: "If a controller goes before the others have set a watch on its znode again, nobody is told, and nobody \
-                runs for controller.",
+        about: "If the controller's znode is deleted before the other brokers have set their watches again, no \
+                broker is notified, and none tries to become the controller.",
         end: End::KRaft,
+        subject: Subject::Controlling,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "missed-deletion", "runs"),
     },
     Known {
         name: "reelected-leader",
         source: "KAFKA-2721",
-        about: "A leader that did not hear that another led for a while, and is elected again, counts as copied what its \
-                followers have cut meanwhile: its high watermark passes records that they do not have.",
-        end: End::KRaft,
+        about: "A leader that is elected again, and has missed that another broker led in between, keeps the log end \
+                offsets of followers that have truncated since. Its high watermark passes records that they do not \
+                have.",
+        end: End::Never,
+        subject: Subject::Committing,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "reelected-leader", "forgets"),
     },
     Known {
         name: "position-validation",
         source: "KIP-320",
-        about: "A consumer asks where the epoch of its position ended. A leader of an unclean election that has nothing \
-                of that epoch answers with the end of an older one; if that is beyond the position, all seems well.",
+        about: "A consumer asks where the epoch of its position ended. An uncleanly elected leader that never had \
+                that epoch answers with the end of an older one; if that is beyond the position, the consumer \
+                notices no truncation.",
         end: End::Never,
+        subject: Subject::Clients,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "position-validation", "same-epoch"),
     },
     Known {
@@ -111,46 +129,59 @@ pub const KNOWN: &[Known] = &[
         about: "When a reassignment ends, the leader forgets the old replicas while they are still in the ISR: its high \
                 watermark passes records that they lack, and one of them may be elected.",
         end: End::KRaft,
+        subject: Subject::Committing,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "leaving-members", "awaited"),
     },
     Known {
         name: "live-brokers",
         source: "KIP-631",
-        about: "A broker believes the list of live brokers that arrives last. If that is an old one, whoever is missing on it \
-                cannot be followed, nor let into the ISR, until the controller has something else to tell.",
+        about: "A broker uses the list of live brokers that arrives last. If that is an old one, it does not follow \
+                a broker that is missing there, or let it into the ISR, until the controller sends another list.",
         end: End::KRaft,
+        subject: Subject::Committing,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "live-brokers", "ever-told"),
     },
     Known {
         name: "new-epoch",
         source: "KIP-360",
-        about: "An idempotent producer that has given up a batch goes on in a new epoch, and sends what was behind it again. If \
-                the leader works off the old requests first, a batch stands twice.",
+        about: "An idempotent producer that has given up a batch sends the following batches again in a new epoch. \
+                If the old requests still reach the leader first, those batches are written twice.",
         end: End::Never,
+        subject: Subject::Producing,
+        evidence: Evidence::Violation("exactly-once-append"),
         without: |case| instead(case, "lost-sequence", "new-epoch", "start-again"),
     },
     Known {
         name: "first-sequence",
         source: "KIP-360",
-        about: "A leader that knows nothing of an idempotent producer accepts any number as the first: a batch overtakes those \
-                before it that were refused, and they come after it, in a new epoch.",
+        about: "A leader that has no state for an idempotent producer accepts any sequence number. So a batch can \
+                overtake earlier ones that were refused, which are written after it in a new epoch.",
         end: End::Never,
+        subject: Subject::Producing,
+        evidence: Evidence::Decision,
         without: |case| instead(case, "first-sequence", "any", "zero-or-unknown"),
     },
     Known {
         name: "unheard-answer",
         source: "KIP-227",
-        about: "In a fetch session a leader tells a high watermark once. A follower that has passed over the answer, because \
-                its log differed or because it was about to ask something else, does not learn it before there is another record.",
+        about: "In a fetch session a leader sends each high watermark once. A follower that has ignored that \
+                response, for example because it had to truncate, does not learn the high watermark until there is \
+                another record.",
         end: End::Never,
+        subject: Subject::Answering,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "unheard-answer", "begins-anew"),
     },
     Known {
         name: "static-rejoin",
         source: "KIP-345",
-        about: "A static member that is restarted gets what it had, without a rebalance. What it was about to give to others is \
-                nobody's, and so is what it wants since its restart.",
+        about: "A static member that restarts gets its old assignment without a rebalance. Partitions that it had \
+                revoked for other members have no owner, and neither have topics that it has newly subscribed to.",
         end: End::Never,
+        subject: Subject::Coordinators,
+        evidence: Evidence::Decision,
         without: |case| decided(case, "static-rejoin", "rebalances"),
     },
     Known {
@@ -159,30 +190,39 @@ pub const KNOWN: &[Known] = &[
         about: "The answer to an ISR change can reach a leader before the record in the metadata log does. If it has proposed \
                 another member by then, it forgets that one, and commits without it, while the controller may elect it.",
         end: End::Never,
+        subject: Subject::Committing,
+        evidence: Evidence::Decision,
         without: |case| quorum_decides(case, "isr-from-log", "kept"),
     },
     Known {
         name: "forgotten-vote",
         source: "KAFKA-14077",
-        about: "A controller with a new, empty disk counts as the voter that it was. It has forgotten its vote and what was \
-                committed, and may help to elect one that lacks it. With the voters of KIP-853 it would be a new one.",
+        about: "In a static quorum, a controller with a new, empty disk still counts as the same voter. It has \
+                forgotten its vote and its log, and may help to elect a controller that lacks committed metadata.",
         end: End::Never,
+        subject: Subject::Electing,
+        evidence: Evidence::MetadataLost,
         without: with_old_disks,
     },
     Known {
         name: "metadata-in-page-cache",
         source: "KIP-595",
-        about: "The only controller of a cluster acknowledges metadata before it has flushed them. And none ever flushes the name of \
-                the metadata log's directory: on a file system that keeps no more than POSIX promises, a power failure takes it all.",
+        about: "A new controller does not flush the directory entry of its metadata log. On a strict file system \
+                (not Trial's model of ext4 and XFS), a power failure soon after the first start takes the log and \
+                the vote. This was not reproduced on real brokers.",
         end: End::Never,
+        subject: Subject::Electing,
+        evidence: Evidence::MetadataDirectoryLost,
         without: metadata_written_back,
     },
     Known {
         name: "last-leader",
         source: "KIP-966",
-        about: "When none of the replicas that were in sync has stopped in order, none is eligible any more, and the last leader is \
-                elected again: without what its page cache has lost, though another replica may have it.",
+        about: "If none of the replicas that were in sync has shut down cleanly, none is eligible, and the last \
+                leader is elected again. It may have lost its page cache while another replica has every record.",
         end: End::Never,
+        subject: Subject::Controlling,
+        evidence: Evidence::CommittedRecordLost,
         without: last_leader_written_back,
     },
     Known {
@@ -191,14 +231,19 @@ pub const KNOWN: &[Known] = &[
         about: "A replica that was in sync stays eligible when its partition moves away. If the partition moves back while nobody is in \
                 sync, it is elected with an empty log.",
         end: End::Never,
+        subject: Subject::Controlling,
+        evidence: Evidence::Decision,
         without: |case| quorum_decides(case, "eligible-replicas", "assigned"),
     },
     Known {
         name: "unknown-partition",
         source: "KAFKA-5202",
-        about: "A broker that has just started reads its transactions before it hears of all partitions. It takes those for deleted, \
-                and does not tell them how a transaction has ended: readers of committed records stop there.",
-        end: End::Never,
+        about: "A broker that has just started can load its transactions before it has the metadata of all \
+                partitions. It treats those as deleted and sends them no marker, so read_committed consumers stop \
+                there.",
+        end: End::KRaft,
+        subject: Subject::Transactions,
+        evidence: Evidence::Decision,
         without: |case| {
             with_transactions(case).and_then(|case| decided(case, "unknown-partition", "awaited"))
         },
@@ -206,9 +251,12 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "late-end",
         source: "KAFKA-17754",
-        about: "A producer that has no answer asks once more. If the first copy of a record or of an EndTxn arrives in its next \
-                transaction, it counts for that one. With transaction.version 2 each transaction has an epoch of its own.",
+        about: "A producer repeats a request that has timed out. If the first copy of a Produce or EndTxn request \
+                arrives during its next transaction, it counts for that one. With transaction.version 2 each \
+                transaction has its own epoch.",
         end: End::In(Release::new(4, 0, 0)),
+        subject: Subject::Transactions,
+        evidence: Evidence::LateRequest,
         without: |case| if has_own_epochs(case) { None } else { with_patient_producers(case) },
     },
     Known {
@@ -217,6 +265,8 @@ pub const KNOWN: &[Known] = &[
         about: "A coordinator that has no answer sends a marker once more. If the first copy arrives in the producer's next \
                 transaction, it ends that one. With transaction.version 2 it is refused from 4.2 on.",
         end: End::In(Release::new(4, 2, 0)),
+        subject: Subject::Transactions,
+        evidence: Evidence::RepeatedMarker,
         without: |case| {
             let is_refused = rules_of(case).values().contains(&("late-marker", "refused"));
             if is_refused && has_own_epochs(case) { None } else { with_patient_coordinators(case) }
@@ -228,23 +278,71 @@ pub const KNOWN: &[Known] = &[
         about: "A producer splits a batch that is too large for its topic into parts of batch.size. If that gives the same \
                 batch, it sends it again and again, until the batch expires or the sender thread dies.",
         end: End::In(Release::new(4, 2, 0)),
+        subject: Subject::Producing,
+        evidence: Evidence::Decision,
         without: |case| instead(case, "large-batch", "split", "halved"),
     },
     Known {
         name: "overtaken-parts",
         source: "KIP-126",
-        about: "A producer sends the parts of a batch that was too large even if it has no retries. Without idempotence a later \
-                batch that was in flight stands before them.",
+        about: "A producer sends the parts of a batch that was too large even if it has no retries. Without \
+                idempotence a later batch that was in flight is written before them.",
         end: End::Never,
+        subject: Subject::Producing,
+        evidence: Evidence::SplitBatch,
         without: with_one_in_flight,
     },
     Known {
         name: "transaction-clock",
         source: "KIP-98",
-        about: "The time-out of a transaction counts by wall clocks. A coordinator whose clock is behind the one by which it began \
-                ends it so much later, and readers of committed records wait.",
+        about: "The time-out of a transaction is measured by wall clocks. If the coordinator's clock is behind the \
+                one by which the transaction began, it aborts the transaction that much later, and read_committed \
+                consumers wait.",
         end: End::Never,
+        subject: Subject::Transactions,
+        evidence: Evidence::Violation("stable-offset-arrives"),
         without: |case| without_steps(with_transactions(case)?, |step| matches!(step, Step::StepClock(_))),
+    },
+    Known {
+        name: "stopped-follower",
+        source: "KAFKA-13972",
+        about: "If the controller sees a broker's old and new ZooKeeper session at once, it stops and starts the \
+                broker's replicas. A replica outside the ISR gets no new leader epoch, so it obeys the StopReplica, \
+                ignores the LeaderAndIsr, and never fetches again.",
+        end: End::KRaft,
+        subject: Subject::Storing,
+        evidence: Evidence::Decision,
+        without: |case| instead(case, "stop-replica", "older-epoch", "leader-epoch"),
+    },
+    Known {
+        name: "lost-marker",
+        source: "KIP-664",
+        about: "An unclean election can remove the marker of a transaction and keep its records. The coordinator has \
+                completed the transaction and does not send the marker again, so read_committed consumers stop there.",
+        end: End::Never,
+        subject: Subject::Transactions,
+        evidence: Evidence::TransactionEndLost,
+        without: |case| with_clean_elections(with_transactions(case)?),
+    },
+    Known {
+        name: "deleted-settings",
+        source: "KAFKA-16206",
+        about: "A broker that starts reads the metadata log as one change. If a topic was deleted and created again in it, \
+                the broker applies the settings of the deleted topic to the new one.",
+        end: End::Never,
+        subject: Subject::Storing,
+        evidence: Evidence::Decision,
+        without: |case| quorum_decides(case, "deleted-settings", "gone"),
+    },
+    Known {
+        name: "kept-position",
+        source: "KIP-516",
+        about: "A consumer keeps its position by the name of a topic. If the topic is deleted and created again, and grows \
+                beyond that position before the next fetch, the consumer skips its first records without an error.",
+        end: End::Never,
+        subject: Subject::Clients,
+        evidence: Evidence::PositionOfDeletedTopic,
+        without: with_lasting_topics,
     },
 ];
 
@@ -347,6 +445,36 @@ fn with_one_in_flight(case: &Case) -> Option<Case> {
             set(&mut client.settings, "max.in.flight.requests.per.connection", "1");
         }
     }
+    (plan != case.plan).then(|| Case { plan, ..case.clone() })
+}
+
+/// No topic is deleted, and so none is created again. This also prevents every other consequence of a deletion.
+fn with_lasting_topics(case: &Case) -> Option<Case> {
+    let mut deleted: Vec<String> = Vec::new();
+    let steps = each(&case.plan.steps, &mut |step| match step {
+        Step::DeleteTopic(delete) => {
+            deleted.push(delete.topic.clone());
+            Vec::new()
+        }
+        Step::CreateTopic(create) if deleted.contains(&create.topic) => Vec::new(),
+        step => vec![step.clone()],
+    });
+    (!deleted.is_empty()).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
+}
+
+/// No leader is elected from outside the ISR. This also prevents every other consequence of an unclean election.
+fn with_clean_elections(case: &Case) -> Option<Case> {
+    const UNCLEAN: &str = "unclean.leader.election.enable";
+    let mut plan = case.plan.clone();
+    set(&mut plan.cluster.settings, UNCLEAN, "false");
+    for (_, topic) in &mut plan.cluster.topics.0 {
+        topic.settings.0.retain(|(name, _)| name != UNCLEAN);
+    }
+    plan.steps = each(&plan.steps, &mut |step| match step {
+        Step::ElectUnclean(_) => Vec::new(),
+        Step::Set(set) if set.settings.get(UNCLEAN).is_some() => Vec::new(),
+        step => vec![step.clone()],
+    });
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 

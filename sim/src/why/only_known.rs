@@ -1,22 +1,15 @@
-//! Whether a trial fails by nothing but known flaws that no release with ZooKeeper mends ([`super::known`]): nobody's test
-//! need fail for those.
+//! Whether a trial fails by nothing but known flaws ([`super::known`]): a user's test need not fail for those.
 //!
-//! A search for causes ([`super::causes`]) takes many runs. Two questions come first, of one run each: does a later release
-//! mend it? Then it fails, whatever else is known. Does it hold where machines write back their page caches before they lose
-//! power? That keeps every moment of the run as it was, so it needs no other seed to be believed, and is by far the most
-//! frequent of these flaws.
+//! A search for causes ([`super::causes`]) takes many runs. One run comes first: if the trial holds with the rules of the
+//! newest release, the test fails and no cause is looked for.
 
 use super::case::Case;
-use super::causes::{Attribution, Explained, causes};
+use super::causes::{Attribution, causes};
 use super::change::{later, overrides, up_to_date};
 use super::cure::Cause;
 use super::failure::{BUDGET, NEVER_ENDS};
-use super::known::Known;
 use super::search::Judge;
 use crate::world::World;
-
-/// The known flaw that is kept away without moving anything.
-const KEEPS_MOMENTS: &str = "page-cache";
 
 impl Attribution {
     /// Whether all of it is because of flaws that no release with ZooKeeper mends.
@@ -31,11 +24,6 @@ pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -
     let changes = later(case);
     if !changes.is_empty() && holds(&case.with(&overrides(&up_to_date(case, &changes))), fails_by, judge) {
         return None;
-    }
-    let known = Known::named(KEEPS_MOMENTS).expect("it is listed");
-    if known.without(case).is_some_and(|without| holds(&without, fails_by, judge)) {
-        let causes = vec![Cause::Known(known.name)];
-        return Some(Attribution(vec![Explained { fails_by: fails_by.to_vec(), causes, alike: 0 }]));
     }
     Some(causes(case, fails_by, judge))
 }

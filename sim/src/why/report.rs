@@ -3,7 +3,9 @@
 use super::case::Case;
 use super::chances::{Chance, jump};
 use super::change::Change;
+use super::confirm::Support;
 use super::cure::{Cure, Reason};
+use super::explain::sentences;
 use super::failure::Failure;
 use super::otherwise::{Ruled, Spared};
 use super::slice::{Slice, Told};
@@ -37,11 +39,18 @@ const BLOCKS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇',
 const ROWS: usize = 4;
 /// So many steps without which it still breaks are named.
 const NEEDLESS: usize = 6;
+/// So many steps without which it holds are named.
+const NEEDED: usize = 14;
 /// So many fixes that do not help are named.
 const OTHER_FIXES: usize = 6;
 
 /// In words.
 pub fn text(why: &Why) -> String {
+    supported_text(why, None)
+}
+
+/// In words, with the test that the cause has passed.
+pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     let mut lines = vec![
         format!("{} in {}, seed {}", why.failure, why.case.release, why.case.seed),
         String::new(),
@@ -49,6 +58,11 @@ pub fn text(why: &Why) -> String {
     ];
     let width = why.slice.told.iter().map(|told| told.who.chars().count()).max().unwrap_or(0);
     lines.extend(why.slice.told.iter().map(|told| line(told, width)));
+    lines.push(String::new());
+    lines.push("Cause".to_owned());
+    let mut cause = sentences(&why.failure, &why.reason, &why.case.release.to_string());
+    cause.extend(support.into_iter().flat_map(test_in_words));
+    lines.extend(cause.iter().flat_map(|paragraph| indented(paragraph)));
     lines.push(String::new());
     lines.push("What if".to_owned());
     otherwise(why, &mut lines);
@@ -77,12 +91,36 @@ fn line(told: &Told, width: usize) -> String {
     }
 }
 
+/// What the run shows of the cause, and how the fix was tested.
+fn test_in_words(support: &Support) -> Vec<String> {
+    let Support { same_until, pairs, without_fix, with_fix, evidence } = support;
+    let with_fix = match with_fix {
+        0 => "in none with it".to_owned(),
+        some => format!("in {some} with it, which may have another cause"),
+    };
+    let test = format!(
+        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and network delays, the failure \
+         recurs in {without_fix} without the fix, and {with_fix}.",
+        same_until.millis()
+    );
+    evidence.iter().map(|sentence| format!("In this run: {sentence}")).chain([test]).collect()
+}
+
 fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let mended: Vec<&Ruled> = why.rules.iter().filter(|ruled| ruled.breaks == Some(false)).collect();
-    for ruled in &mended {
-        let change = &ruled.change;
-        let (to, source, since) = (change.to, change.source, change.since);
-        lines.push(format!("  with {}: {to} ({source}, {since}) it holds", change.rule));
+    if let Some(cure) = why.reason.cure() {
+        lines.extend(indented(&format!("with {cure} it holds")));
+    }
+    let others =
+        mended.iter().map(|ruled| &ruled.change).filter(|change| !why.reason.changes().contains(change));
+    let mut others: Vec<String> = others.map(|change| format!("{}: {}", change.rule, change.to)).collect();
+    if !others.is_empty() {
+        let more = others.split_off(others.len().min(OTHER_FIXES)).len();
+        let more = if more > 0 { format!(" or {more} more") } else { String::new() };
+        lines.extend(indented(&format!(
+            "this one run passes with {}{more}; that does not show a cause, since a rule also changes the timing",
+            others.join(", ")
+        )));
     }
     let breaks = why.rules.iter().filter(|ruled| ruled.breaks == Some(true));
     let mut unique: Vec<&str> = Vec::new();
@@ -99,13 +137,6 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
             "  with any other rule of a later release alone it still breaks: {some}{more}"
         )));
     }
-    if mended.is_empty() {
-        let mends = match &why.reason {
-            Reason::MendedBy(cure) => format!("with {cure} it holds"),
-            unattributed => unattributed.to_string(),
-        };
-        lines.extend(indented(&mends));
-    }
     let all = |breaks: Option<bool>| {
         let mut words: Vec<String> = Vec::new();
         for spared in why.steps.iter().filter(|spared| spared.breaks == breaks) {
@@ -116,8 +147,14 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         }
         words
     };
-    for step in all(Some(false)) {
-        lines.extend(indented(&format!("without {step} it holds")));
+    let needed = all(Some(false));
+    if needed.len() > NEEDED {
+        lines.extend(indented(&format!(
+            "without any one of {} steps it holds: many of them may only change the timing. `trial shrink` removes those",
+            needed.len()
+        )));
+    } else {
+        lines.extend(needed.iter().flat_map(|step| indented(&format!("without {step} it holds"))));
     }
     for step in all(None) {
         lines.extend(indented(&format!("without {step} it cannot be run")));
@@ -215,6 +252,17 @@ fn plot(why: &Why) -> Vec<String> {
 
 /// As data.
 pub fn data(why: &Why) -> Value {
+    supported_data(why, None)
+}
+
+/// As data, with the test that the cause has passed.
+pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
+    let support = support.map(|support| {
+        json!({
+            "same_until_ms": support.same_until.millis(), "pairs": support.pairs, "evidence": support.evidence,
+            "failures_without_fix": support.without_fix, "failures_with_fix": support.with_fix,
+        })
+    });
     let told = |told: &Told| {
         json!({
             "ms": told.at.millis(), "event": told.event.map(|event| event.0), "who": told.who, "text": told.text,
@@ -259,7 +307,7 @@ pub fn data(why: &Why) -> Value {
     };
     json!({
         "failure": why.failure.name(), "era": why.case.release.to_string(), "seed": why.case.seed, "reason": reason,
-        "record": why.slice.record,
+        "record": why.slice.record, "support": support,
         "slice": why.slice.told.iter().map(told).collect::<Vec<_>>(),
         "rules": why.rules.iter().map(ruled).collect::<Vec<_>>(),
         "steps": why.steps.iter().map(spared).collect::<Vec<_>>(),

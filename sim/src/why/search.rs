@@ -1,89 +1,118 @@
-//! The search for what mends a failing case.
+//! The search for the cause of a failure: a fix with which the failing run holds, and which passes the test of `confirm`.
 //!
-//! 1. Tried are, in this order: one rule of a later release; several of them; one known flaw ([`super::known`]) kept away;
-//!    known flaws and rules together, if two flaws break one property in one run; a later release as a whole, whose
-//!    messages have fields that a rule may need.
-//! 2. Of several rules of one release that mend it, each alone, it is the one with which the run stays the same for longest:
-//!    the others change more than what is wrong. Without ZooKeeper this is asked of the rules of all releases, and of known flaws:
-//!    there many a rule changes the moments of a whole run.
-//! 3. A change of one rule also changes moments, and a failure that hangs on one may go by accident. So the case is run
-//!    from other seeds, too, until some fail alike ([`ALIKE`]): what mends the case must mend them. Where none of so many
-//!    ([`NEIGHBOURS`]) fails alike, the cure rests on the case alone.
-//! 4. What is broken on the way, and not judged at the end, is broken soon after the faults or not by them: a run that has
-//!    held for so much longer (`AFTERMATH`) is not waited for. Most of a run is the quiet at its end.
+//! 1. Only rules and known flaws of the parts of Kafka that the violated property depends on are considered (`scope`).
+//! 2. They are tried in this order: one rule of a later release; several of them; one known flaw ([`super::known`]); known
+//!    flaws and rules together, if two flaws violate one property in one run; a later release as a whole, whose messages have
+//!    fields that a rule may need.
+//! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested first: the
+//!    others change more than what is wrong.
+//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run that has held for
+//!    `AFTERMATH` longer than the failing one is ended. Most of a run is the quiet time at its end.
 
 use super::case::Case;
 use super::change::{Change, has_quorum, later, rungs, up_to_date};
+use super::confirm::{Schedule, Support, Variation};
 use super::cure::Cure;
+use super::evidence::Evidence;
 use super::failure::NEVER_ENDS;
 use super::known::{KNOWN, Known};
-use crate::scenario::run::{Budget, RunResult};
+use super::scope::Scope;
+use crate::checkers::Violation;
+use crate::scenario::run::{Budget, Fork, Going, RunResult};
 use crate::world::World;
 use kafka::rules::offsets_of_members::OffsetsOfMembers;
 use kafka::rules::{Rule, Rules};
 use kafka::time::{Micros, Time};
+use std::cell::{OnceCell, RefCell};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
-/// So many other seeds that fail alike are enough.
+/// How many other seeds with the same failure are used to reduce a set of fixes to those that are needed.
 pub const ALIKE: usize = 3;
-/// So many other seeds are tried for it.
+/// How many other seeds are tried to find them.
 pub const NEIGHBOURS: u64 = 16;
-/// Where none of the first so many fails alike, the failure hangs on its seed, and the rest are not tried: most of the time
-/// that attribution takes would go there.
+/// If none of the first so many seeds has the failure, the rest are not tried.
 const FIRST_NEIGHBOURS: u64 = 5;
 
-/// What a fault breaks it breaks within this time after the case was broken: sessions have ended then, who lags is out of the
-/// ISR, and groups have rebalanced.
+/// Of releases, and of combinations of fixes, with which the failing run holds, only the first so many are tested.
+const MOST_TESTED: usize = 3;
+
+/// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR, and
+/// groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
-/// The properties that a message breaks which comes too late for its transaction.
-const OF_TRANSACTIONS: [&str; 4] =
-    ["committed-read", "whole-transaction", "exactly-one-result", "stable-offset-arrives"];
+/// A run with another timing has the same failure if it has it at most so much later.
+const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 
 /// What a run fails by.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
-/// The search for what mends the strongest failure of a case.
+/// The search for the cause of the strongest failure of a case.
 pub struct Search<'a> {
-    base: &'a Case,
+    pub(super) base: &'a Case,
     left: &'a [&'static str],
     judge: Judge<'a>,
-    budget: Budget,
-    alike: Vec<u64>,
-    /// A run that has not failed by then does not.
-    until: Time,
-}
-
-/// What was seen of a run.
-struct Seen {
-    /// When it failed by the strongest, if that was seen on the way: no more was looked at then.
-    failed: Option<Time>,
-    /// What it fails by, as far as it went.
-    names: Vec<&'static str>,
+    pub(super) budget: Budget,
+    /// When the failing run has the strongest failure; `None` if that is judged at its end.
+    failed_at: Option<Time>,
+    /// The first violation of the strongest failure; `None` if that is not a property.
+    violation: Option<Violation>,
+    /// The events of the failing run before that violation.
+    pub(super) schedule: Schedule,
+    /// Other seeds with the same failure.
+    alike: OnceCell<Vec<u64>>,
+    /// Whether the failure recurs without any fix, for each change of timing that was tried.
+    pub(super) recurrences: RefCell<BTreeMap<Variation, bool>>,
+    /// The fixes that were tested, with their results.
+    tested: RefCell<Vec<(Cure, Option<Support>)>>,
 }
 
 impl<'a> Search<'a> {
     /// For a case that fails by these, the strongest first; each run may spend so much.
     pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
-        let mut search = Search { base, left, judge, budget, alike: Vec::new(), until: Time::NEVER };
-        let failed = search.look(base).and_then(|seen| seen.failed);
-        search.until = failed.map_or(Time::NEVER, |failed| failed + AFTERMATH);
-        for more in 1..=NEIGHBOURS {
-            if search.alike.len() == ALIKE || search.alike.is_empty() && more > FIRST_NEIGHBOURS {
-                break;
+        let is_it = |violation: &&Violation| violation.property == left[0];
+        let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
+        let gone = base.watched(budget, &mut |world: &World| {
+            let violations = world.checks.violations();
+            match violations[known..].iter().find(is_it) {
+                Some(violation) => failed_at = Some(violation.at),
+                None => schedule.push((world.now(), world.events())),
             }
-            let seed = base.seed.wrapping_add(more);
-            let Some(seen) = search.look(&base.from_seed(seed)) else { continue };
-            if seen.names.contains(&left[0]) {
-                search.alike.push(seed);
-                search.until = search.until.max(seen.failed.map_or(Time::NEVER, |failed| failed + AFTERMATH));
-            }
+            known = violations.len();
+            failed_at.is_none()
+        });
+        let violation = gone.and_then(|gone| gone.result.violations.iter().find(is_it).cloned());
+        Search {
+            base,
+            left,
+            judge,
+            budget,
+            failed_at,
+            violation,
+            schedule,
+            alike: OnceCell::new(),
+            recurrences: RefCell::default(),
+            tested: RefCell::default(),
         }
-        search
     }
 
-    /// From how many other seeds it fails alike.
+    /// How many other seeds with the same failure were found: at most [`ALIKE`].
     pub fn alike(&self) -> usize {
-        self.alike.len()
+        self.seeds_alike().len()
+    }
+
+    fn seeds_alike(&self) -> &[u64] {
+        self.alike.get_or_init(|| {
+            let mut alike = Vec::new();
+            for more in 1..=NEIGHBOURS {
+                if alike.len() == ALIKE || alike.is_empty() && more > FIRST_NEIGHBOURS {
+                    break;
+                }
+                let seed = self.base.seed.wrapping_add(more);
+                alike.extend(self.fails(&self.base.from_seed(seed), None).then_some(seed));
+            }
+            alike
+        })
     }
 
     /// All that a case fails by, at its end.
@@ -92,153 +121,185 @@ impl<'a> Search<'a> {
         Some((self.judge)(&gone.result))
     }
 
-    /// Runs a case until it fails by the strongest, or will not any more.
-    fn look(&self, case: &Case) -> Option<Seen> {
+    /// Runs a case until it has the strongest failure, or can no longer have it, and returns what it fails by. It begins at a
+    /// fork and with another seed if `from` is given. A run that has held for `longer` than the failing one counts as one that holds.
+    fn look(&self, case: &Case, from: Option<(&Fork, u64)>, longer: Micros) -> Option<Vec<&'static str>> {
+        let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
-        let (mut known, mut failed, mut holds) = (0, None, false);
+        let (mut known, mut failed, mut holds) = (0, false, false);
         let mut onlooker = |world: &World| {
             let violations = world.checks.violations();
-            let found = violations[known..].iter().find(|violation| violation.property == wanted);
-            failed = found.map(|violation| violation.at);
+            failed = violations[known..].iter().any(|violation| violation.property == wanted);
             known = violations.len();
-            holds = world.now() > self.until;
-            failed.is_none() && !holds
+            holds = world.now() > until;
+            !failed && !holds
         };
-        let gone = case.watched(self.budget, &mut onlooker)?;
-        let names = match (failed, holds) {
-            (Some(_), _) => vec![wanted],
-            (None, true) => Vec::new(),
-            (None, false) => (self.judge)(&gone.result),
-        };
-        Some(Seen { failed, names })
+        let (from, reseed) = from.unzip();
+        let gone = case.go(Going { budget: self.budget, from, reseed, ..Going::default() }, &mut onlooker)?;
+        Some(match (failed, holds) {
+            (true, _) => vec![wanted],
+            (false, true) => Vec::new(),
+            (false, false) => (self.judge)(&gone.result),
+        })
     }
 
-    /// Whether the failure is gone. A run that never ends does not say.
+    /// Whether a run has the strongest failure.
+    pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
+        self.look(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
+    }
+
+    /// Whether the failure is gone. A run that never ends does not show that.
     fn is_gone(&self, case: &Case) -> bool {
-        self.look(case).is_some_and(|Seen { names, .. }| {
+        self.look(case, None, AFTERMATH).is_some_and(|names| {
             let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
             ends && !names.contains(&self.left[0])
         })
     }
 
+    /// Whether the failing run holds with a fix.
     fn holds(&self, cure: &Cure) -> bool {
         cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
-    /// Whether the failure is gone, here and where it fails alike: of those a quarter may have another cause.
-    fn mends(&self, cure: &Cure) -> bool {
+    /// Whether the runs of other seeds with the same failure hold with it too.
+    fn holds_from_other_seeds(&self, cure: &Cure) -> bool {
         let Some(case) = cure.given_to(self.base) else { return false };
-        if !self.is_gone(&case) {
-            return false;
-        }
-        let mut spare = self.alike.len() / 4;
-        self.alike.iter().all(|seed| {
-            let is_gone = self.is_gone(&case.from_seed(*seed));
-            is_gone || spare.checked_sub(1).map(|left| spare = left).is_some()
-        })
+        self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// What mends it; `None` if nothing does that is known.
-    pub fn cure(&self) -> Option<Cure> {
-        let changes = later(self.base);
-        let newest = Cure::rules(&up_to_date(self.base, &changes));
-        let known: Vec<&'static Known> =
-            KNOWN.iter().filter(|known| known.without(self.base).is_some()).collect();
-        let alone = || changes.iter().map(Cure::rule);
-        let mends = |cure: &Cure| self.mends(cure);
-        let one_known = known.iter().map(|known| Cure { known: vec![*known], ..Cure::default() });
-        if let Some(cure) = self.by_members(&changes) {
-            return Some(cure);
+    /// What the failing run shows of a known flaw: `None` if its evidence is missing, and no sentence if the flaw is the value
+    /// of a rule.
+    pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
+        match known.evidence {
+            Evidence::Decision => Some(None),
+            evidence => evidence.find(self.base, self.violation.as_ref(), self.budget).map(Some),
         }
-        let are_rules = self.holds(&newest);
-        // Whatever makes a client quicker or slower lets a late message miss its transaction: that is no cause.
-        if OF_TRANSACTIONS.contains(&self.left[0]) && !has_quorum(self.base) {
+    }
+
+    /// Why a fix with which the failing run holds is believed to remove the cause; `None` if it is not.
+    pub(crate) fn support(&self, cure: &Cure) -> Option<Support> {
+        if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
+            return support.clone();
+        }
+        let all_fixes = || {
+            let fixed = cure.given_to(self.base)?;
+            let mut rules = up_to_date(&fixed, &later(&fixed));
+            rules.retain(|change| Scope::Everything.depends_on(change.subject()));
+            let fixed = Cure::rules(&rules).given_to(&fixed)?;
+            Some(KNOWN.iter().fold(fixed, |fixed, known| known.without(&fixed).unwrap_or(fixed)))
+        };
+        let support = self.test(cure, &all_fixes);
+        self.tested.borrow_mut().push((cure.clone(), support.clone()));
+        support
+    }
+
+    fn is_confirmed(&self, cure: &Cure) -> bool {
+        self.support(cure).is_some()
+    }
+
+    /// The fix that removes the cause of the failure; `None` if no cause was found.
+    pub fn cure(&self) -> Option<Cure> {
+        let scope = Scope::of(self.left[0]);
+        let mut changes = later(self.base);
+        changes.retain(|change| scope.depends_on(change.subject()));
+        let applies = |known: &&Known| scope.depends_on(known.subject) && known.without(self.base).is_some();
+        let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
+        let newest = Cure::rules(&up_to_date(self.base, &changes));
+        self.by_members(&changes)
+            .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
+            .or_else(|| self.by_several_flaws(&changes, newest, known))
+    }
+
+    /// One rule, one known flaw, or several rules.
+    fn by_one_or_by_rules(
+        &self,
+        scope: Scope,
+        changes: &[Change],
+        newest: &Cure,
+        known: &[&'static Known],
+    ) -> Option<Cure> {
+        let one_known = || {
+            let cures = known.iter().map(|known| Cure { known: vec![*known], ..Cure::default() });
+            cures.filter(|cure| self.holds(cure)).collect::<Vec<_>>()
+        };
+        let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
+        if changes.is_empty() || !self.holds(newest) {
+            // A later rule may bring back a failure that an earlier one prevents.
+            let each_rule = || changes.iter().map(Cure::rule).filter(|cure| self.holds(cure)).collect();
+            return self.best(one_known()).or_else(|| self.best(each_rule()));
+        }
+        // With KRaft many rules change the timing of a whole run, so the first release with which it holds means little.
+        if has_quorum(self.base) {
+            let one = self.best([one_rule(changes), one_known()].concat());
+            return one.or_else(|| self.by_rules(changes, newest));
+        }
+        // A faster or slower client can make a late request miss its transaction, whatever the seed.
+        if scope == Scope::Transactions {
             let own: Vec<Change> =
                 changes.iter().filter(|change| change.is_about_writing()).cloned().collect();
-            let rule = self.alone(&own, 1, &|cure| cure).pop().map(Cure::rule);
-            if let Some(cure) = rule.or_else(|| one_known.clone().find(mends)) {
+            let rule = one_rule(&own).into_iter().find(|cure| self.is_confirmed(cure));
+            if let Some(cure) = rule.or_else(|| self.best(one_known())) {
                 return Some(cure);
             }
         }
-        if has_quorum(self.base) {
-            let rules = if are_rules { self.alone(&changes, usize::MAX, &|cure| cure) } else { Vec::new() };
-            let rules = rules.into_iter().map(Cure::rule);
-            let all: Vec<Cure> = rules.chain(one_known.clone().filter(mends)).collect();
-            if !all.is_empty() {
-                return Some(self.most_alike(all));
-            }
-        }
-        if are_rules {
-            let turned = self.turning_point(&changes).filter(|change| mends(&Cure::rule(change)));
-            if let Some(first) = turned.or_else(|| self.alone(&changes, 1, &|cure| cure).pop()) {
-                return Some(self.of_one_release(first, &changes));
-            }
-        }
-        if are_rules && self.mends(&newest) {
-            let several = self.needed(newest);
-            return Some(self.of_an_earlier_release(&several, &changes).unwrap_or(several));
-        }
-        if let Some(cure) = one_known.clone().find(mends) {
-            return Some(cure);
-        }
-        // Two flaws at once.
+        let of_first_release = self.turning_point(changes).and_then(|first| {
+            let rest = changes.iter().skip_while(|change| *change != first);
+            let own: Vec<Change> = rest.take_while(|change| change.since == first.since).cloned().collect();
+            let first = Some(Cure::rule(first)).filter(|cure| self.holds(cure))?;
+            self.best([vec![first], one_rule(&own[1..])].concat())
+        });
+        of_first_release
+            .or_else(|| self.best([one_rule(changes), one_known()].concat()))
+            .or_else(|| self.by_rules(changes, newest))
+    }
+
+    /// Several rules, none of which is enough alone.
+    fn by_rules(&self, changes: &[Change], newest: &Cure) -> Option<Cure> {
+        let several = self.needed(newest.clone())?;
+        Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
+    }
+
+    /// Known flaws together with each other or with rules; then a later release as a whole.
+    fn by_several_flaws(
+        &self,
+        changes: &[Change],
+        newest: Cure,
+        mut known: Vec<&'static Known>,
+    ) -> Option<Cure> {
+        known.retain(|known| self.evidence(known).is_some());
         let with_known = |cure: Cure| Cure { known: known.clone(), ..cure };
-        if !known.is_empty() && self.holds(&with_known(newest.clone())) {
-            let one_rule = self.alone(&changes, 1, &with_known).pop();
-            let cure = one_rule.map(|change| with_known(Cure::rule(change))).or_else(|| {
-                let all = with_known(newest.clone());
-                self.mends(&all).then_some(all)
-            });
-            if let Some(cure) = cure {
-                return Some(self.needed(cure));
+        let all = with_known(newest);
+        if !known.is_empty() && self.holds(&all) {
+            let mut cures = self.alone(changes, &with_known).into_iter().take(MOST_TESTED).chain([all]);
+            if let Some(cure) = cures.find_map(|cure| self.needed(cure)) {
+                return Some(cure);
             }
-        }
-        if !are_rules && let Some(cure) = alone().find(mends) {
-            return Some(cure);
         }
         // Messages of a later release may have what a rule needs.
         let releases =
             rungs(self.base).skip(1).map(|release| Cure { release: Some(release), ..Cure::default() });
-        let cure = releases.clone().find(mends).or_else(|| {
-            let mut with_known = releases.map(with_known);
-            (!known.is_empty()).then(|| with_known.find(mends)).flatten()
-        });
-        match cure {
-            Some(cure) => Some(self.decided(self.needed(cure), &changes)),
-            None => {
-                let all = with_known(newest);
-                self.of_several(&alone().chain(one_known).collect::<Vec<_>>(), &all)
-            }
-        }
+        let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
+        let holds = |cure: &Cure| self.holds(cure);
+        let mut cures =
+            releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
+        let cure = cures.find_map(|cure| self.needed(cure))?;
+        Some(self.decided(cure, changes))
     }
 
-    /// KIP-447, if a result is committed twice until the release that brought it. No rule mends that by itself, since it takes new
-    /// messages: all others would be tried first, and one of them may mend it by chance.
+    /// KIP-447, if a result is committed twice until the release that brought it. No rule prevents that by itself, since it
+    /// needs new messages.
     fn by_members(&self, changes: &[Change]) -> Option<Cure> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
         let cure = |release| Cure { release: Some(release), ..Cure::default() };
         let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
-        (!self.holds(&cure(before)) && self.mends(&cure(change.since)))
-            .then(|| self.decided(cure(change.since), std::slice::from_ref(change)))
+        let fixed = cure(change.since);
+        (!self.holds(&cure(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
+            .then(|| self.decided(fixed, std::slice::from_ref(change)))
     }
 
-    /// Seeds that fail alike may do so for another reason. Then what mends the trial is enough, if what it leaves broken is
-    /// mended by all that is known: of several, what mends most of them.
-    fn of_several(&self, cures: &[Cure], all: &Cure) -> Option<Cure> {
-        let from_seed = |cure: &Cure, seed: u64| {
-            cure.given_to(self.base).is_some_and(|case| self.is_gone(&case.from_seed(seed)))
-        };
-        let left = |cure: &Cure| -> Vec<u64> {
-            self.alike.iter().copied().filter(|seed| !from_seed(cure, *seed)).collect()
-        };
-        let own = cures.iter().filter(|cure| self.holds(cure)).map(|cure| (left(cure), cure));
-        let (left, cure) = own.min_by_key(|(left, _)| left.len())?;
-        left.iter().all(|seed| from_seed(all, *seed)).then(|| cure.clone())
-    }
-
-    /// The change, in the ladder's order, with which and all before it the case holds, and without which it does not: if one
-    /// mends it alone, it is this one, unless a later one breaks it again. Found by bisection.
+    /// The change, in the ladder's order, with which and all before it the case holds, and without which it does not. Found by
+    /// bisection.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -251,106 +312,93 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// The first so many changes that mend it alone, in the ladder's order; `with` says what is done besides. Many are tried at
-    /// once: what one mends all of them do, unless another breaks it again.
-    fn alone<'c>(&self, changes: &'c [Change], most: usize, with: &dyn Fn(Cure) -> Cure) -> Vec<&'c Change> {
+    /// The changes with each of which the failing run holds, in the ladder's order; `with` adds other fixes to each. A group
+    /// of changes with which it still fails is not searched.
+    fn alone(&self, changes: &[Change], with: &dyn Fn(Cure) -> Cure) -> Vec<Cure> {
         match changes {
             [] => Vec::new(),
-            _ if most == 0 => Vec::new(),
-            [change] => Vec::from_iter(self.mends(&with(Cure::rule(change))).then_some(change)),
+            [change] => Vec::from_iter(Some(with(Cure::rule(change))).filter(|cure| self.holds(cure))),
             [_, _, _, ..] if !self.holds(&with(together(changes))) => Vec::new(),
             _ => {
                 let (earlier, later) = changes.split_at(changes.len() / 2);
-                let mut found = self.alone(earlier, most, with);
-                found.extend(self.alone(later, most - found.len(), with));
-                found
+                [self.alone(earlier, with), self.alone(later, with)].concat()
             }
         }
     }
 
-    /// A release that mends it before the last of these rules has come: one of its rules needs the messages of that release.
+    /// Of fixes with which the failing run holds, the confirmed one that leaves the run unchanged for longest.
+    fn best(&self, mut cures: Vec<Cure>) -> Option<Cure> {
+        let unchanged =
+            |cure: &Cure| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+        cures.sort_by_cached_key(|cure| Reverse(unchanged(cure)));
+        cures.into_iter().find(|cure| self.is_confirmed(cure))
+    }
+
+    /// A release that prevents the failure before the last of these rules has come: one of its rules needs the messages of
+    /// that release.
     fn of_an_earlier_release(&self, several: &Cure, changes: &[Change]) -> Option<Cure> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
         let mut earlier = earlier.map(|release| Cure { release: Some(release), ..Cure::default() });
-        let cure = self.decided(earlier.find(|cure| self.mends(cure))?, changes);
+        let cure = self.decided(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
-    /// Of the rules of one release that mend it, each alone, the one with which the run stays the same for longest.
-    fn of_one_release(&self, first: &Change, changes: &[Change]) -> Cure {
-        let others = changes.iter().skip_while(|change| *change != first).skip(1);
-        let others: Vec<Change> = others.take_while(|change| change.since == first.since).cloned().collect();
-        let others = self.alone(&others, usize::MAX, &|cure| cure);
-        self.most_alike(std::iter::once(first).chain(others).map(Cure::rule).collect())
+    /// The parts of a fix that are needed, if they are confirmed together.
+    fn needed(&self, cure: Cure) -> Option<Cure> {
+        if !self.holds(&cure) {
+            return None;
+        }
+        let few = fewest(cure.clone(), &|fewer| self.holds_from_other_seeds(fewer));
+        if few != cure && self.is_confirmed(&few) {
+            return Some(few);
+        }
+        // The short test has dropped a part that other runs need, or none at all: repeat it with the full test.
+        self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// Of several that mend it, the one with which the run stays the same for longest.
-    fn most_alike(&self, mut all: Vec<Cure>) -> Cure {
-        if all.len() == 1 {
-            return all.remove(0);
-        }
-        let mut trail = Vec::new();
-        self.base.watched(self.budget, &mut |world: &World| {
-            trail.push(world.hash());
-            true
-        });
-        let alike = |cure: &Cure| {
-            let (mut events, mut same) = (0, 0);
-            let case = cure.given_to(self.base).expect("it mends");
-            case.watched(self.budget, &mut |world: &World| {
-                same += usize::from(same == events && trail.get(events) == Some(&world.hash()));
-                events += 1;
-                same == events
-            });
-            same
-        };
-        // Of those that are alike for as long the first.
-        let all = all.into_iter().enumerate();
-        all.max_by_key(|(index, cure)| (alike(cure), usize::MAX - index)).expect("there is one").1
-    }
-
-    /// What of a cure is needed: pieces are left out as long as the rest mends.
-    fn needed(&self, mut cure: Cure) -> Cure {
-        let mut size = cure.rules.len().div_ceil(2).max(1);
-        loop {
-            let mut from = 0;
-            while from < cure.rules.len() {
-                let mut fewer = cure.clone();
-                fewer.rules.drain(from..(from + size).min(cure.rules.len()));
-                match self.mends(&fewer) {
-                    true => cure = fewer,
-                    false => from += size,
-                }
-            }
-            if size == 1 {
-                break;
-            }
-            size = size.div_ceil(2);
-        }
-        for index in (0..cure.known.len()).rev() {
-            let mut fewer = cure.clone();
-            fewer.known.remove(index);
-            if self.mends(&fewer) {
-                cure = fewer;
-            }
-        }
-        cure
-    }
-
-    /// A release that mends, with the rules that decide: those with whose old value it fails there, too.
-    fn decided(&self, mut cure: Cure, changes: &[Change]) -> Cure {
-        let release = cure.release.expect("it is one");
-        let values = Rules::of(release).values();
+    /// A release that prevents the failure, with the rules that decide: those with whose old value it fails there too.
+    fn decided(&self, cure: Cure, changes: &[Change]) -> Cure {
+        let values = Rules::of(cure.release.expect("the fix is a release")).values();
+        let fixed = cure.given_to(self.base).expect("the fix was tested");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
-            let case = cure.given_to(self.base).expect("it mends");
-            !self.is_gone(&case.with(&[(change.rule.to_owned(), change.from.to_owned())]))
+            self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
-        let rules = of_release.filter(decides).cloned().collect();
-        cure.rules = rules;
-        cure
+        let decided = Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+        // The rules of a release add nothing to it, so both fixes are the same case.
+        let support = self.support(&cure);
+        self.tested.borrow_mut().push((decided.clone(), support));
+        decided
     }
+}
+
+/// Leaves out parts of a fix as long as the rest is enough.
+fn fewest(mut cure: Cure, is_enough: &dyn Fn(&Cure) -> bool) -> Cure {
+    let mut size = cure.rules.len().div_ceil(2).max(1);
+    loop {
+        let mut from = 0;
+        while from < cure.rules.len() {
+            let mut fewer = cure.clone();
+            fewer.rules.drain(from..(from + size).min(cure.rules.len()));
+            match is_enough(&fewer) {
+                true => cure = fewer,
+                false => from += size,
+            }
+        }
+        if size == 1 {
+            break;
+        }
+        size = size.div_ceil(2);
+    }
+    for index in (0..cure.known.len()).rev() {
+        let mut fewer = cure.clone();
+        fewer.known.remove(index);
+        if is_enough(&fewer) {
+            cure = fewer;
+        }
+    }
+    cure
 }
 
 /// These changes in the ladder's order: of one rule the last counts.

@@ -8,13 +8,15 @@
 //! 3. from each of these the chain of causes: every event knows the one that caused it, a message, a command or an alarm;
 //!    of the chain what the story would tell;
 //! 4. the steps of the plan without which it does not fail ([`super::otherwise`]): faults among them;
-//! 5. of a failure to come to rest where its partition stood last, and what was sent;
+//! 5. the last changes of the partition, the quorum, the group or the transaction (`related`);
 //! 6. of a record in a transaction: its append, and the markers before and behind it.
 //!
-//! Everything else is left out, and if that is still too much, what is least telling.
+//! Further violations of the same property are counted. Everything else is left out, and if that is still too much, what is least telling.
 
 use super::case::{Case, era_of};
 use super::failure::Failure;
+use super::related::{is_elsewhere, related};
+use super::scope::Scope;
 use crate::checkers::Violation;
 use crate::checkers::audit::{Audited, Fate};
 use crate::scenario::problem::Problem;
@@ -32,25 +34,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What is part of every such chain and says nothing of this one.
 const DULL: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
 
-/// What says where a partition stands.
-const STANDS: &[&str] = &[
-    "BecameLeader",
-    "LeaderAndIsrWritten",
-    "HighWatermarkAdvanced",
-    "IsrProposed",
-    "IsrShrunk",
-    "IsrExpanded",
-    "IsrChangeRefused",
-];
-
 /// Somebody leads from now on, or nobody does.
-const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten"];
+const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
 
-/// So many such lines are told.
-const LAST: usize = 4;
+/// A slice that is too long keeps so many steps of the plan, the last ones.
+const MOST_STEPS: usize = 10;
 
 /// No slice is longer.
-pub const LONGEST: usize = 15;
+pub const LONGEST: usize = 24;
 
 /// One event of the slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -215,11 +206,15 @@ fn events(
     let mut roots: BTreeSet<EventId> = way.iter().map(|violation| violation.event).collect();
     // What is promised is told once: the first append and the first acknowledgement.
     let (mut appended, mut acked) = (false, false);
+    let mut untold = way.clone();
     for (index, entry) in entries.iter().enumerate() {
         match entry {
-            Entry::Violated { at, property, .. }
-                if way.iter().any(|own| own.at == *at && own.property == property) =>
-            {
+            Entry::Violated { at, property, report } => {
+                let is_it =
+                    |own: &&Violation| own.at == *at && own.property == property && own.report == *report;
+                // Several violations may have the same report: only the first is told.
+                let Some(place) = untold.iter().position(is_it) else { continue };
+                untold.remove(place);
                 give(index, Part::Claim);
             }
             Entry::Line(line) if line.at <= seen_at && line.zoom == Zoom::Story => {
@@ -241,32 +236,25 @@ fn events(
             _ => {}
         }
     }
-    // What never comes to rest has lost no record: where its partition stood last.
-    if failure.is_of_liveness()
-        && let Some(violation) = violation
-    {
-        let stands = |entry: &Entry| match entry {
-            Entry::Line(line) => {
-                let of_it = |fact: &Kept| fact.partition.is_none_or(|of| of == violation.partition);
-                line.zoom == Zoom::Story
-                    && line.at <= seen_at
-                    && line.facts.iter().any(of_it)
-                    && line.is_of(STANDS)
-            }
-            _ => false,
-        };
-        let last: Vec<usize> =
-            entries.iter().enumerate().filter(|(_, entry)| stands(entry)).map(|(index, _)| index).collect();
-        for index in last.iter().rev().take(LAST) {
-            give(*index, Part::Election);
-            if let Entry::Line(line) = &entries[*index] {
-                roots.insert(line.event);
-            }
+    if let Some(violation) = violation {
+        let in_transaction = between_markers(result, violation);
+        for index in in_transaction.into_iter().flatten() {
+            give(index, Part::Promise);
+            roots.extend(event_of(&entries[index]));
+        }
+        // The removal of a record explains its loss. Otherwise the chain must begin at the state that is wrong.
+        let is_explained = !drops.is_empty() || in_transaction[1].is_some();
+        for index in related(entries, violation, in_transaction[1]) {
+            give(index, Part::Election);
+            roots.extend(event_of(&entries[index]).filter(|_| !is_explained));
         }
     }
-    for index in violation.map(|violation| between_markers(result, violation)).unwrap_or_default() {
-        give(index, Part::Promise);
-    }
+    let is_of_another_partition = |line: &Line| {
+        violation.is_some_and(|violation| {
+            Scope::of(violation.property) == Scope::Replication
+                && line.facts.iter().all(|fact| is_elsewhere(fact, violation.partition))
+        })
+    };
     let chain = chain(&roots, causes);
     for (index, entry) in entries.iter().enumerate() {
         if let Entry::Line(line) = entry
@@ -274,18 +262,40 @@ fn events(
             && line.at <= seen_at
             && chain.contains(&line.event)
             && !is_dull(line)
+            && !is_of_another_partition(line)
         {
             give(index, if line.is_of(LEADS) { Part::Election } else { Part::Cause });
         }
     }
-    let told = parts.iter().map(|(index, part)| (*index, of_entry(*index, &entries[*index], *part)));
-    (told.collect(), seen_at)
+    let mut told: Vec<(usize, Told)> =
+        parts.iter().map(|(index, part)| (*index, of_entry(*index, &entries[*index], *part))).collect();
+    let more =
+        result.violations.iter().filter(|own| *failure == Failure::Violates(own.property)).skip(1).count();
+    let claim = format!("VIOLATED {}", failure.name());
+    if let Some((_, first)) =
+        told.iter_mut().find(|(_, told)| told.part == Part::Claim && told.text.starts_with(&claim))
+    {
+        match more {
+            0 => {}
+            1 => first.text += " (1 more violation of this property follows)",
+            more => first.text += &format!(" ({more} more violations of this property follow)"),
+        }
+    }
+    (told, seen_at)
 }
 
-/// If a violation is about a record of a transaction: where the story tells its append, and the markers on both sides of it.
-fn between_markers(result: &RunResult, violation: &Violation) -> Vec<usize> {
+fn event_of(entry: &Entry) -> Option<EventId> {
+    match entry {
+        Entry::Line(line) => Some(line.event),
+        _ => None,
+    }
+}
+
+/// If a violation is about a record of a transaction: where the story tells the marker before it, its append, and the
+/// marker after it.
+fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>; 3] {
     let Some(name) = result.audit.in_transaction_at(violation.partition, violation.offset) else {
-        return Vec::new();
+        return [None; 3];
     };
     let appends = result.world.recorder.entries().iter().enumerate().filter_map(|(index, entry)| {
         let Entry::Line(line) = entry else { return None };
@@ -293,11 +303,11 @@ fn between_markers(result: &RunResult, violation: &Violation) -> Vec<usize> {
         (is_here && line.at <= violation.at && line.is_of(&["AppendedAsLeader"])).then_some((index, line))
     });
     let appends: Vec<_> = appends.collect();
-    let Some(own) = appends.iter().rposition(|(_, line)| line.is_about(&name)) else { return Vec::new() };
+    let Some(own) = appends.iter().rposition(|(_, line)| line.is_about(&name)) else { return [None; 3] };
     let is_marker =
         |place: &usize| ["COMMIT", "ABORT"].iter().any(|marker| appends[*place].1.is_about(marker));
     let places = [(0..own).rfind(is_marker), Some(own), (own..appends.len()).find(is_marker)];
-    places.into_iter().flatten().map(|place| appends[place].0).collect()
+    places.map(|place| Some(appends[place?].0))
 }
 
 /// Whether a line is told of every such chain: also that a partition or a replica is online, as it is after every election.
@@ -366,11 +376,14 @@ pub fn is_fault(step: &Step) -> bool {
     matches!(step.kind(), Kind::Operator | Kind::Fault)
 }
 
-/// Leaves out what is least telling: causes, the earliest of them first.
+/// Leaves out what is least telling, the earliest first: steps if there are many, then causes.
 fn shorten(mut told: Vec<Told>) -> Vec<Told> {
     told.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
     while told.len() > LONGEST {
-        let least = told.iter().map(|told| told.part).max().expect("there are some");
+        let least = match told.iter().filter(|told| told.part == Part::Step).count() > MOST_STEPS {
+            true => Part::Step,
+            false => told.iter().map(|told| told.part).max().expect("there are some"),
+        };
         let place = told.iter().position(|told| told.part == least).expect("it is one of them");
         told.remove(place);
     }

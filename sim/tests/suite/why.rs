@@ -1,7 +1,13 @@
 //! Why: the slice is short and names what decided, the counterfactual names the rule, the chances say when.
 
+use kafka::era::Era;
 use std::path::Path;
 use std::process::{Command, Output};
+use trial::scenario::parse;
+use trial::shrink::diagnose;
+use trial::why::case::Case;
+use trial::why::cure::{Cause, Cure};
+use trial::why::known::KNOWN;
 
 fn trial(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
@@ -20,7 +26,7 @@ fn the_slice_is_short_and_the_counterfactual_names_the_rule() {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let slice =
         said.split("What led to it\n").nth(1).and_then(|rest| rest.split("\n\n").next()).expect("a slice");
-    assert!(slice.lines().count() <= 15, "{slice}");
+    assert!(slice.lines().count() <= trial::why::slice::LONGEST, "{slice}");
     for part in [
         "broker-1",
         "TRUNCATES 2 → 1: drops m2",
@@ -53,4 +59,102 @@ fn the_data_says_the_same_twice() {
     let none = trial(&["why", &path, "--era", "2.8.0", "--futures", "0", "--format", "json"]);
     let data: serde_json::Value = serde_json::from_slice(&none.stdout).expect("it is JSON");
     assert_eq!(data["chances"], serde_json::json!([]));
+}
+
+/// What `trial why` says of a scenario in one release: as text, or with `--format json`.
+fn why(name: &str, era: &str, more: &[&str]) -> String {
+    let output = trial(&[&["why", &file(name), "--era", era, "--futures", "0"], more].concat());
+    assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+/// The cause of a scenario's failure in a release; `None` if it does not fail.
+fn cause(name: &str, era: &Era) -> Option<Vec<&'static str>> {
+    let ready = parse::read(Path::new(&file(name)), Some(era), &[]).expect("the scenario is valid");
+    let case = Case::of(ready.scenario(), era, ready.scenario().seed.unwrap_or(0));
+    let (_, reason, _) = diagnose(&case, None).ok()?;
+    Some(reason.cure().map(Cure::causes).unwrap_or_default().iter().map(Cause::name).collect())
+}
+
+#[test]
+fn every_known_flaw_has_a_section_whose_scenario_is_attributed_to_it() {
+    let page = include_str!("../../../docs/known-flaws.md");
+    assert_eq!(page.matches("\n### ").count(), KNOWN.len());
+    let mut without_violation = Vec::new();
+    for known in KNOWN {
+        let name = known.name;
+        assert!(page.contains(&format!("| [{name}](#{name}) |")), "{name} is not in the table");
+        let (_, rest) =
+            page.split_once(&format!("\n### {name}\n")).unwrap_or_else(|| panic!("{name} has no section"));
+        let section = rest.split("\n#").next().expect("a split has a first part");
+        for part in ["**Source:**", "**Scenario", "**Prevention:**", "**Test:**", "**Real brokers:**"] {
+            assert!(section.contains(part), "{name} lacks {part}");
+        }
+        let scenario = section.split("](../scenarios/").nth(1).and_then(|link| link.split(')').next());
+        let scenario = scenario.expect("the section links to a scenario");
+        let ready = parse::read(Path::new(&file(scenario)), None, &[]).expect("the scenario is valid");
+        let (first, _) = &ready.scenario().verdicts.0[0];
+        match cause(scenario, &Era::parse(first).expect("the first verdict is of one release")) {
+            Some(causes) => assert_eq!(causes, [name], "{scenario}"),
+            None => without_violation.push(name),
+        }
+    }
+    assert_eq!(without_violation, ["large-batch", "deleted-settings"], "these scenarios use `expect`");
+}
+
+#[test]
+fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
+    for (name, era, parts) in [
+        (
+            "quorum/metadata-directory-lost.json",
+            "4.4",
+            &["leads the metadata quorum", "ends at offset 0", "docs/known-flaws.md#metadata-in-page-cache"]
+                [..],
+        ),
+        ("quorum/forgotten-proposal.json", "4.4", &["wants ISR {0,1} → {0,1,2}", "ISR {0} → {0,1}"]),
+        ("transactions/yesterdays-decision.json", "3.9", &["ABORTS, and tells", "EndTxn requests was still"]),
+    ] {
+        let said = why(name, era, &[]);
+        let words = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(parts.iter().all(|part| words.contains(part)), "{parts:?}:\n{said}");
+        assert!(said.matches("VIOLATED").count() <= 2, "{said}");
+    }
+}
+
+/// The planted mistake stands for a bug in Trial. It shows only while a leader has not heard of its replacement, and the rule
+/// `commit-news` of 4.1 makes that time shorter.
+const DEPENDS_ON_TIMING: &str = r#"{
+  "title": "A planted mistake that shows only while the old leader has not heard of an election",
+  "cluster": {
+    "controller": "kraft",
+    "brokers": 3,
+    "settings": { "auto.leader.rebalance.enable": false },
+    "topics": { "orders": { "assignment": [[0, 1, 2]] } },
+    "clients": { "producer-1": { "acks": "all" } }
+  },
+  "rules": { "planted": "deposed-acknowledges" },
+  "steps": [
+    { "produce": { "to": "orders-0", "value": "m1" } },
+    { "reassign": { "orders-0": [1, 0, 2] } },
+    { "run_for": "1s" },
+    { "cut": { "from": "broker-0", "to": "broker-1" } },
+    { "elect_preferred": "orders-0" },
+    { "run_for": "20ms" },
+    { "produce": { "to": "orders-0", "value": "m2" } },
+    { "run_for": "2s" },
+    { "heal": { "from": "broker-0", "to": "broker-1" } },
+    { "run_for": "2s" }
+  ],
+  "verdicts": { "4.0": "holds" }
+}"#;
+
+#[test]
+fn a_rule_that_only_changes_the_timing_is_no_cause() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = directory.path().join("timing.json");
+    std::fs::write(&path, DEPENDS_ON_TIMING).expect("the file can be written");
+    let said = why(&path.display().to_string(), "4.0", &[]);
+    assert!(said.contains("commit-news: at-once; that does not show a cause"), "{said}");
+    assert!(said.contains("No cause was found. This may be a bug in Trial"), "{said}");
+    assert!(!said.contains("KAFKA-14145") && !said.contains("no later release"), "{said}");
 }

@@ -3,8 +3,8 @@
 //! A leader resets what it remembers of its followers when it becomes one (`Partition.makeLeader`, `isNewLeader`, since
 //! KAFKA-2721). One that leads already keeps it: its followers cannot have cut anything, it thinks. But if it has not heard
 //! that another led between its two epochs, they can: then it counts as copied what they have thrown away, and raises its
-//! high watermark over it. Fetches are fenced by epoch since KIP-320; what was remembered before is not. No release with
-//! ZooKeeper mends that, and it has no number.
+//! high watermark over it. Fetches are fenced by epoch since KIP-320; what was remembered before is not. No release fixes
+//! that, and it has no number. With KRaft a leader misses an election if it reads two of them as one metadata delta.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;

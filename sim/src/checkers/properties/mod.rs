@@ -61,3 +61,5 @@ pub(in crate::checkers) mod weak_isr;
 pub(in crate::checkers) mod whole_transaction;
 
 use super::*;
+
+pub(crate) use no_silent_gap::KEPT_POSITION;

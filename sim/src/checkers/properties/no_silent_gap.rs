@@ -28,6 +28,9 @@ use kafka::log::partition_log::BatchInfo;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+/// The end of the line that is added to a report if the gap is at the beginning of a recreated topic.
+pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic with the same name.";
+
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::no_silent_gap as usize,
     name: "no-silent-gap",
@@ -292,7 +295,7 @@ fn report(
             "{partition}: {client} is given records from offset {from} on; it never was given {what}, and nothing told it so."
         )];
         if kept_position {
-            lines.push(format!("{client} kept its position from a deleted topic with the same name."));
+            lines.push(format!("{client} {KEPT_POSITION}"));
         }
         lines
     });

@@ -1,0 +1,59 @@
+//! Partitions that a stable group subscribes to, but has assigned to none of its members.
+//!
+//! No client waits for an answer then, and no error is reported, so nothing else in a story would mention them.
+
+use super::group_lines::member_on;
+use super::layout::few;
+use crate::world::facts::Wait;
+use crate::world::nodes::{Nodes, Status};
+use kafka::consumer::member::Member;
+use kafka::consumer::protocol::read_assignment;
+use kafka::group::metadata::{Group, GroupState};
+use kafka::ids::{NodeId, Topic, TopicPartition};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// For each group and topic with such partitions: the first member that subscribes to the topic, and what to say of it.
+pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
+    let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
+    for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
+        if let Some(member) = member_on(node, nodes).filter(|_| nodes.slot(node).status == Status::Up) {
+            groups.entry(member.membership.group()).or_default().push((node, member));
+        }
+    }
+    let mut all = Vec::new();
+    for (name, members) in groups {
+        let settled = || members.iter().filter(|(_, member)| member.membership.is_settled());
+        let Some(group) = settled().find_map(|(_, member)| stable_group(member, nodes)) else { continue };
+        let assignments = group.members.iter().filter_map(|member| read_assignment(&member.assignment).ok());
+        let assigned: BTreeSet<TopicPartition> = assignments.flatten().collect();
+        let has_restarted = settled()
+            .any(|(node, member)| member.membership.instance().is_some() && nodes.slot(*node).life > 1);
+        let more = match has_restarted {
+            true => "; a static member that restarts keeps its old assignment (rule static-rejoin)",
+            false => "",
+        };
+        let mut seen = BTreeSet::new();
+        for (node, member) in settled() {
+            for topic in member.membership.topics().iter().copied().filter(|topic| seen.insert(*topic)) {
+                let partitions = (0..).map(|partition| TopicPartition { topic, partition });
+                let partitions =
+                    partitions.take_while(|of| nodes.control_plane().partition_state(*of).is_some());
+                let left: Vec<String> =
+                    partitions.filter(|of| !assigned.contains(of)).map(|of| of.to_string()).collect();
+                if !left.is_empty() {
+                    let left = few(&left, ", ");
+                    let why = format!("group {name} is stable, and has assigned {left} to no member{more}");
+                    all.push((*node, topic, Wait { what: "a rebalance".to_owned(), partition: None, why }));
+                }
+            }
+        }
+    }
+    all
+}
+
+/// The group of a member as its coordinator has it, if it is stable there.
+fn stable_group<'a>(member: &Member, nodes: &'a Nodes) -> Option<&'a Group> {
+    let (_, coordinator) = member.membership.coordinator()?;
+    let group = nodes.broker(coordinator)?.groups().group(member.membership.group())?;
+    (group.state == GroupState::Stable).then_some(group)
+}

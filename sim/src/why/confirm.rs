@@ -1,0 +1,295 @@
+//! The test that a fix must pass before its rule or known flaw is named as the cause of a failure.
+//!
+//! Any change of a rule also changes the timing of a run, so a failure can disappear by accident. Therefore:
+//!
+//! 1. The two runs, with the fix and without it, are compared event by event. The point at which they diverge is the first
+//!    decision of the rule that has an effect. It comes before the violation, or the failure would still be there.
+//! 2. Both are repeated in pairs, with the same change of timing in each ([`Timing`]).
+//! 3. Without the fix the failure must recur at least [`RECURRENCES`] times. If the fix only changed timing, each of these
+//!    failures would be equally likely to occur with it: that all of them occur without it has a chance of 1 in 256.
+//! 4. With the fix it must not recur. A plan may contain a second flaw that violates the same property, so a few recurrences
+//!    are accepted if the other known fixes prevent them, and each of them raises the number that step 3 asks for.
+//! 5. With KRaft, a fix that changes a run from its start may only make metadata travel faster. So the failure must not recur
+//!    with it when one broker after the other gets its metadata late.
+
+use super::case::Case;
+use super::change::has_quorum;
+use super::cure::Cure;
+use super::search::Search;
+use crate::scenario::run::{Fork, Going, Keep};
+use crate::scenario::words::Span;
+use crate::world::World;
+use crate::world::spec::NetworkSpec;
+use kafka::ids::NodeId;
+use kafka::time::{Micros, Time};
+
+/// How often the failure must recur without the fix.
+const RECURRENCES: usize = 8;
+/// How many more recurrences without the fix are needed for each one with it.
+const PENALTY: usize = 4;
+/// How often the failure may recur with the fix.
+const MOST_WITH_FIX: usize = 6;
+/// Every kind of [`Timing`] is tried at least so often.
+const LEAST_ROUNDS: u64 = 3;
+/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least so many rounds. Such a fix can shift
+/// every later event in one direction, whatever the seed.
+const LEAST_DELAYS: u64 = 8;
+/// A failure that has not recurred in so many rounds is not looked for any longer.
+const PATIENT_ROUNDS: u64 = 8;
+/// No kind of [`Timing`] is tried more often.
+const MOST_ROUNDS: u64 = 48;
+/// The jitter that [`Timing::Delays`] adds to every link, by round: as much as random plans have.
+const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
+/// How long before the first decision [`Timing::Delays`] begins.
+const LEAD: Micros = Micros::from_millis(1_000);
+
+/// The latency that is added between one broker and the controllers: as long as a fetch of the metadata log may wait.
+const METADATA_DELAY: Micros = Micros::from_millis(500);
+/// So many brokers get their metadata late, one in each run.
+const LATE_BROKERS: usize = 5;
+
+/// A way to change the timing of a run.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Timing {
+    /// Other latencies from the first decision on. This repeats a rare race that the run has already led up to.
+    Latencies,
+    /// Much more jitter, from shortly before the first decision on. This undoes a fix that only makes a window shorter.
+    Delays,
+    /// Another seed for the whole run.
+    Seed,
+}
+
+/// One pair of runs.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Variation {
+    timing: Timing,
+    round: u64,
+    /// After how many events the timing changes; `None` if it differs from the start.
+    after: Option<u64>,
+}
+
+/// Why a fix is believed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Support {
+    /// Until when the runs with and without the fix are the same.
+    pub same_until: Time,
+    /// How many pairs of runs were compared.
+    pub pairs: usize,
+    /// How often the failure recurred without the fix.
+    pub without_fix: usize,
+    /// How often it recurred with the fix.
+    pub with_fix: usize,
+    /// What the failing run shows of each known flaw that is not the value of a rule.
+    pub evidence: Vec<String>,
+}
+
+/// The time of each event of a run, with the number of events up to it.
+pub(super) type Schedule = Vec<(Time, u64)>;
+
+/// The runs without and with a fix at one moment at which they have not diverged yet.
+type Forks = Option<[Fork; 2]>;
+
+/// The two cases of a test, and the moments from which their timing is changed.
+struct Pair<'a> {
+    cases: [&'a Case; 2],
+    at_decision: Forks,
+    before_decision: Forks,
+}
+
+/// Places in [`Pair::cases`] and in [`Forks`].
+const WITHOUT_FIX: usize = 0;
+const WITH_FIX: usize = 1;
+
+impl Search<'_> {
+    /// The schedule of the case with a fix, as far as it is that of the failing run.
+    pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
+        let mut common = Schedule::new();
+        fixed.watched(self.budget, &mut |world: &World| {
+            let is_same = self.schedule.get(common.len()).is_some_and(|(at, _)| *at == world.now());
+            if is_same {
+                common.push((world.now(), world.events()));
+            }
+            is_same
+        });
+        common
+    }
+
+    /// Tests a fix with which the failing run holds. `all_fixes` is the case with every fix that is known.
+    pub(super) fn test(&self, cure: &Cure, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
+        let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
+        let fixed = cure.given_to(self.base)?;
+        let common = self.common_schedule(&fixed);
+        let same_until = common.last().map_or(Time::ZERO, |(at, _)| *at);
+        let earlier = common.partition_point(|(at, _)| *at + LEAD <= same_until);
+        let pair = Pair {
+            cases: [self.base, &fixed],
+            at_decision: self.forks(&fixed, &common),
+            before_decision: self.forks(&fixed, &common[..earlier]),
+        };
+        let (mut without_fix, mut with_fix): (Vec<Timing>, Vec<Timing>) = (Vec::new(), Vec::new());
+        let count = |failures: &[Timing], timing| failures.iter().filter(|own| **own == timing).count();
+        let (mut pairs, mut untried) = (0, Vec::new());
+        for round in 0..MOST_ROUNDS {
+            for timing in [Timing::Latencies, Timing::Delays, Timing::Seed] {
+                // Later rounds are spent on the kinds of timing with which the failure is known to recur.
+                let recurs = without_fix.contains(&timing) || with_fix.contains(&timing);
+                if round < LEAST_ROUNDS || recurs || without_fix.is_empty() {
+                    let after = pair.forks(timing).as_ref().map(|forks| forks[WITHOUT_FIX].world.events());
+                    let variation = Variation { timing, round, after };
+                    without_fix.extend(self.recurs_without_fix(&pair, variation).then_some(timing));
+                    untried.push(variation);
+                }
+            }
+            let rounds = round + 1;
+            let needed = |with_fix: &[Timing]| RECURRENCES + PENALTY * with_fix.len();
+            let expected = (without_fix.len() as u64 + 1) * MOST_ROUNDS / rounds;
+            if rounds >= PATIENT_ROUNDS && expected < needed(&with_fix) as u64 {
+                break;
+            }
+            if rounds < LEAST_ROUNDS || without_fix.len() < needed(&with_fix) {
+                continue;
+            }
+            if pairs == 0 && pair.at_decision.is_none() && without_fix.contains(&Timing::Delays) {
+                for round in rounds..LEAST_DELAYS {
+                    let variation =
+                        Variation { timing: Timing::Delays, round: MOST_ROUNDS + round, after: None };
+                    without_fix.extend(self.recurs_without_fix(&pair, variation).then_some(Timing::Delays));
+                    untried.push(variation);
+                }
+            }
+            for variation in untried.drain(..) {
+                pairs += 1;
+                if !self.recurs(&pair, WITH_FIX, variation) {
+                    continue;
+                }
+                with_fix.push(variation.timing);
+                let remains = || all_fixes().is_none_or(|all| self.fails(&varied(&all, variation), None));
+                if with_fix.len() > MOST_WITH_FIX || variation.after.is_none() && remains() {
+                    return None;
+                }
+            }
+            let is_rare_with_fix =
+                |timing: &Timing| 2 * count(&with_fix, *timing) <= count(&without_fix, *timing);
+            if without_fix.len() >= needed(&with_fix) && with_fix.iter().all(is_rare_with_fix) {
+                if pair.at_decision.is_none() && self.recurs_with_late_metadata(&fixed, all_fixes) {
+                    return None;
+                }
+                let (without_fix, with_fix) = (without_fix.len(), with_fix.len());
+                let evidence = evidence.into_iter().flatten().collect();
+                return Some(Support { same_until, pairs, without_fix, with_fix, evidence });
+            }
+        }
+        None
+    }
+
+    /// Whether the failure recurs with a fix, and with all other fixes too, if one broker gets its metadata late.
+    fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
+        let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
+        let before_first_step = |case: &Case| {
+            let going = Going { budget: self.budget, keep: Keep::Steps, ..Going::default() };
+            case.go(going, &mut |world: &World| world.now() <= end)?.forks.into_iter().next()
+        };
+        let fails = |case: &Case, start: &Fork, broker: NodeId| {
+            let mut fork = start.clone();
+            delay_metadata(&mut fork.world, broker);
+            self.fails(case, Some((&fork, case.seed.max(1))))
+        };
+        let remains = |broker: NodeId| {
+            let Some(all) = all_fixes() else { return true };
+            before_first_step(&all).is_none_or(|start| fails(&all, &start, broker))
+        };
+        let Some(start) = has_quorum(fixed).then(|| before_first_step(fixed)).flatten() else { return false };
+        let brokers: Vec<NodeId> = start.world.nodes.broker_nodes().map(|(_, node)| node).collect();
+        brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
+    }
+
+    /// Both runs at the end of a schedule that they have in common, or before the step that is carried out then. `None`
+    /// while the cluster starts.
+    fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
+        let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
+        let fork = |case: &Case, events: u64, keep: Keep| {
+            let going = Going { budget: self.budget, keep, ..Going::default() };
+            case.go(going, &mut |world: &World| world.events() <= events)?.forks.pop()
+        };
+        let both = |keep: fn(u64) -> Keep| {
+            let without_fix = fork(self.base, events[WITHOUT_FIX], keep(events[WITHOUT_FIX]))?;
+            let with_fix = fork(fixed, events[WITH_FIX], keep(events[WITH_FIX]))?;
+            (without_fix.world.now() == with_fix.world.now()).then_some([without_fix, with_fix])
+        };
+        both(Keep::Events).or_else(|| both(|_| Keep::Steps))
+    }
+
+    /// These runs do not depend on the fix, so the tests of several fixes share them.
+    fn recurs_without_fix(&self, pair: &Pair<'_>, variation: Variation) -> bool {
+        let mut known = self.recurrences.borrow_mut();
+        *known.entry(variation).or_insert_with(|| self.recurs(pair, WITHOUT_FIX, variation))
+    }
+
+    fn recurs(&self, pair: &Pair<'_>, side: usize, variation: Variation) -> bool {
+        let case = pair.cases[side];
+        let Some(forks) = pair.forks(variation.timing) else {
+            return self.fails(&varied(case, variation), None);
+        };
+        let mut fork = forks[side].clone();
+        if variation.timing == Timing::Delays {
+            add_jitter(&mut fork.world, variation.jitter());
+        }
+        self.fails(case, Some((&fork, variation.seed(case))))
+    }
+}
+
+impl Pair<'_> {
+    fn forks(&self, timing: Timing) -> &Forks {
+        match timing {
+            Timing::Latencies => &self.at_decision,
+            Timing::Delays => &self.before_decision,
+            Timing::Seed => &None,
+        }
+    }
+}
+
+impl Variation {
+    /// Never 0, the seed without jitter.
+    fn seed(self, case: &Case) -> u64 {
+        case.seed.wrapping_add(1 + self.round).max(1)
+    }
+
+    fn jitter(self) -> Micros {
+        JITTERS[self.round as usize % JITTERS.len()]
+    }
+}
+
+/// A case whose timing differs from the start.
+fn varied(case: &Case, variation: Variation) -> Case {
+    let (seed, more) = match variation.timing {
+        // Latencies are drawn by the time of sending, so a few microseconds change all of them, and no other draw.
+        Timing::Latencies if case.seed != 0 => (case.seed, Micros(10 * (1 + variation.round))),
+        Timing::Latencies => (variation.seed(case) + MOST_ROUNDS, Micros::ZERO),
+        Timing::Delays => (variation.seed(case), variation.jitter()),
+        Timing::Seed => (variation.seed(case), Micros::ZERO),
+    };
+    let mut case = case.from_seed(seed);
+    let jitter = &mut case.plan.cluster.network.jitter;
+    *jitter = Some(Span(jitter.map_or(NetworkSpec::default().jitter, |span| span.0) + more));
+    case
+}
+
+fn delay_metadata(world: &mut World, broker: NodeId) {
+    let controllers: Vec<NodeId> = world.nodes.controllers().map(|(node, _)| node).collect();
+    let links = &mut world.kernel.network.links;
+    for controller in controllers.into_iter().filter(|controller| *controller != broker) {
+        let (latency, _) = links.latency(controller, broker);
+        links.shape(controller, broker, Some(latency + METADATA_DELAY), None, None);
+    }
+}
+
+fn add_jitter(world: &mut World, more: Micros) {
+    let nodes = (0..world.nodes.slots.len()).map(|index| NodeId(index as u16));
+    let links = &mut world.kernel.network.links;
+    for from in nodes.clone() {
+        for to in nodes.clone().filter(|to| *to != from) {
+            let (_, jitter) = links.latency(from, to);
+            links.shape(from, to, None, Some(jitter + more), None);
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! What a run must contain before its failure is attributed to a known flaw.
+//!
+//! Some known flaws are tested by changing the plan: without the loss of a page cache, with longer time-outs. Such a change
+//! prevents other failures too. So the mechanism of the flaw must also be observed in the failing run, before the violation.
+
+use super::case::Case;
+use crate::checkers::Violation;
+use crate::checkers::ghost::{Declared, Drop, Ghost};
+use crate::checkers::properties::KEPT_POSITION;
+use crate::scenario::cluster::JournalWord;
+use crate::scenario::run::{Budget, Going};
+use crate::scenario::words::Setting;
+use crate::world::World;
+use kafka::command::{Delivery, TransactionCall};
+use kafka::ids::{NodeId, Offset};
+use kafka::messages::Request;
+use kafka::time::Time;
+use kafka::transaction::TRANSACTION_STATE_TOPIC;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The observation that shows a known flaw at work.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) enum Evidence {
+    /// The flaw is one value of a rule. The evidence is its decision, which [`super::confirm`] finds.
+    Decision,
+    /// A replica lost a committed record in a power failure.
+    CommittedRecordLost,
+    /// A controller restarted without metadata that was committed.
+    MetadataLost,
+    /// A controller on a strict file system restarted with an empty metadata log.
+    MetadataDirectoryLost,
+    /// A request of a transaction was still in the network when that transaction had ended.
+    LateRequest,
+    /// Two copies of one transaction marker were in the network together.
+    RepeatedMarker,
+    /// A producer split a batch.
+    SplitBatch,
+    /// An unclean election removed a transaction marker, or records of a transaction coordinator.
+    TransactionEndLost,
+    /// The consumer that skipped records had read a deleted topic with the same name.
+    PositionOfDeletedTopic,
+    /// The run violates this property, which is the direct effect of the flaw.
+    Violation(&'static str),
+}
+
+/// The properties whose violations name the offset of a record that is missing.
+const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
+
+impl Evidence {
+    /// Looks for the evidence in a failing run, and describes it in a sentence. `violation` is `None` if the failure is no
+    /// violation of a property.
+    pub(super) fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
+        let run = Run { case, until: violation.map_or(Time::NEVER, |violation| violation.at), budget };
+        match self {
+            Evidence::Decision => None,
+            Evidence::CommittedRecordLost => committed_record_lost(&run.end()?, violation, run.until),
+            Evidence::MetadataLost => metadata_lost(&run, |_| true),
+            Evidence::MetadataDirectoryLost => {
+                let is_strict = case.plan.cluster.disks.journal == JournalWord::Strict;
+                metadata_lost(&run, |end| is_strict && end == Offset::ZERO)
+            }
+            Evidence::LateRequest => run.first(|world| late_request(case, world)),
+            Evidence::RepeatedMarker => run.first(repeated_marker),
+            Evidence::SplitBatch => {
+                let is_split = run.end()?.recorder.noted().contains("BatchSplit");
+                is_split.then(|| "A producer split a batch that was too large.".to_owned())
+            }
+            Evidence::TransactionEndLost => transaction_end_lost(&run.end()?, violation?),
+            Evidence::PositionOfDeletedTopic => {
+                violation?.report.iter().find(|line| line.ends_with(KEPT_POSITION)).cloned()
+            }
+            Evidence::Violation(property) => {
+                let violations = case.watched(budget, &mut |_| true)?.result.violations;
+                violations.into_iter().find(|violation| violation.property == property)?.report.pop()
+            }
+        }
+    }
+}
+
+/// The failing run, up to its violation.
+struct Run<'a> {
+    case: &'a Case,
+    until: Time,
+    budget: Budget,
+}
+
+impl Run<'_> {
+    /// The first answer of `look`, which is called after every event.
+    fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
+        let mut found = None;
+        self.case.watched(self.budget, &mut |world: &World| {
+            found = (world.now() <= self.until).then(|| look(world)).flatten();
+            found.is_none() && world.now() <= self.until
+        });
+        found
+    }
+
+    /// The world just after the violation, with the names of all notes so far.
+    fn end(&self) -> Option<World> {
+        let mut onlooker = |world: &World| world.now() <= self.until;
+        let going = Going { budget: self.budget, count_notes: true, ..Going::default() };
+        Some(self.case.go(going, &mut onlooker)?.result.world)
+    }
+}
+
+fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Time) -> Option<String> {
+    let missing = violation.filter(|violation| OF_A_MISSING_RECORD.contains(&violation.property));
+    let is_evidence = |ghost: &Ghost, drop: &Drop| {
+        let batch = drop.batch;
+        let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
+            || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);
+        // A log that has lost a record has lost all later ones too, or is given other records at their offsets.
+        let is_related = missing.is_none_or(|missing| {
+            missing.partition == ghost.partition && batch.base_offset <= missing.offset
+        });
+        drop.by_loss && drop.at <= until && was_committed && is_related
+    };
+    world.checks.history.ghosts().find_map(|ghost| {
+        let drop = ghost.drops.iter().find(|drop| is_evidence(ghost, drop))?;
+        Some(format!(
+            "{} restarted at {} ms without the committed record at offset {} of {}.",
+            world.nodes.name(drop.node),
+            drop.at.millis(),
+            drop.batch.base_offset,
+            ghost.partition
+        ))
+    })
+}
+
+fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> {
+    world.checks.history.ghosts().find_map(|ghost| {
+        let is_of_coordinator = ghost.partition.topic.name() == TRANSACTION_STATE_TOPIC;
+        let (lost, _) = ghost.lost.iter().find(|(lost, declared)| {
+            let is_marker = ghost.partition == violation.partition && lost.batch.is_control;
+            *declared == Some(Declared::UncleanElection) && (is_marker || is_of_coordinator)
+        })?;
+        let what = if is_of_coordinator { "record" } else { "marker" };
+        let offset = lost.batch.base_offset;
+        Some(format!("An unclean election removed the {what} at offset {offset} of {}.", ghost.partition))
+    })
+}
+
+/// `counts` is given the end of the log after the restart.
+fn metadata_lost(run: &Run<'_>, counts: impl Fn(Offset) -> bool) -> Option<String> {
+    let mut committed = Offset::ZERO;
+    // For each controller: which of its processes was seen last, and where its log ended.
+    let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
+    run.first(|world| {
+        world.nodes.controllers().find_map(|(node, name)| {
+            let (_, raft) = world.nodes.quorum_controller(node)?;
+            let (life, end) = (world.nodes.slot(node).life, raft.log()?.log().end_offset());
+            committed = committed.max(raft.high_watermark().unwrap_or(Offset::ZERO));
+            let (last_life, last_end) = ends.insert(node, (life, end))?;
+            let is_lost = life != last_life && end < last_end.min(committed);
+            (is_lost && counts(end)).then(|| {
+                format!(
+                    "{name} restarted at {} ms with a metadata log that ends at offset {end}; it had held committed \
+                     metadata up to offset {}.",
+                    world.now().millis(),
+                    last_end.min(committed)
+                )
+            })
+        })
+    })
+}
+
+fn late_request(case: &Case, world: &World) -> Option<String> {
+    use TransactionCall::{Abort, Commit};
+    world.deliveries().iter().find_map(|(node, delivery)| {
+        let Delivery::Transaction { call: Commit | Abort, result: Ok(()) } = delivery else { return None };
+        let name = world.nodes.name(*node);
+        let Setting(own) = case.plan.cluster.clients.get(name)?.settings.get("transactional.id")?;
+        let mut late = None;
+        world.under_way(&mut |request| {
+            let id = match request {
+                Request::Produce(request) => request.transactional_id.as_deref(),
+                Request::EndTxn(request) => Some(&*request.transactional_id),
+                Request::AddPartitionsToTxn(request) => Some(&*request.transactional_id),
+                Request::AddOffsetsToTxn(request) => Some(&*request.transactional_id),
+                Request::TxnOffsetCommit(request) => Some(&*request.transactional_id),
+                _ => None,
+            };
+            if id == Some(own.as_str()) {
+                late = Some(request.api().name_in(&world.nodes.slot(*node).era));
+            }
+        });
+        let (late, at) = (late?, world.now().millis());
+        Some(format!("A transaction of {name} ended at {at} ms while one of its {late} requests was still in the network."))
+    })
+}
+
+fn repeated_marker(world: &World) -> Option<String> {
+    let (mut seen, mut repeated) = (BTreeSet::new(), None);
+    world.under_way(&mut |request| {
+        let Request::WriteTxnMarkers(request) = request else { return };
+        for marker in &request.markers {
+            for partition in &marker.partitions {
+                if !seen.insert((marker.producer.0, *partition)) {
+                    repeated = Some((marker.producer.0, *partition));
+                }
+            }
+        }
+    });
+    let ((producer, partition), at) = (repeated?, world.now().millis());
+    Some(format!(
+        "At {at} ms two markers of producer id {producer} were on their way to {partition} together."
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use kafka::era::Era;
+
+    #[test]
+    fn evidence_is_found_only_where_its_flaw_is_at_work() {
+        let cases = [
+            ("election/last-replica-standing", "2.8", Evidence::CommittedRecordLost, true),
+            ("truncation/high-watermark", "0.10.2", Evidence::CommittedRecordLost, false),
+            ("quorum/voter-that-forgot", "4.1", Evidence::MetadataLost, true),
+            ("quorum/voter-that-forgot", "4.1", Evidence::MetadataDirectoryLost, false),
+            ("transactions/yesterdays-decision", "3.9", Evidence::LateRequest, true),
+            ("transactions/yesterdays-decision", "3.9", Evidence::RepeatedMarker, false),
+            ("transactions/second-marker", "3.9", Evidence::RepeatedMarker, true),
+            ("transactions/second-marker", "3.9", Evidence::LateRequest, false),
+            ("transactions/clock-behind", "2.8", Evidence::TransactionEndLost, false),
+        ];
+        for (name, release, evidence, is_there) in cases {
+            let era = Era::parse(release).unwrap();
+            let path =
+                std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../scenarios/{name}.json"));
+            let ready = crate::scenario::parse::read(&path, Some(&era), &[]).unwrap();
+            let case = Case::of(ready.scenario(), &era, 0);
+            let violations = case.first(false).unwrap().result.violations;
+            let found = evidence.find(&case, violations.first(), Budget::default());
+            assert_eq!(found.is_some(), is_there, "{name}: {evidence:?}: {found:?}");
+        }
+    }
+}

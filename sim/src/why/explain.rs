@@ -1,0 +1,67 @@
+//! The cause of a failure in sentences, for `trial why`, shrunk files and `trial eras --list`.
+
+use super::change::Change;
+use super::cure::{Cure, Reason};
+use super::failure::Failure;
+use super::known::{End, Known};
+
+/// The page of the manual that has a section for every known flaw.
+pub(crate) const KNOWN_FLAWS_PAGE: &str = "docs/known-flaws.md";
+
+/// What is said of every failure for which no cause was found.
+pub(crate) const NO_CAUSE: &str = "no cause was found: this may be a bug in Trial";
+
+impl Known {
+    /// Its section in the manual.
+    pub(crate) fn link(&self) -> String {
+        format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
+    }
+
+    /// What it is, which clusters do not have it, and where its evidence is.
+    pub(crate) fn sentences(&self) -> Vec<String> {
+        let end = match self.end {
+            End::Never => "The newest release that Trial simulates has it.".to_owned(),
+            End::KRaft => "Clusters with KRaft do not have it.".to_owned(),
+            End::In(release) => format!("New clusters with KRaft do not have it from {release} on."),
+        };
+        vec![
+            format!("Known flaw {} ({}): {} {end}", self.name, self.source, self.about),
+            format!("Explanation and evidence: {}", self.link()),
+        ]
+    }
+}
+
+/// The cause of a failure, a paragraph in each element. `here` names the failing release.
+pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<String> {
+    match (reason, failure) {
+        (Reason::MendedBy(cure), _) => of_cure(cure, here),
+        (Reason::Unattributed(last_copy), failure) => {
+            let first = match failure {
+                Failure::Loses(loss) => format!("No flaw was found: {} allows this loss.", loss.name()),
+                Failure::Violates(_) => {
+                    "No cause was found. This may be a bug in Trial, or follow from the settings and \
+                                         steps of the scenario."
+                        .to_owned()
+                }
+            };
+            let last_copy = last_copy.iter().map(|why| format!("The last copy was removed by {why}."));
+            [first].into_iter().chain(last_copy).collect()
+        }
+    }
+}
+
+fn of_cure(cure: &Cure, here: &str) -> Vec<String> {
+    let mut all = Vec::new();
+    for change in &cure.rules {
+        let Change { rule, from, to, source, since } = change;
+        all.push(format!("Fixed in {since} ({source}) by a change of the rule {rule}."));
+        all.push(format!("The rule decides: {}", change.question()));
+        all.push(format!("Its decision in {here} ({from}): {}", change.value_before().about.trim()));
+        all.push(format!("Its decision since {since} ({to}): {}", change.value().about.trim()));
+    }
+    if let (Some(release), true) = (cure.release, cure.rules.is_empty()) {
+        all.push(format!("The failure does not occur in {release}. No single rule explains the difference."));
+    }
+    all.extend(cure.known.iter().flat_map(|known| known.sentences()));
+    all
+}

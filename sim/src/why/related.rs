@@ -1,0 +1,102 @@
+//! The lines of a story that show the state behind a violation: who led, who voted, how a transaction ended.
+//!
+//! A violation is often seen long after the decisions that led to it, so the chain of messages that ends in it does not reach
+//! them. They are selected by the subject of the violated property.
+
+use super::scope::Scope;
+use crate::checkers::Violation;
+use crate::trace::Zoom;
+use crate::trace::kept::Kept;
+use crate::trace::recorder::{Entry, Line};
+use kafka::command::TransactionCall;
+use kafka::ids::TopicPartition;
+use kafka::note::value::Value;
+use kafka::transaction::records::TransactionState;
+
+/// The facts that show the leader, the ISR and the high watermark of a partition.
+const OF_PARTITION: &[&str] = &[
+    "BecameLeader",
+    "LeaderAndIsrWritten",
+    "PartitionChanged",
+    "IsrProposed",
+    "IsrShrunk",
+    "IsrExpanded",
+    "IsrChangeRefused",
+    "PartitionFailed",
+    "Stopped",
+];
+/// The facts that show the elections of the metadata quorum and what its voters have lost.
+const OF_QUORUM: &[&str] = &["BecameMember", "VotersChanged", "SnapshotUnreadable", "Exited"];
+/// The facts that show the members and the coordinator of a group.
+const OF_GROUP: &[&str] =
+    &["MemberRemoved", "RebalanceBegan", "GenerationBegan", "DealsOut", "PollTimedOut", "Waits"];
+
+/// How many lines of one subject are shown.
+const MOST: usize = 5;
+
+/// The places of those lines among the entries. `record` is the place at which the story appends the record of a transaction,
+/// if the violation is about one.
+pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
+    let partition = violation.partition;
+    let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {
+        let wanted = |line: &Line| {
+            line.zoom == Zoom::Story && line.at <= violation.at && line.facts.iter().any(is_wanted)
+        };
+        (0..entries.len())
+            .filter(|place| matches!(&entries[*place], Entry::Line(line) if wanted(line)))
+            .collect()
+    };
+    let last = |places: &[usize], count: usize| places[places.len().saturating_sub(count)..].to_vec();
+    let of_kinds = |kinds: &[&str]| {
+        last(&places(&|fact| kinds.contains(&fact.kind) && !is_elsewhere(fact, partition)), MOST)
+    };
+    let of_transaction = || {
+        let all = places(&|fact| ends_a_transaction(fact, partition));
+        let Some(record) = record else { return last(&all, MOST) };
+        let (before, after) = all.split_at(all.partition_point(|place| *place < record));
+        [last(before, 3), after.iter().copied().take(MOST).collect()].concat()
+    };
+    match Scope::of(violation.property) {
+        Scope::Quorum => of_kinds(OF_QUORUM),
+        Scope::Groups => of_kinds(OF_GROUP),
+        Scope::Everything if matches!(violation.property, "consumer-progress" | "at-least-once") => {
+            of_kinds(OF_GROUP)
+        }
+        Scope::Transactions if violation.property == "exactly-one-result" => {
+            [of_transaction(), of_kinds(OF_GROUP)].concat()
+        }
+        Scope::Transactions => of_transaction(),
+        Scope::Producers if record.is_some() => of_transaction(),
+        Scope::Replication | Scope::Producers | Scope::Everything => {
+            let high_watermark =
+                places(&|fact| fact.kind == "HighWatermarkAdvanced" && !is_elsewhere(fact, partition));
+            [of_kinds(OF_PARTITION), last(&high_watermark, 1)].concat()
+        }
+    }
+}
+
+/// Whether a fact is about another partition.
+pub(super) fn is_elsewhere(fact: &Kept, partition: TopicPartition) -> bool {
+    match (fact.partition, fact.field("partition")) {
+        (Some(own), _) => own != partition,
+        (None, Some(Value::Text(own))) => **own != *partition.to_string(),
+        (None, _) => false,
+    }
+}
+
+/// Whether a fact decides or reports the outcome of a transaction that may contain this partition.
+fn ends_a_transaction(fact: &Kept, partition: TopicPartition) -> bool {
+    match fact.kind {
+        "StateChanged" => {
+            let name = Value::Text(partition.to_string().into());
+            let has_it = matches!(fact.field("partitions"), Some(Value::List(all)) if all.contains(&name));
+            let decisions = [TransactionState::PrepareCommit, TransactionState::PrepareAbort];
+            has_it && decisions.iter().any(|state| fact.says(state.name()))
+        }
+        "Transaction" => {
+            [TransactionCall::Commit, TransactionCall::Abort].iter().any(|call| fact.says(call.name()))
+        }
+        "TakenOver" | "TimedOut" | "Blocked" | "Loaded" => fact.field("transactional_id").is_some(),
+        kind => kind == "Fenced",
+    }
+}
