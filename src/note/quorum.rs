@@ -44,6 +44,13 @@ notes! {
             /// The offset of the first record that it should not stand for.
             end: Offset,
         },
+        /// The leader tells it to truncate its metadata log below what it knows to be committed.
+        TruncationRefused {
+            /// Where the leader's log diverges from its own.
+            to: Offset,
+            /// Its high watermark.
+            committed: Offset,
+        },
         /// Its metadata log was cut at the start.
         LogCut {
             /// Its first offset now.

@@ -17,6 +17,7 @@ use crate::messages::fetch::{
 use crate::messages::vote::{VoteRequest, VoteResponse};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, Purpose, ReplyTo};
+use crate::note::{Note, QuorumNote};
 use crate::time::{Micros, Time};
 
 /// How long a fetch waits for more (`MAX_FETCH_WAIT_MS`).
@@ -523,7 +524,8 @@ impl RaftClient {
             return self.begin_to_fetch(id, env);
         }
         if let Some(DivergingEpoch { epoch, end_offset }) = fetched.diverging_epoch {
-            if self.high_watermark.is_some_and(|committed| end_offset < committed) {
+            if let Some(committed) = self.high_watermark.filter(|committed| end_offset < *committed) {
+                env.note(|| Note::Quorum(QuorumNote::TruncationRefused { to: end_offset, committed }));
                 return self.fail(RaftFailure::TruncationBelowHighWatermark);
             }
             let to = log.truncation_point(OffsetAndEpoch { epoch, offset: end_offset });

@@ -11,6 +11,7 @@ use crate::scenario::report::era_table;
 use crate::scenario::run::{run as run_trial, seed_of};
 use crate::scenario::validate::Ready;
 use crate::trace::layout::{PAGE, wrapped};
+use crate::why::known::KNOWN;
 use kafka::era::{RELEASES, Release};
 use kafka::rules::Rules;
 
@@ -18,11 +19,21 @@ use kafka::rules::Rules;
 pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(rule) = &arguments.list {
         let rules = Rules::list();
-        if !rules.iter().any(|info| info.name.contains(rule)) {
+        let is_rule = rules.iter().any(|info| info.name.contains(rule));
+        let flaws: Vec<_> =
+            KNOWN.iter().filter(|known| !rule.is_empty() && known.name.contains(rule)).collect();
+        if !is_rule && flaws.is_empty() {
             let problem = Problem::new(format!("there is no rule with `{rule}` in its name"));
-            return Err(problem.near_or_list(rule, rules.iter().map(|info| info.name)));
+            let names = rules.iter().map(|info| info.name).chain(KNOWN.iter().map(|known| known.name));
+            return Err(problem.near_or_list(rule, names));
         }
-        out.text(&ladder(rule));
+        let mut parts = Vec::from_iter(is_rule.then(|| ladder(rule)));
+        for known in flaws {
+            let lines: Vec<String> =
+                known.sentences().iter().flat_map(|sentence| wrapped(sentence, PAGE)).collect();
+            parts.push(lines.join("\n") + "\n");
+        }
+        out.text(&parts.join("\n"));
         return Ok(Outcome::AsExpected);
     }
     if arguments.files.is_empty() {

@@ -128,6 +128,12 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             Zoom::Story,
             format!("cannot read its snapshot up to offset {}: it is NOT WHOLE", end.0 - 1),
         ),
+        QuorumNote::TruncationRefused { to, committed } => plain(
+            Zoom::Story,
+            format!(
+                "REFUSES to truncate its metadata log from {committed} to {to}: the leader lacks committed records"
+            ),
+        ),
         QuorumNote::LogCut { start } => {
             plain(Zoom::Story, format!("cuts its metadata log, which begins at offset {start} now"))
         }

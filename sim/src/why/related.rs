@@ -26,7 +26,8 @@ const OF_PARTITION: &[&str] = &[
     "Stopped",
 ];
 /// The facts that show the elections of the metadata quorum and what its voters have lost.
-const OF_QUORUM: &[&str] = &["BecameMember", "VotersChanged", "SnapshotUnreadable", "Exited"];
+const OF_QUORUM: &[&str] =
+    &["BecameMember", "VotersChanged", "SnapshotUnreadable", "TruncationRefused", "Exited"];
 /// The facts that show the members and the coordinator of a group.
 const OF_GROUP: &[&str] =
     &["MemberRemoved", "RebalanceBegan", "GenerationBegan", "DealsOut", "PollTimedOut", "Waits"];

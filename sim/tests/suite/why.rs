@@ -90,6 +90,8 @@ fn every_known_flaw_has_a_section_whose_scenario_is_attributed_to_it() {
         for part in ["**Source:**", "**Scenario", "**Prevention:**", "**Test:**", "**Real brokers:**"] {
             assert!(section.contains(part), "{name} lacks {part}");
         }
+        let listed = String::from_utf8_lossy(&trial(&["eras", "--list", name]).stdout).into_owned();
+        assert!(listed.contains(&format!("docs/known-flaws.md#{name}")), "{name}: {listed}");
         let scenario = section.split("](../scenarios/").nth(1).and_then(|link| link.split(')').next());
         let scenario = scenario.expect("the section links to a scenario");
         let ready = parse::read(Path::new(&file(scenario)), None, &[]).expect("the scenario is valid");
