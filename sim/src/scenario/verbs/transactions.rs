@@ -7,7 +7,7 @@ use crate::scenario::check::mentions::{destination, partition_at, topic};
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, Needs, Runner, Stop, transforms};
-use crate::scenario::source::{Found, Path};
+use crate::scenario::source::{Found, Path, Segment};
 use crate::scenario::step::Step;
 use crate::scenario::strict::objects;
 use crate::scenario::words::{Destination, Many, Partition, Setting, Table};
@@ -96,25 +96,34 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
     /// `steps`, and the number of the step.
     const AT_THE_TOP: usize = 2;
     let in_trigger = |path: &Path| path.segments().len() > AT_THE_TOP;
+    let number = |path: &Path| match path.segments().get(AT_THE_TOP - 1) {
+        Some(Segment::Index(number)) => *number,
+        _ => 0,
+    };
+    // The steps are in the order of the file, so none after this index can contain `path`.
+    let end = whole.steps.partition_point(|(_, of)| number(of) <= number(path));
     let is_here = |of: &Path| path.segments().starts_with(of.segments());
-    let here = whole.steps.iter().rposition(|(_, of)| is_here(of)).unwrap_or(whole.steps.len());
-    let any_time = in_trigger(&whole.steps[here].1);
-    let ends = matches!(turn(whole.steps[here].0, name), Some(Turn::Commits | Turn::Aborts));
-    let before = if any_time { &whole.steps[..] } else { &whole.steps[..here] };
-    let (mut is_so, mut perhaps) = (false, false);
-    for (step, of) in before {
-        match turn(step, name) {
-            Some(turn) if turn == wanted => {
-                is_so = true;
-                perhaps |= any_time || in_trigger(of);
-            }
-            // A commit may throw: then it is made again, or the transaction is aborted.
-            Some(Turn::Commits) if ends => {}
-            Some(Turn::Commits | Turn::Aborts) if wanted == Turn::Begins && !in_trigger(of) => is_so = false,
-            _ => {}
-        }
+    let here =
+        whole.steps[..end].iter().rposition(|(_, of)| is_here(of)).expect("the path is that of a step");
+    let (step, of) = &whole.steps[here];
+    let is_wanted = |(step, _): &(&Step, Path)| turn(step, name) == Some(wanted);
+    if in_trigger(of) {
+        return whole.steps.iter().any(is_wanted);
     }
-    is_so || perhaps
+    let before = &whole.steps[..here];
+    if wanted != Turn::Begins {
+        return before.iter().any(is_wanted);
+    }
+    // A commit may throw: then it is made again, or the transaction is aborted.
+    let ends = matches!(turn(step, name), Some(Turn::Commits | Turn::Aborts));
+    let decides = |(step, of): &&(&Step, Path)| match turn(step, name) {
+        Some(Turn::Begins) => true,
+        Some(Turn::Commits) => !ends && !in_trigger(of),
+        Some(Turn::Aborts) => !in_trigger(of),
+        Some(Turn::Inits) | None => false,
+    };
+    before.iter().rfind(decides).is_some_and(is_wanted)
+        || before.iter().any(|earlier| is_wanted(earlier) && in_trigger(&earlier.1))
 }
 
 /// Whether a producer that has a `transactional.id` can have begun a transaction for what the step at `path` does with it.
