@@ -26,6 +26,7 @@ mod directories;
 mod feature_control;
 pub mod partition_change;
 pub mod placement;
+mod recent_changes;
 mod registration;
 mod replication_control;
 pub mod server;
@@ -50,6 +51,7 @@ use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
 use cluster_control::Contacts;
 use feature_control::first_records;
+use recent_changes::RecentChanges;
 use registration::Registration;
 use replication_control::MAX_ELECTIONS;
 use std::collections::VecDeque;
@@ -86,6 +88,7 @@ pub struct QuorumController {
     committed_to: Offset,
     /// Up to where it last said something new.
     changed_at: Offset,
+    recent_changes: RecentChanges,
     snapshots: SnapshotGenerator,
     /// What was committed and not looked at by them.
     read_bytes: u64,
@@ -118,6 +121,7 @@ impl QuorumController {
             committed: MetadataImage::default(),
             committed_to: Offset::NONE,
             changed_at: Offset::NONE,
+            recent_changes: RecentChanges::default(),
             snapshots: SnapshotGenerator::new(config),
             read_bytes: 0,
             active: None,
@@ -151,6 +155,12 @@ impl QuorumController {
         self.changed_at
     }
 
+    /// What the records committed after this offset have changed, and perhaps some earlier changes. `None` if that is not known:
+    /// only the changes of the latest point in time are kept.
+    pub fn committed_changes_since(&self, offset: Offset) -> Option<&[Change]> {
+        self.recent_changes.since(offset)
+    }
+
     /// The epoch in which it is active, if it is.
     pub fn active_epoch(&self) -> Option<LeaderEpoch> {
         self.active
@@ -168,6 +178,7 @@ impl QuorumController {
             RaftEvent::Snapshot { last, batches } => {
                 self.committed = image_of(batches);
                 self.deleted_names.clear();
+                self.recent_changes.forget(env.now);
                 self.see_registration();
                 (self.committed_to, self.changed_at) = (*last, *last);
                 self.snapshots.on_loaded(env.now);
@@ -183,6 +194,7 @@ impl QuorumController {
     fn on_committed(&mut self, batch: &RecordBatch, env: &mut Env<'_>) {
         // Where the quorum has lost what was committed, a batch of the new history need not begin where the last one ended.
         assert!(batch.header.last_offset() > self.committed_to, "each batch is committed once, in order");
+        self.recent_changes.begin_batch(self.committed_to, env.now);
         self.committed_to = batch.header.last_offset();
         for record in decode(batch) {
             let change = self.committed.replay(&record);
@@ -194,6 +206,7 @@ impl QuorumController {
             if change != Change::Nothing {
                 self.changed_at = self.committed_to;
             }
+            self.recent_changes.add(&record, change);
             if matches!(record, MetadataRecord::RegisterController(_)) {
                 self.see_registration();
             }

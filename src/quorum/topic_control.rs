@@ -59,8 +59,9 @@ impl QuorumController {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
         }
         let mut names = self.state.topic_ids.keys().chain(&self.deleted_names);
-        let colliding = names.find(|other| topic_name::collide(topic.name(), other.name()));
-        if let Some(other) = colliding {
+        if topic_name::has_collision_characters(topic.name())
+            && let Some(other) = names.find(|other| topic_name::collide(topic.name(), other.name()))
+        {
             return refuse(
                 KafkaError::InvalidTopic,
                 format!("Topic '{topic}' collides with existing topic: {other}"),

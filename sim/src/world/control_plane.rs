@@ -1,8 +1,8 @@
 //! What the cluster has agreed on: who leads each partition, who is in sync, who is assigned. ZooKeeper keeps it, or the metadata
 //! log. Checkers, stories, figures and conditions ask here, and know neither.
 
-use kafka::ids::{BrokerId, ControllerEpoch, Offset, Topic, TopicId, TopicPartition, ZkVersion};
-use kafka::metadata::image::MetadataImage;
+use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
+use kafka::metadata::image::{Change, MetadataImage};
 use kafka::quorum::QuorumController;
 use kafka::raft::client::RaftClient;
 use kafka::time::Time;
@@ -113,6 +113,11 @@ pub struct Agreed {
     topic_ids: BTreeMap<Topic, TopicId>,
     states_version: u64,
     assignments_version: u64,
+    unfenced_version: u64,
+    /// The partitions that changed when `states_version` last grew, in order.
+    last_changed: Vec<TopicPartition>,
+    /// The process that was read last: its node, and how often that had started.
+    source: Option<(NodeId, u32)>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -151,49 +156,89 @@ impl Agreed {
         self.changed_at
     }
 
-    /// Takes in what a controller knows.
-    pub(super) fn read(&mut self, controller: &QuorumController, raft: &RaftClient, now: Time) {
+    /// Grows whenever a broker is fenced or unfenced.
+    pub(crate) fn unfenced_version(&self) -> u64 {
+        self.unfenced_version
+    }
+
+    /// Takes in what a controller knows. `source` identifies its process.
+    pub(super) fn read(
+        &mut self,
+        source: (NodeId, u32),
+        controller: &QuorumController,
+        raft: &RaftClient,
+        now: Time,
+    ) {
+        // A different process may have a different history, if the quorum has lost committed records.
+        let same_source = self.source.replace(source) == Some(source);
+        let changes = controller.committed_changes_since(self.committed_to).filter(|_| same_source);
         self.committed_to = controller.committed_to();
         self.epoch = self.epoch.max(ControllerEpoch(raft.election().epoch.0));
         if self.changed_to != controller.changed_at() {
             (self.changed_to, self.changed_at) = (controller.changed_at(), now);
-            self.compare(controller.committed());
+        }
+        if changes.is_none_or(|changes| !changes.is_empty()) {
+            self.update(controller.committed(), changes);
         }
     }
 
-    fn compare(&mut self, image: &MetadataImage) {
-        let epoch = self.epoch;
-        let partition =
-            |(_, of, now): (_, TopicPartition, &kafka::metadata::image::PartitionRegistration)| {
-                let before = self.partitions.get(&of);
-                let version = ZkVersion(now.partition_epoch.0);
-                let is_same = before.is_some_and(|before| before.version == version);
-                let controller_epoch =
-                    before.filter(|_| is_same).map_or(epoch, |before| before.state.controller_epoch);
-                let (leader, leader_epoch, isr) = (now.leader, now.leader_epoch, now.isr.clone());
-                let state = PartitionState { leader, leader_epoch, isr, controller_epoch };
-                let (replicas, adding) = (now.replicas.clone(), now.adding.clone());
-                let (removing, elr) = (now.removing.clone(), now.elr.clone());
-                (of, Partition { state, version, replicas, adding, removing, elr })
-            };
-        let now: BTreeMap<TopicPartition, Partition> = image.partitions().map(partition).collect();
-        if now != self.partitions {
-            self.states_version += 1;
-            let replicas =
-                |of: &BTreeMap<TopicPartition, Partition>| -> Vec<(TopicPartition, Vec<BrokerId>)> {
-                    of.iter().map(|(of, partition)| (*of, partition.replicas.clone())).collect()
-                };
-            self.assignments_version += u64::from(replicas(&now) != replicas(&self.partitions));
-            self.partitions = now;
+    /// Copies from the image what these changes concern, or everything if the changes are not known.
+    fn update(&mut self, image: &MetadataImage, changes: Option<&[Change]>) {
+        let (mut partitions, mut topics) = (BTreeSet::new(), BTreeSet::new());
+        for change in changes.unwrap_or_default() {
+            match change {
+                Change::Partition(partition) => partitions.extend([*partition]),
+                Change::TopicRemoved(_, removed) => partitions.extend(removed),
+                Change::Settings(topic) => topics.extend(*topic),
+                Change::Broker(_) | Change::Nothing => {}
+            }
         }
-        let settings = |topic: &Topic| {
-            let own = image.topic_settings(*topic).into_iter().flatten();
-            (*topic, own.map(|(name, value)| (name.to_string(), value.to_string())).collect())
+        if changes.is_none() {
+            partitions.extend(self.partitions.keys().copied().chain(image.partitions().map(|(_, of, _)| of)));
+        }
+        topics.extend(partitions.iter().map(|partition| partition.topic));
+        topics.into_iter().for_each(|topic| self.update_topic(topic, image));
+        let changed: Vec<_> = partitions.into_iter().filter(|of| self.update_partition(*of, image)).collect();
+        if !changed.is_empty() {
+            self.states_version += 1;
+            self.last_changed = changed;
+        }
+        let unfenced = image.brokers.iter().filter(|(_, broker)| !broker.fenced).map(|(id, _)| id);
+        if unfenced.clone().ne(&self.unfenced) {
+            self.unfenced = unfenced.copied().collect();
+            self.unfenced_version += 1;
+        }
+    }
+
+    fn update_topic(&mut self, topic: Topic, image: &MetadataImage) {
+        let Some(id) = image.topic_ids.get(&topic) else {
+            self.topic_ids.remove(&topic);
+            self.settings.remove(&topic);
+            return;
         };
-        self.settings = image.topic_ids.keys().map(settings).collect();
-        self.topic_ids.clone_from(&image.topic_ids);
-        let unfenced = image.brokers.iter().filter(|(_, broker)| !broker.fenced);
-        self.unfenced = unfenced.map(|(id, _)| *id).collect();
+        let own = image.topic_settings(topic).into_iter().flatten();
+        self.settings.insert(topic, own.map(|(name, value)| (name.to_string(), value.to_string())).collect());
+        self.topic_ids.insert(topic, *id);
+    }
+
+    /// Returns whether the partition has changed.
+    fn update_partition(&mut self, of: TopicPartition, image: &MetadataImage) -> bool {
+        let before = self.partitions.remove(&of);
+        let now = image.partition(of).map(|now| {
+            let version = ZkVersion(now.partition_epoch.0);
+            let unchanged = before.as_ref().filter(|before| before.version == version);
+            let controller_epoch = unchanged.map_or(self.epoch, |before| before.state.controller_epoch);
+            let (leader, leader_epoch, isr) = (now.leader, now.leader_epoch, now.isr.clone());
+            let state = PartitionState { leader, leader_epoch, isr, controller_epoch };
+            let (replicas, adding) = (now.replicas.clone(), now.adding.clone());
+            let (removing, elr) = (now.removing.clone(), now.elr.clone());
+            Partition { state, version, replicas, adding, removing, elr }
+        });
+        let [old_replicas, new_replicas] = [&before, &now].map(|one| one.as_ref().map(|one| &one.replicas));
+        self.assignments_version += u64::from(old_replicas != new_replicas);
+        let has_changed = before != now;
+        self.partitions.extend(now.map(|now| (of, now)));
+        has_changed
     }
 }
 
@@ -223,8 +268,12 @@ impl ControlPlane for Agreed {
     fn partition_states_version(&self) -> u64 {
         self.states_version
     }
-    fn partitions_changed_since(&self, _: u64) -> Option<Vec<TopicPartition>> {
-        None
+    fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
+        match self.states_version.checked_sub(version)? {
+            0 => Some(Vec::new()),
+            1 => Some(self.last_changed.clone()),
+            _ => None,
+        }
     }
     fn assignments_version(&self) -> u64 {
         self.assignments_version

@@ -261,11 +261,10 @@ impl Nodes {
     #[inline]
     pub(crate) fn learn_from(&mut self, node: NodeId) -> bool {
         let Some(agreed) = &mut self.agreed else { return false };
-        let Some((controller, raft)) = self.slots[usize::from(node.0)].process.as_controller() else {
-            return false;
-        };
+        let slot = &self.slots[usize::from(node.0)];
+        let Some((controller, raft)) = slot.process.as_controller() else { return false };
         if agreed.is_behind(controller) {
-            Arc::make_mut(agreed).read(controller, raft, self.now);
+            Arc::make_mut(agreed).read((node, slot.life), controller, raft, self.now);
         }
         true
     }

@@ -483,8 +483,8 @@ impl ReplicaManager {
 
     /// A topic's settings have changed.
     pub fn set_topic_config(&mut self, topic: Topic, config: &TopicConfig, env: &mut Env<'_>) {
-        for (tp, partition) in self.partitions.iter_mut().filter(|(tp, _)| tp.topic == topic) {
-            Arc::make_mut(partition).log.set_config(config);
+        for tp in self.partitions.keys_of(topic).collect::<Vec<_>>() {
+            self.partition_mut(tp).expect("the key is in the map").log.set_config(config);
             env.mark(tp);
         }
     }

@@ -29,6 +29,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct UnfencedIsr {
     looked_at: Offset,
+    /// The versions of the partition states and of the set of unfenced brokers at that time.
+    states_version: u64,
+    unfenced_version: u64,
     strange: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
 }
 
@@ -41,7 +44,17 @@ impl UnfencedIsr {
     pub(in crate::checkers) fn look(&mut self, history: &History, context: &mut Context<'_>) {
         let Some(agreed) = &context.nodes.agreed else { return };
         self.looked_at = agreed.changed_to();
-        let strange = strangers(&**agreed);
+        let same_brokers = agreed.unfenced_version() == self.unfenced_version;
+        let strange = match agreed.partitions_changed_since(self.states_version).filter(|_| same_brokers) {
+            Some(changed) => {
+                let is_unchanged = |(of, _): &&(TopicPartition, BrokerId)| changed.binary_search(of).is_err();
+                let unchanged = self.strange.iter().filter(is_unchanged).copied();
+                unchanged.chain(fenced_in_isrs(&**agreed, &changed)).collect()
+            }
+            None => strangers(&**agreed),
+        };
+        self.states_version = agreed.partition_states_version();
+        self.unfenced_version = agreed.unfenced_version();
         if strange == *self.strange {
             return;
         }
@@ -61,8 +74,16 @@ impl UnfencedIsr {
 
 /// Who is fenced and in an ISR, though somebody leads or others are in it.
 pub(in crate::checkers) fn strangers(agreed: &dyn ControlPlane) -> BTreeSet<(TopicPartition, BrokerId)> {
+    fenced_in_isrs(agreed, &agreed.partitions())
+}
+
+/// The fenced brokers that must not be in the ISRs of these partitions, and are.
+fn fenced_in_isrs(
+    agreed: &dyn ControlPlane,
+    partitions: &[TopicPartition],
+) -> BTreeSet<(TopicPartition, BrokerId)> {
     let mut strange = BTreeSet::new();
-    for partition in agreed.partitions() {
+    for &partition in partitions {
         let Some((state, _)) = agreed.partition_state(partition) else { continue };
         let fenced = fenced_members(state.leader, &state.isr, |member| !agreed.is_registered(member));
         strange.extend(fenced.into_iter().map(|member| (partition, member)));
