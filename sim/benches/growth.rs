@@ -16,15 +16,8 @@ use trial::scenario::validate::{Ready, validate};
 type Axis = (&'static str, u64, fn(u64) -> String);
 
 const AXES: &[Axis] = &[
-    ("partitions", 100, |size| {
-        let topics = format!(r#""orders": {{ "partitions": {size}, "replication-factor": 3 }}"#);
-        scenario(3, &topics, "", &traffic("100ms", 1, 200), "20s")
-    }),
-    ("topics", 100, |size| {
-        let topic = |number| format!(r#""t{number}": {{ "replication-factor": 3 }}"#);
-        let topics = list(size, topic) + r#", "orders": { "replication-factor": 3 }"#;
-        scenario(3, &topics, "", &traffic("100ms", 1, 200), "20s")
-    }),
+    ("partitions", 100, |size| scenario(3, &partitions(size), "", &traffic("100ms", 1, 200), "20s")),
+    ("topics", 100, |size| scenario(3, &topics(size), "", &traffic("100ms", 1, 200), "20s")),
     ("brokers", 3, |size| scenario(size, SPREAD, "", &traffic("20ms", 1, 1500), "30s")),
     ("sends", 3_000, |size| scenario(3, TOPIC, "", &traffic("1ms", 1, size), "40s")),
     ("records of a send", 1_000, |size| scenario(3, TOPIC, "", &traffic("100ms", size, 3), "10s")),
@@ -37,17 +30,66 @@ const AXES: &[Axis] = &[
         scenario(3, topics, "", &traffic("2ms", 1, size), "25s")
     }),
     ("members", 30, |size| {
-        let topics = format!(r#""orders": {{ "partitions": {size}, "replication-factor": 3 }}"#);
-        scenario(3, &topics, &consumers(size, |_| 0), &traffic("50ms", 1, 500), "30s")
+        scenario(3, &partitions(size), &consumers(size, |_| 0), &traffic("50ms", 1, 500), "30s")
     }),
     ("groups", 20, |size| {
         scenario(3, TOPIC, &consumers(size, |number| number), &traffic("50ms", 1, 500), "30s")
     }),
     ("hours", 1, |size| scenario(3, TOPIC, "", &traffic("1s", 1, 3600 * size), &format!("{size}h"))),
+    ("KRaft partitions", 500, |size| with_kraft(3, &partitions(size), "", RESTART)),
+    ("KRaft topics", 100, |size| with_kraft(3, &topics(size), "", RESTART)),
+    ("KRaft brokers", 10, |size| with_kraft(size, SPREAD, "", RESTART)),
+    ("transactions", 300, |size| {
+        let transactions = list(size, |_| transaction(1, &produce(1, 0)));
+        with_kraft(3, TOPIC, &transactional_producers(1), &format!("{}, {transactions}", init(1)))
+    }),
+    ("transaction partitions", 100, |size| {
+        let steps = format!("{}, {}", init(1), transaction(1, &list(size, |number| produce(1, number - 1))));
+        with_kraft(3, &partitions(size), &transactional_producers(1), &steps)
+    }),
+    ("transactional ids", 50, |size| {
+        let steps =
+            list(size, |number| format!("{}, {}", init(number), transaction(number, &produce(number, 0))));
+        with_kraft(3, TOPIC, &transactional_producers(size), &steps)
+    }),
 ];
 
 const TOPIC: &str = r#""orders": { "replication-factor": 3 }"#;
 const SPREAD: &str = r#""orders": { "partitions": 30, "replication-factor": 3 }"#;
+const RESTART: &str =
+    r#"{ "kill": "broker-0" }, { "run_for": "15s" }, { "restart": "broker-0" }, { "run_for": "15s" }"#;
+
+fn partitions(count: u64) -> String {
+    format!(r#""orders": {{ "partitions": {count}, "replication-factor": 3 }}"#)
+}
+
+fn topics(count: u64) -> String {
+    list(count, |number| format!(r#""t{number}": {{ "replication-factor": 3 }}"#)) + ", " + TOPIC
+}
+
+fn transactional_producers(count: u64) -> String {
+    list(count, |number| format!(r#""producer-{number}": {{ "transactional.id": "id-{number}" }}"#))
+}
+
+/// The steps that make a call of a transactional producer, and wait for its result.
+fn call(producer: u64, call: &str) -> String {
+    let by = format!("producer-{producer}");
+    format!(
+        r#"{{ "{call}": "{by}" }}, {{ "run_until": {{ "told": {{ "by": "{by}", "call": "{call}" }} }} }}"#
+    )
+}
+
+fn init(producer: u64) -> String {
+    call(producer, "init")
+}
+
+fn produce(producer: u64, partition: u64) -> String {
+    format!(r#"{{ "produce": {{ "to": "orders-{partition}", "count": 1, "by": "producer-{producer}" }} }}"#)
+}
+
+fn transaction(producer: u64, sends: &str) -> String {
+    format!(r#"{{ "begin": "producer-{producer}" }}, {sends}, {}"#, call(producer, "commit"))
+}
 
 fn list(size: u64, one: impl Fn(u64) -> String) -> String {
     (1..=size).map(one).collect::<Vec<_>>().join(", ")
@@ -66,10 +108,19 @@ fn traffic(every: &str, records: u64, count: u64) -> String {
     )
 }
 
+/// A scenario with ZooKeeper, in which this much time passes after the step.
 fn scenario(brokers: u64, topics: &str, clients: &str, step: &str, time: &str) -> String {
+    in_release("3.9", brokers, topics, clients, &format!(r#"{step}, {{ "run_for": "{time}" }}"#))
+}
+
+fn with_kraft(brokers: u64, topics: &str, clients: &str, steps: &str) -> String {
+    in_release("4.4", brokers, topics, clients, steps)
+}
+
+fn in_release(release: &str, brokers: u64, topics: &str, clients: &str, steps: &str) -> String {
     format!(
         r#"{{ "title": "Growth", "cluster": {{ "brokers": {brokers}, "topics": {{ {topics} }}, "clients": {{ {clients} }} }},
-              "steps": [ {step}, {{ "run_for": "{time}" }} ], "verdicts": {{ "3.9": "holds" }} }}"#
+              "steps": [ {steps} ], "verdicts": {{ "{release}": "holds" }} }}"#
     )
 }
 
@@ -90,13 +141,13 @@ fn cost(ready: &Ready) -> f64 {
 
 fn main() {
     let wanted = std::env::args().skip(1).find(|argument| !argument.starts_with('-')).unwrap_or_default();
-    println!("{:<22}{:>9}{:>9}{:>10}{:>10}{:>8}", "axis", "size", "times 10", "ms", "ms", "ratio");
+    println!("{:<24}{:>9}{:>9}{:>10}{:>10}{:>8}", "axis", "size", "times 10", "ms", "ms", "ratio");
     for axis in AXES.iter().filter(|axis| axis.0.contains(&wanted)) {
         let (small, large) = (ready(axis, axis.1), ready(axis, 10 * axis.1));
         // The first run also warms the caches.
         let (one, ten) = (cost(&small).min(cost(&small)), cost(&large));
         println!(
-            "{:<22}{:>9}{:>9}{:>10.1}{:>10.1}{:>8.1}",
+            "{:<24}{:>9}{:>9}{:>10.1}{:>10.1}{:>8.1}",
             axis.0,
             axis.1,
             10 * axis.1,
