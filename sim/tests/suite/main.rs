@@ -67,6 +67,7 @@ mod tidy;
 mod timings;
 mod trust;
 mod upgrades;
+mod varied_scenarios;
 mod vectors;
 mod view;
 mod why;

@@ -1,0 +1,224 @@
+//! Scenario files with seeded changes that usually leave them valid: no accepted file may make a run or its story panic.
+//!
+//! `mutated_scenarios` damages the text, and so tests the parser. Here values, steps and settings are exchanged between the files
+//! of the repository, which tests combinations that no file has. Variant `n` is always made from seed `n`. A long run:
+//!
+//! ```text
+//! TRIAL_VARIANTS=0..50000 cargo test --workspace --all-features --test suite varied_scenarios -- --nocapture
+//! ```
+
+use crate::json_files;
+use kafka::time::Micros;
+use rand_chacha::ChaCha8Rng;
+use rand_core::{RngCore, SeedableRng};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::panic::catch_unwind;
+use std::path::Path;
+use trial::scenario::parse::parse;
+use trial::scenario::report::{story, story_so_far};
+use trial::scenario::run::{Budget, first_era, run_regardless_within, run_within};
+use trial::scenario::source::Source;
+use trial::scenario::validate::validate;
+use trial::trace::Zoom;
+
+/// The variants that run unless `TRIAL_VARIANTS` names others.
+const USUAL_VARIANTS: Range<u64> = 0..400;
+
+/// A changed span of time may make a run very long: it is cut here.
+const BUDGET: Budget = Budget { events: 20_000, time: Micros(600_000_000), bytes: Budget::MEMORY };
+
+/// The keys of a file that decide what happens in a run.
+const KEPT: [&str; 4] = ["cluster", "steps", "rules", "in_force"];
+
+struct Random(ChaCha8Rng);
+
+impl Random {
+    fn below(&mut self, count: usize) -> usize {
+        (self.0.next_u64() % count as u64) as usize
+    }
+
+    fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
+        &all[self.below(all.len())]
+    }
+}
+
+/// Where a value is in a file.
+struct Place {
+    /// Its JSON pointer.
+    pointer: String,
+    /// The pointer without indexes, and with digits removed from keys: `clients/producer-1` and `clients/producer-2` are one kind.
+    kind: String,
+}
+
+fn collect_places(value: &Value, place: Place, found: &mut Vec<Place>) {
+    let inner = |key: &str, kind: &str| Place {
+        pointer: format!("{}/{}", place.pointer, key.replace('~', "~0").replace('/', "~1")),
+        kind: format!("{}/{}", place.kind, kind.replace(char::is_numeric, "")),
+    };
+    match value {
+        Value::Array(items) => {
+            for (index, item) in items.iter().enumerate() {
+                collect_places(item, inner(&index.to_string(), ""), found);
+            }
+        }
+        Value::Object(entries) => {
+            for (key, entry) in entries {
+                collect_places(entry, inner(key, key), found);
+            }
+        }
+        _ => {}
+    }
+    found.push(place);
+}
+
+/// The places of all values that decide what happens in a run.
+fn places(file: &Value) -> Vec<Place> {
+    let mut found = Vec::new();
+    for key in KEPT {
+        if let Some(value) = file.get(key) {
+            collect_places(value, Place { pointer: format!("/{key}"), kind: key.to_owned() }, &mut found);
+        }
+    }
+    found
+}
+
+/// The scenario files of the repository, taken apart.
+struct Corpus {
+    files: Vec<Value>,
+    /// The different values that the files have in each kind of place.
+    values: BTreeMap<String, Vec<Value>>,
+    /// Every release that a verdict names.
+    releases: Vec<String>,
+}
+
+impl Corpus {
+    fn read() -> Corpus {
+        let read = |path| {
+            let text = std::fs::read_to_string(path).expect("the file can be read");
+            serde_json::from_str::<Value>(&text).expect("scenarios are JSON")
+        };
+        let short = json_files::scenarios().into_iter().filter(|path| !json_files::is_long(path));
+        let files: Vec<Value> = short.map(read).collect();
+        let mut values = BTreeMap::<String, Vec<Value>>::new();
+        let mut seen = BTreeSet::new();
+        for file in &files {
+            for place in places(file) {
+                let value = file.pointer(&place.pointer).expect("the place is in the file");
+                if seen.insert((place.kind.clone(), value.to_string())) {
+                    values.entry(place.kind).or_default().push(value.clone());
+                }
+            }
+        }
+        let releases: BTreeSet<String> = files.iter().flat_map(releases_of).collect();
+        Corpus { files, values, releases: releases.into_iter().collect() }
+    }
+
+    /// One of the files with one to three changes, for one release. Its steps may have no effect.
+    fn variant(&self, number: u64) -> Value {
+        let random = &mut Random(ChaCha8Rng::seed_from_u64(number));
+        let original = random.one_of(&self.files);
+        let own_releases = releases_of(original);
+        let releases = if random.below(3) == 0 { &self.releases } else { &own_releases };
+        let release = random.one_of(releases).as_str();
+        let title = format!("Variant {number}");
+        let mut file =
+            json!({ "title": title, "seed": number, "may_miss": true, "verdicts": { release: "holds" } });
+        for key in KEPT {
+            if let Some(value) = original.get(key) {
+                file[key] = value.clone();
+            }
+        }
+        for _ in 0..=random.below(3) {
+            self.change(&mut file, random);
+        }
+        file
+    }
+
+    fn change(&self, file: &mut Value, random: &mut Random) {
+        let places = places(file);
+        let place = match random.below(4) {
+            0 | 1 => places.iter().find(|place| place.kind == "steps").expect("a file has steps"),
+            _ => random.one_of(&places),
+        };
+        let value = file.pointer_mut(&place.pointer).expect("the place is in the file");
+        let other = self.values.get(&place.kind).map_or(&*value, |known| random.one_of(known)).clone();
+        match (value, other) {
+            (Value::Array(items), Value::Array(others)) if !items.is_empty() && !others.is_empty() => {
+                let (one, another) = (random.below(items.len()), random.below(items.len()));
+                match random.below(5) {
+                    0 => drop(items.remove(one)),
+                    1 => items.swap(one, another),
+                    2 => items.insert(another, items[one].clone()),
+                    _ => items.insert(one, random.one_of(&others).clone()),
+                }
+            }
+            (Value::Object(entries), Value::Object(others))
+                if !others.is_empty() && place.kind != "steps/" =>
+            {
+                if random.below(3) == 0 && !entries.is_empty() {
+                    let key = entries.keys().nth(random.below(entries.len())).cloned();
+                    entries.shift_remove(&key.expect("the index is below the length"));
+                } else {
+                    let count = others.len();
+                    entries.extend(others.into_iter().nth(random.below(count)));
+                }
+            }
+            (value @ Value::Number(_), _) if random.below(2) == 0 => {
+                let number = value.as_i64().unwrap_or(0);
+                let near = [0, 1, -1, number.saturating_add(1), number / 10, i64::from(i32::MAX)];
+                *value = json!(random.one_of(&near));
+            }
+            (value, other) => *value = other,
+        }
+    }
+}
+
+fn releases_of(file: &Value) -> Vec<String> {
+    file["verdicts"].as_object().expect("a file has verdicts").keys().cloned().collect()
+}
+
+/// Runs a variant, and returns whether it was accepted. One in four is told as a story. The others go on past a failed `expect`.
+fn accept_and_run(text: &str, number: u64) -> bool {
+    let parsed = parse(Source::of("variant.json", text));
+    let Ok(ready) = parsed.and_then(|parsed| validate(parsed, None, &[])) else { return false };
+    let era = first_era(&ready);
+    if number.is_multiple_of(4) {
+        let told = match run_within(&ready, era, number, true, BUDGET) {
+            Ok(result) => story(&ready, &result, Zoom::Story, false),
+            Err(aborted) => story_so_far(&ready, &aborted, Zoom::Story, false),
+        };
+        assert!(told.contains(&ready.scenario().title));
+    } else {
+        run_regardless_within(&ready, era, number, BUDGET);
+    }
+    true
+}
+
+fn wanted_variants() -> Range<u64> {
+    let Ok(text) = std::env::var("TRIAL_VARIANTS") else { return USUAL_VARIANTS };
+    let range = text.split_once("..").and_then(|(first, end)| Some(first.parse().ok()?..end.parse().ok()?));
+    range.expect("TRIAL_VARIANTS is a range, such as 0..50000")
+}
+
+#[test]
+fn no_variant_of_a_scenario_panics() {
+    let (corpus, variants) = (Corpus::read(), wanted_variants());
+    let (mut accepted, mut panicked) = (0, Vec::new());
+    for number in variants.clone() {
+        let text = format!("{:#}", corpus.variant(number));
+        match catch_unwind(|| accept_and_run(&text, number)) {
+            Ok(ran) => accepted += u64::from(ran),
+            Err(_) => {
+                let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("variant-{number}.json"));
+                std::fs::write(&file, text).expect("the variant is written");
+                println!("the panic above is from {}", file.display());
+                panicked.push(number);
+            }
+        }
+    }
+    println!("variants {variants:?}: {accepted} accepted, {} panicked", panicked.len());
+    assert!(panicked.is_empty(), "these variants panicked: {panicked:?}");
+    assert!(2 * accepted >= variants.end - variants.start, "fewer than half of the variants were accepted");
+}
