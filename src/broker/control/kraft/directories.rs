@@ -5,29 +5,36 @@
 use super::lifecycle::Phase;
 use super::{Errand, KRaftControl};
 use crate::broker::data_plane::DataPlane;
-use crate::ids::{BrokerEpoch, TopicId};
+use crate::ids::{BrokerEpoch, TopicId, TopicPartition};
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
+use crate::metadata::image::PartitionRegistration;
 use crate::time::Time;
 
 /// The most of one request (`MAX_ASSIGNMENTS_PER_REQUEST`).
 const MOST: usize = 2250;
 
 impl KRaftControl {
-    /// The replicas here that are in another directory than the log says.
-    fn misplaced(&self, data: &DataPlane) -> impl Iterator<Item = (TopicId, i32)> {
+    /// Whether this broker hosts the replica in another directory than the metadata log says.
+    fn is_misplaced(
+        &self,
+        partition: TopicPartition,
+        state: &PartitionRegistration,
+        data: &DataPlane,
+    ) -> bool {
         let own = data.config.id;
-        let partitions = self.image.partitions().filter(move |(_, partition, state)| {
-            state.replicas.contains(&own)
-                && state.directory(own) != self.directory
-                && data.replicas.partition(*partition).is_some()
-        });
-        partitions.map(|(topic, partition, _)| (topic, partition.partition))
+        state.replicas.contains(&own)
+            && state.directory(own) != self.directory
+            && data.replicas.partition(partition).is_some()
     }
 
-    /// There are replicas here that were not before: if the log has it otherwise, the controller is told soon.
-    pub(super) fn look_at_directories(&mut self, data: &DataPlane, now: Time) {
-        let is_known = self.image.metadata_version().is_directory_assignment_supported();
-        if is_known && self.misplaced(data).next().is_some() {
+    /// This broker has begun to host these replicas. If the metadata log has another directory for one, the controller is told soon.
+    pub(super) fn look_at_directories(&mut self, hosted: &[TopicPartition], data: &DataPlane, now: Time) {
+        let is_misplaced = |partition: &TopicPartition| {
+            self.image.partition(*partition).is_some_and(|state| self.is_misplaced(*partition, state, data))
+        };
+        if hosted.iter().any(is_misplaced)
+            && self.image.metadata_version().is_directory_assignment_supported()
+        {
             self.assign_later(now);
         }
     }
@@ -42,7 +49,9 @@ impl KRaftControl {
             return;
         }
         self.assigns_at = Time::NEVER;
-        let partitions: Vec<(TopicId, i32)> = self.misplaced(data).take(MOST).collect();
+        let misplaced = self.image.partitions().filter(|(_, of, state)| self.is_misplaced(*of, state, data));
+        let partitions: Vec<(TopicId, i32)> =
+            misplaced.map(|(id, of, _)| (id, of.partition)).take(MOST).collect();
         if !partitions.is_empty() {
             let (broker, directory) = (data.config.id, self.directory);
             let request = AssignReplicasToDirsRequest { broker, epoch, directory, partitions };

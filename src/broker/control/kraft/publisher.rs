@@ -38,8 +38,8 @@ impl Changes {
             Change::Partition(partition) => {
                 self.partitions.insert(partition);
             }
-            Change::TopicRemoved(_, gone) => {
-                self.partitions.retain(|partition| !gone.contains(partition));
+            Change::TopicRemoved(topic, gone) => {
+                self.partitions.retain(|partition| partition.topic != topic);
                 self.removed.extend(gone);
             }
             Change::Settings(Some(topic)) => {
@@ -173,7 +173,8 @@ impl KRaftControl {
             self.configs.read_defaults(data, &self.image);
             settings.extend(self.image.topic_ids.keys());
         }
-        for topic in settings.iter().copied().chain(states.iter().map(|state| state.partition.topic)) {
+        let changed_topics: BTreeSet<Topic> = states.iter().map(|state| state.partition.topic).collect();
+        for &topic in settings.union(&changed_topics) {
             let config = self.configs.read(topic, &self.image);
             if settings.contains(&topic) {
                 data.replicas.set_topic_config(topic, config, env);
@@ -193,8 +194,9 @@ impl KRaftControl {
         {
             to_follow.clear();
         }
-        let is_new = |state: &LeaderAndIsrPartition| data.replicas.partition(state.partition).is_none();
-        let gains = starts || to_lead.iter().chain(&to_follow).any(is_new);
+        let hosted = to_lead.iter().chain(&to_follow).map(|state| state.partition);
+        let is_new = |partition: &TopicPartition| starts || data.replicas.partition(*partition).is_none();
+        let gained: Vec<TopicPartition> = hosted.filter(is_new).collect();
         if !to_lead.is_empty() || !to_follow.is_empty() {
             data.reload_transactions(&to_lead, env);
             let registered = |id: BrokerId| self.image.brokers.get(&id).map(|broker| broker.node);
@@ -206,9 +208,7 @@ impl KRaftControl {
                     env,
                 );
             }
-            if gains {
-                self.look_at_directories(data, env.now);
-            }
+            self.look_at_directories(&gained, data, env.now);
         }
     }
 
