@@ -2,7 +2,7 @@
 //! madsim host), and its tests pass.
 //!
 //! - From the packages, as a registry would give them: what is not in them is missed here. Its program comes to the same
-//!   hashes as we do.
+//!   hashes as we do. The example of each released commit passes too, unedited.
 //! - From a git URL, as the README has it: that of the last commit here.
 //!
 //! Takes minutes, since everything is compiled once more; CI asks for it with `-- --ignored`.
@@ -12,6 +12,9 @@ use std::process::Command;
 
 /// What the example says of where `trial` is.
 const PATH: &str = "path = \"../..\"";
+
+/// The released commits (`docs/promises.md`).
+const RELEASES: [&str; 2] = ["84ecf9e", "1d314af2"];
 
 /// Trials of each profile and release that must come to the same hashes.
 const TRIALS: u64 = 10;
@@ -56,7 +59,7 @@ fn run(program: &str, directory: &Path, arguments: &[&str]) -> String {
         command.env(format!("CARGO_PROFILE_DEV_{setting}"), "false");
     }
     let flags = ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS", "CARGO_BUILD_RUSTFLAGS", "CARGO_MANIFEST_DIR"];
-    for name in flags.iter().chain(&["TRIAL_SEED", "TRIAL_SEEDS"]) {
+    for name in flags.iter().chain(&["TRIAL_SEED", "TRIAL_SEEDS", "MADSIM_TEST_SEED", "MADSIM_TEST_NUM"]) {
         command.env_remove(name);
     }
     let output = command.output().unwrap_or_else(|error| panic!("{program}: {error}"));
@@ -73,10 +76,18 @@ fn repository() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace")
 }
 
-/// The example, somewhere else, with `trial` from there; `more` stands at the end of its manifest.
-fn example(from: &str, more: &str) -> tempfile::TempDir {
+/// A copy of the example outside the repository, from a commit or else from the working tree. It takes `trial` from `from`, and
+/// `more` is appended to its manifest.
+fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
+    const EXAMPLE: &str = "sim/examples/own-tests";
     let outside = tempfile::tempdir().expect("a directory");
-    copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("examples/own-tests"), outside.path());
+    if let Some(commit) = commit {
+        let archive = outside.path().join("example.tar").display().to_string();
+        run("git", repository(), &["archive", "--output", &archive, &format!("{commit}:{EXAMPLE}")]);
+        run("tar", outside.path(), &["-xmf", &archive]);
+    } else {
+        copy(&repository().join(EXAMPLE), outside.path());
+    }
     let manifest = outside.path().join("Cargo.toml");
     let text = std::fs::read_to_string(&manifest).expect("the manifest");
     assert!(text.contains(PATH), "the example depends on trial by its path");
@@ -127,7 +138,11 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
         !core.join("scenarios").exists() && trial.join("scenarios/truncation/high-watermark.json").is_file()
     );
     let patch = format!("\n[patch.crates-io]\ntrial-kafka = {{ path = {:?} }}\n", core.display().to_string());
-    let outside = example(&format!("path = {:?}", trial.display().to_string()), &patch);
+    let from = format!("path = {:?}", trial.display().to_string());
+    for commit in RELEASES {
+        cargo(example(Some(commit), &from, &patch).path(), &["test", "--quiet"]);
+    }
+    let outside = example(None, &from, &patch);
     let cargo = |arguments: &[&str]| cargo(outside.path(), arguments);
     cargo(&["test", "--quiet"]);
     std::fs::write(outside.path().join("examples/hashes.rs"), HASHES).expect("the program is written");
@@ -160,6 +175,6 @@ fn the_example_passes_with_the_packages_and_has_the_same_hashes() {
 #[test]
 #[ignore = "compiles everything once more"]
 fn the_example_passes_with_a_git_url() {
-    let outside = example(&format!("git = \"file://{}\"", repository().display()), "");
+    let outside = example(None, &format!("git = \"file://{}\"", repository().display()), "");
     cargo(outside.path(), &["test", "--quiet"]);
 }

@@ -1,0 +1,118 @@
+//! Programs keep compiling: nothing that the libraries `kafka` and `trial` have released is removed or changed.
+//!
+//! `released.tsv` has every public path of the last release, with its signature, members and traits. It also records which
+//! structs and enums a program can build or match completely, since a new field or variant breaks that program. New items pass.
+//! With `TRIAL_RELEASE_API=1` the check, if it passes, adds the new items to the record: do that for a release.
+//!
+//! Documenting both crates takes a minute, so CI asks for the check with `-- --ignored`.
+
+mod signature;
+mod surface;
+
+use serde_json::Value;
+use std::path::Path;
+use std::process::Command;
+use surface::{Members, Surface};
+
+/// Runs rustdoc on these packages of a workspace, and returns its JSON for these libraries.
+fn document(workspace: &Path, packages: &[&str], libraries: &[&str], target: &Path) -> Vec<Value> {
+    let output = Command::new(env!("CARGO"))
+        .args(["doc", "--quiet", "--no-deps", "--lib", "--all-features", "--target-dir"])
+        .arg(target)
+        .args(packages.iter().flat_map(|package| ["--package", package]))
+        .current_dir(workspace)
+        // rustdoc writes JSON only with unstable options.
+        .env("RUSTC_BOOTSTRAP", "1")
+        .env("RUSTDOCFLAGS", "-Z unstable-options --output-format json --document-hidden-items")
+        .output()
+        .expect("Cargo runs");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let read = |library: &&str| {
+        let text = std::fs::read_to_string(target.join(format!("doc/{library}.json")));
+        serde_json::from_str(&text.expect("rustdoc has written JSON")).expect("the JSON can be read")
+    };
+    libraries.iter().map(read).collect()
+}
+
+fn surface_of(crates: &[Value], members: Members) -> Surface {
+    let mut surface = Surface::new();
+    crates.iter().for_each(|json| surface::add_crate(&mut surface, json, members));
+    surface
+}
+
+#[test]
+#[ignore = "documents both crates"]
+fn nothing_released_is_removed_or_changed() {
+    let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+    // The workspace's own target directory has the dependencies already checked.
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).parent().expect("it is in the target directory");
+    let crates = document(package, &["trial-kafka", "trial"], &["kafka", "trial"], target);
+    let record = package.join("tests/api/released.tsv");
+    let mut released = surface::from_text(&std::fs::read_to_string(&record).expect("the record is there"));
+    assert!(released.contains_key("trial::explore"), "the record lists the library");
+    let broken = surface::broken(&released, &surface_of(&crates, Members::UnderEveryPath));
+    assert!(broken.is_empty(), "programs would stop compiling:\n  {}", broken.join("\n  "));
+    if std::env::var_os("TRIAL_RELEASE_API").is_some() {
+        for (path, facts) in surface_of(&crates, Members::UnderOnePath) {
+            released.entry(path).or_default().extend(facts);
+        }
+        std::fs::write(record, surface::to_text(&released)).expect("the record is written");
+    }
+}
+
+/// The surface of a library with this source.
+fn surface_of_source(source: &str, members: Members) -> Surface {
+    let folder = tempfile::tempdir().expect("a directory");
+    let manifest =
+        "[package]\nname = \"sample\"\nedition = \"2024\"\n[lib]\npath = \"lib.rs\"\n[workspace]\n";
+    std::fs::write(folder.path().join("Cargo.toml"), manifest).expect("the manifest is written");
+    std::fs::write(folder.path().join("lib.rs"), source).expect("the source is written");
+    surface_of(&document(folder.path(), &["sample"], &["sample"], &folder.path().join("target")), members)
+}
+
+#[test]
+fn breaking_changes_are_found_and_compatible_changes_pass() {
+    let released = surface_of_source(
+        "pub enum Thrown { Timeout }
+         #[derive(Clone)] pub struct Spec { pub brokers: u32 }
+         pub struct Plan { pub seed: u64 }
+         pub struct World { pub now: u64, queue: Vec<u8> }
+         #[non_exhaustive] pub enum Open { One }
+         pub trait Verb { fn act(&self); }
+         impl World { pub fn run(&mut self, spec: &Spec) -> Self { loop {} } }
+         pub const LIMIT: u32 = 1;",
+        Members::UnderOnePath,
+    );
+    assert_eq!(surface::from_text(&surface::to_text(&released)), released);
+    let compatible = "pub enum Thrown { Timeout }
+         mod moved { #[derive(Clone, Copy)] pub struct Spec { pub brokers: u32 } }
+         pub use moved::Spec;
+         #[doc(hidden)] pub struct Plan { pub seed: u64 }
+         pub struct World { pub now: u64, queue: Vec<u8>, pub events: u64 }
+         #[non_exhaustive] pub enum Open { One, Two }
+         pub trait Verb { fn act(&self); fn check(&self) {} }
+         impl World { pub fn run(&mut self, renamed: &Spec) -> World { loop {} } }
+         #[deprecated] pub const LIMIT: u32 = 2;";
+    let broken = |source| surface::broken(&released, &surface_of_source(source, Members::UnderEveryPath));
+    assert_eq!(broken(compatible), [""; 0]);
+    let breaking = "pub enum Thrown { Timeout, Fenced }
+         pub struct Spec { pub brokers: u64 }
+         pub struct Plan { pub seed: u64, format: u8 }
+         pub struct World { pub now: u64, queue: Vec<u8> }
+         #[non_exhaustive] pub enum Open { Two }
+         pub trait Verb { fn act(&self); fn check(&self); }
+         impl World { pub fn run(&mut self) -> Self { loop {} } }";
+    assert_eq!(
+        broken(breaking),
+        [
+            "sample::LIMIT is gone",
+            "sample::Open no longer has: variant One: plain",
+            "sample::Plan no longer has: no fields but {seed}",
+            "sample::Spec no longer has: field brokers: u32",
+            "sample::Spec no longer has: impl Clone",
+            "sample::Thrown no longer has: no variants but Timeout",
+            "sample::Verb no longer has: requires [] and [act]",
+            "sample::World no longer has: run: fn(&mut self, &Spec) -> World",
+        ]
+    );
+}

@@ -1,0 +1,149 @@
+//! Writes the types and signatures of rustdoc's JSON as Rust text.
+//!
+//! A type is written with the last segment of its path, so that moving it to another module changes no signature. The names of
+//! parameters and of lifetimes are left out: callers do not depend on them.
+
+use serde_json::Value;
+
+/// The elements of a JSON array; none for any other value.
+pub fn items(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The text of a JSON string; empty for any other value.
+pub fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+/// The tag and the content of an enum in rustdoc's JSON.
+pub fn tagged(value: &Value) -> (&str, &Value) {
+    match value {
+        Value::Object(entries) => entries.iter().next().map_or(("", value), |(tag, content)| (tag, content)),
+        _ => (text(value), value),
+    }
+}
+
+fn list(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(separator)
+}
+
+fn surrounded(before: &str, inner: String, after: &str) -> String {
+    if inner.is_empty() { inner } else { format!("{before}{inner}{after}") }
+}
+
+/// Writes the signatures of one crate.
+#[derive(Copy, Clone)]
+pub struct Writer<'a> {
+    /// rustdoc's table from the id of an item to the path where it is defined.
+    pub paths: &'a Value,
+    /// The type that `Self` means, inside an `impl`.
+    pub self_type: Option<&'a Value>,
+}
+
+impl Writer<'_> {
+    /// A type.
+    pub fn of_type(self, value: &Value) -> String {
+        let (tag, inner) = tagged(value);
+        let mutable = if inner["is_mutable"] == true { "mut " } else { "" };
+        match (tag, self.self_type) {
+            ("generic", Some(own)) if inner == "Self" => self.of_type(own),
+            ("generic" | "primitive", _) => text(inner).to_owned(),
+            ("resolved_path", _) => self.of_path(inner),
+            ("tuple", _) => format!("({})", self.of_types(inner)),
+            ("slice", _) => format!("[{}]", self.of_type(inner)),
+            ("array", _) => format!("[{}; {}]", self.of_type(&inner["type"]), text(&inner["len"])),
+            ("borrowed_ref", _) => {
+                let lifetime = if inner["lifetime"] == "'static" { "'static " } else { "" };
+                format!("&{lifetime}{mutable}{}", self.of_type(&inner["type"]))
+            }
+            ("raw_pointer", _) => format!("*{mutable}{}", self.of_type(&inner["type"])),
+            ("impl_trait", _) => format!("impl {}", self.of_bounds(inner)),
+            ("dyn_trait", _) => {
+                format!(
+                    "dyn {}",
+                    list(items(&inner["traits"]).iter().map(|one| self.of_path(&one["trait"])), " + ")
+                )
+            }
+            ("function_pointer", _) => format!("fn{}", self.of_call(&inner["sig"])),
+            ("qualified_path", _) => {
+                format!("{}::{}", self.of_type(&inner["self_type"]), text(&inner["name"]))
+            }
+            _ => panic!("rustdoc wrote a kind of type that this check does not know: {value}"),
+        }
+    }
+
+    fn of_types(self, types: &Value) -> String {
+        list(items(types).iter().map(|one| self.of_type(one)), ", ")
+    }
+
+    /// A named type or a trait, with its arguments.
+    pub fn of_path(self, path: &Value) -> String {
+        let defined = items(&self.paths[path["id"].to_string()]["path"]).last();
+        let name = defined.map_or_else(|| text(&path["path"]).rsplit("::").next().unwrap_or_default(), text);
+        let arguments = match tagged(&path["args"]) {
+            ("angle_bracketed", inner) => {
+                let types = items(&inner["args"]).iter().map(|argument| match tagged(argument) {
+                    ("type", one) => self.of_type(one),
+                    ("const", one) => text(&one["expr"]).to_owned(),
+                    _ => String::new(),
+                });
+                let constraints =
+                    items(&inner["constraints"]).iter().map(|one| match tagged(&one["binding"]) {
+                        ("equality", term) => {
+                            format!("{} = {}", text(&one["name"]), self.of_type(&term["type"]))
+                        }
+                        (_, bounds) => format!("{}: {}", text(&one["name"]), self.of_bounds(bounds)),
+                    });
+                surrounded("<", list(types.chain(constraints), ", "), ">")
+            }
+            ("parenthesized", inner) => {
+                format!("({}){}", self.of_types(&inner["inputs"]), self.of_output(&inner["output"]))
+            }
+            _ => String::new(),
+        };
+        format!("{name}{arguments}")
+    }
+
+    /// The traits in a list of bounds.
+    pub fn of_bounds(self, bounds: &Value) -> String {
+        let traits = items(bounds).iter().filter_map(|bound| bound.get("trait_bound"));
+        let written = traits.map(|bound| {
+            let maybe = if bound["modifier"] == "maybe" { "?" } else { "" };
+            format!("{maybe}{}", self.of_path(&bound["trait"]))
+        });
+        list(written, " + ")
+    }
+
+    /// The parameters of an item and their bounds, in angle brackets. A lifetime is `'_`.
+    pub fn of_generics(self, generics: &Value, with_lifetimes: bool) -> String {
+        let parameters = items(&generics["params"]).iter().map(|one| match tagged(&one["kind"]) {
+            ("lifetime", _) if with_lifetimes => "'_".to_owned(),
+            ("type", kind) if kind["is_synthetic"] == false => {
+                text(&one["name"]).to_owned() + &surrounded(": ", self.of_bounds(&kind["bounds"]), "")
+            }
+            ("const", kind) => format!("const {}: {}", text(&one["name"]), self.of_type(&kind["type"])),
+            _ => String::new(),
+        });
+        let predicates =
+            items(&generics["where_predicates"]).iter().filter_map(|one| one.get("bound_predicate"));
+        let predicates = predicates
+            .map(|one| format!("{}: {}", self.of_type(&one["type"]), self.of_bounds(&one["bounds"])));
+        surrounded("<", list(parameters.chain(predicates), ", "), ">")
+    }
+
+    /// The parameters and the result of a function.
+    pub fn of_call(self, signature: &Value) -> String {
+        let inputs = items(&signature["inputs"]).iter().map(|input| {
+            if input[0] == "self" {
+                Writer { self_type: None, ..self }.of_type(&input[1]).replace("Self", "self")
+            } else {
+                self.of_type(&input[1])
+            }
+        });
+        format!("({}){}", list(inputs, ", "), self.of_output(&signature["output"]))
+    }
+
+    fn of_output(self, output: &Value) -> String {
+        if output.is_null() { String::new() } else { format!(" -> {}", self.of_type(output)) }
+    }
+}

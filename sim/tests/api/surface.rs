@@ -1,0 +1,215 @@
+//! Lists what a program can rely on in a crate, from rustdoc's JSON: every public path, with the facts about it.
+
+use crate::signature::{Writer, items, tagged, text};
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The facts about each public path. Each fact is one line of text.
+pub type Surface = BTreeMap<String, BTreeSet<String>>;
+
+/// The types in these folders may gain fields and variants (`docs/promises.md`).
+const MAY_GROW: [&str; 4] = ["src/messages/", "src/note/", "src/rules/", "src/config/"];
+
+/// Traits that the compiler implements, and that programs do not ask for.
+const IGNORED_TRAITS: [&str; 7] =
+    ["Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"];
+
+/// Whether the members of an item are listed under each of its paths.
+#[derive(Copy, Clone, PartialEq)]
+pub enum Members {
+    /// For the current code: any of the paths may be the one that a release has recorded.
+    UnderEveryPath,
+    /// For the record of a release, which would otherwise repeat itself.
+    UnderOnePath,
+}
+
+/// Adds the public items of one crate.
+pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
+    let walker = Walker { index: &json["index"], writer: Writer { paths: &json["paths"], self_type: None } };
+    let root = walker.item(&json["root"]);
+    let mut found = Vec::new();
+    walker.find_public(root, text(&root["name"]), &mut found);
+    found.sort_by(|(one, _), (other, _)| (one.len(), one).cmp(&(other.len(), other)));
+    let mut described = BTreeSet::new();
+    for (path, item) in found {
+        let facts = surface.entry(path).or_default();
+        facts.insert(walker.declaration(item, walker.writer));
+        if described.insert(item["id"].as_u64()) || members == Members::UnderEveryPath {
+            walker.add_members(item, facts);
+        }
+    }
+}
+
+struct Walker<'a> {
+    index: &'a Value,
+    writer: Writer<'a>,
+}
+
+impl<'a> Walker<'a> {
+    /// The item with this id; null if it is private, or in another crate.
+    fn item(&self, id: &Value) -> &'a Value {
+        &self.index[id.to_string()]
+    }
+
+    fn children(&self, ids: &'a Value) -> impl Iterator<Item = &'a Value> {
+        items(ids).iter().map(|id| self.item(id)).filter(|item| !item.is_null())
+    }
+
+    /// Collects the items of a module and of the modules in it, with their paths. Follows `pub use`.
+    fn find_public(&self, module: &'a Value, path: &str, found: &mut Vec<(String, &'a Value)>) {
+        for child in self.children(&module["inner"]["module"]["items"]) {
+            let (name, item) = match tagged(&child["inner"]) {
+                ("use", import) if import["is_glob"] == true => {
+                    self.find_public(self.item(&import["id"]), path, found);
+                    continue;
+                }
+                ("use", import) if self.item(&import["id"]).is_null() => (&import["name"], child),
+                ("use", import) => (&import["name"], self.item(&import["id"])),
+                _ => (&child["name"], child),
+            };
+            let path = format!("{path}::{}", text(name));
+            if tagged(&item["inner"]).0 == "module" {
+                self.find_public(item, &path, found);
+            }
+            found.push((path, item));
+        }
+    }
+
+    /// What kind of item it is, with its signature and without its name.
+    fn declaration(&self, item: &Value, writer: Writer<'_>) -> String {
+        let (kind, inner) = tagged(&item["inner"]);
+        match kind {
+            "function" => {
+                format!(
+                    "fn{}{}",
+                    writer.of_generics(&inner["generics"], false),
+                    writer.of_call(&inner["sig"])
+                )
+            }
+            "constant" | "assoc_const" => format!("const {}", writer.of_type(&inner["type"])),
+            "static" => format!("static {}", writer.of_type(&inner["type"])),
+            "type_alias" => format!("type {}", writer.of_type(&inner["type"])),
+            "struct" | "enum" | "trait" => format!("{kind}{}", writer.of_generics(&inner["generics"], true)),
+            _ => kind.to_owned(),
+        }
+    }
+
+    fn add_members(&self, item: &'a Value, facts: &mut BTreeSet<String>) {
+        let (kind, inner) = tagged(&item["inner"]);
+        match kind {
+            "struct" => self.add_fields(item, &inner["kind"], "", facts),
+            "enum" => {
+                let mut names = BTreeSet::new();
+                for variant in self.children(&inner["variants"]) {
+                    let name = text(&variant["name"]);
+                    let shape = &variant["inner"]["variant"]["kind"];
+                    facts.insert(format!("variant {name}: {}", tagged(shape).0));
+                    self.add_fields(variant, shape, &format!("{name}."), facts);
+                    names.insert(name);
+                }
+                if is_closed(item) {
+                    facts.insert(format!("no variants but {}", Vec::from_iter(names).join(" ")));
+                }
+            }
+            "trait" => {
+                let mut required = Vec::new();
+                for member in self.children(&inner["items"]) {
+                    let name = text(&member["name"]);
+                    facts.insert(format!("{name}: {}", self.declaration(member, self.writer)));
+                    if member["inner"]["function"]["has_body"] == false {
+                        required.push(name);
+                    }
+                }
+                required.sort_unstable();
+                let bounds = self.writer.of_bounds(&inner["bounds"]);
+                facts.insert(format!("requires [{bounds}] and [{}]", required.join(" ")));
+                return;
+            }
+            _ => return,
+        }
+        self.add_impls(&inner["impls"], facts);
+    }
+
+    /// The fields of a struct or of a variant. If a program can write a literal of it, also that there are no others.
+    fn add_fields(&self, owner: &Value, shape: &'a Value, prefix: &str, facts: &mut BTreeSet<String>) {
+        let ids = match tagged(shape) {
+            ("tuple", ids) => ids,
+            (_, named) => &named["fields"],
+        };
+        let mut names = BTreeSet::new();
+        for field in self.children(ids) {
+            let name = text(&field["name"]);
+            facts.insert(format!(
+                "field {prefix}{name}: {}",
+                self.writer.of_type(&field["inner"]["struct_field"])
+            ));
+            names.insert(name);
+        }
+        let all_public = names.len() == items(ids).len() && tagged(shape).1["has_stripped_fields"] != true;
+        let is_unit_variant = !prefix.is_empty() && shape.is_string();
+        if all_public && is_closed(owner) && !is_unit_variant {
+            facts.insert(format!("no fields but {prefix}{{{}}}", Vec::from_iter(names).join(" ")));
+        }
+    }
+
+    fn add_impls(&self, ids: &'a Value, facts: &mut BTreeSet<String>) {
+        let impls = self.children(ids).map(|item| &item["inner"]["impl"]);
+        for one in impls.filter(|one| one["blanket_impl"].is_null() && one["is_negative"] == false) {
+            let writer = Writer { self_type: Some(&one["for"]), ..self.writer };
+            if one["trait"].is_null() {
+                for member in self.children(&one["items"]) {
+                    facts.insert(format!("{}: {}", text(&member["name"]), self.declaration(member, writer)));
+                }
+                continue;
+            }
+            let name = writer.of_path(&one["trait"]);
+            // rustdoc lists `impl From<A> for B` under both types.
+            let target = if name.contains('<') {
+                format!(" for {}", writer.of_type(&one["for"]))
+            } else {
+                String::new()
+            };
+            if !IGNORED_TRAITS.contains(&name.as_str()) {
+                facts.insert(format!("impl {name}{target}"));
+            }
+        }
+    }
+}
+
+/// Whether a new field or variant of this item breaks the promise.
+fn is_closed(item: &Value) -> bool {
+    let file = text(&item["span"]["filename"]).replace('\\', "/");
+    !item["attrs"].to_string().contains("non_exhaustive")
+        && !MAY_GROW.iter().any(|folder| file.starts_with(folder))
+}
+
+/// The text of a record: a line for each path, with its facts separated by tabs.
+pub fn to_text(surface: &Surface) -> String {
+    let line = |(path, facts): (&String, &BTreeSet<String>)| {
+        facts.iter().fold(path.clone(), |line, fact| line + "\t" + fact) + "\n"
+    };
+    surface.iter().map(line).collect()
+}
+
+/// Reads what [`to_text`] has written.
+pub fn from_text(record: &str) -> Surface {
+    let entry = |line: &str| {
+        let mut parts = line.split('\t').map(str::to_owned);
+        (parts.next().unwrap_or_default(), parts.collect())
+    };
+    record.lines().map(entry).collect()
+}
+
+/// The facts of a release that are no longer true, a line each.
+pub fn broken(released: &Surface, current: &Surface) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (path, facts) in released {
+        match current.get(path) {
+            None => lines.push(format!("{path} is gone")),
+            Some(now) => {
+                lines.extend(facts.difference(now).map(|fact| format!("{path} no longer has: {fact}")))
+            }
+        }
+    }
+    lines
+}
