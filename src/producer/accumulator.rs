@@ -250,6 +250,24 @@ impl Accumulator {
             .flat_map(|queue| queue.batches.iter_mut().filter(|batch| batch.attempts > 0).take(queue.retries))
     }
 
+    /// Whether sends share batches. They always do.
+    #[deprecated(since = "0.1.1", note = "sends always share batches")]
+    pub fn gathers(&self) -> bool {
+        true
+    }
+
+    /// The batches in the queue of a partition, oldest first.
+    #[deprecated(since = "0.1.1", note = "use `retries`, `first` or `all`")]
+    pub fn waiting(&self, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
+        self.queues.get(partition).into_iter().flat_map(|queue| &queue.batches)
+    }
+
+    /// The batches in the queue of a partition, oldest first, to be changed.
+    #[deprecated(since = "0.1.1", note = "use `retries_mut`")]
+    pub fn waiting_mut(&mut self, partition: TopicPartition) -> impl Iterator<Item = &mut ProducerBatch> {
+        self.queues.get_mut(partition).into_iter().flat_map(|queue| &mut queue.batches)
+    }
+
     /// While a partition is muted nothing of it is drained.
     pub fn mute(&mut self, partition: TopicPartition, muted: bool) {
         if let Some(queue) = self.queues.get_mut(partition) {

@@ -15,7 +15,7 @@ use crate::log::message_set;
 use crate::log::producer_state::sequence_after;
 use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
-use crate::time::Time;
+use crate::time::{Time, Timestamp};
 
 /// What a batch has of one send.
 #[derive(Copy, Clone, Debug)]
@@ -140,6 +140,37 @@ impl ProducerBatch {
             self.records = RecordSet::Batch(numbered(batch, identity, sequence));
         }
     }
+}
+
+/// Makes closed, uncompressed batches of the records of one send, oldest first. Each has at least one record.
+#[deprecated(since = "0.1.1", note = "use `Accumulator::gather`, which lets sends share a batch")]
+pub fn batches_of(
+    send: SendId,
+    partition: TopicPartition,
+    given: &[ProducerRecord],
+    (format, batch_size): (MessageFormat, u32),
+    now: Time,
+    wall: Timestamp,
+) -> impl Iterator<Item = ProducerBatch> {
+    let mut pieces = Vec::new();
+    let mut rest = given;
+    while !rest.is_empty() {
+        let mut size = if format == MessageFormat::V1 { 0 } else { HEADER_LENGTH as u64 };
+        let fits = |(record, offset_delta): &(&ProducerRecord, i64)| {
+            size += match format {
+                MessageFormat::V1 => message_set::entry_size(record),
+                MessageFormat::V2 => record_size(record, 0, *offset_delta),
+            };
+            size <= u64::from(batch_size)
+        };
+        let (piece, others) = rest.split_at(rest.iter().zip(0..).take_while(fits).count().max(1));
+        pieces.push(RecordSet::build_at(format, wall, piece));
+        rest = others;
+    }
+    let count = pieces.len() as u32;
+    pieces.into_iter().zip(0..).map(move |(records, index)| {
+        ProducerBatch::new(Part { send, piece: (index, count), first: 0 }, partition, records, now)
+    })
 }
 
 /// Whether a record makes a batch larger than `most` bytes all by itself.

@@ -8,6 +8,11 @@
 //! after it too: as many as it has records, stamped at the same time. Who is told no offset (`acks=0`) finds his batch by
 //! what left his producer (`unanswered.rs`).
 
+mod deprecated;
+
+#[allow(deprecated, reason = "a released name")]
+pub use deprecated::FirstValue;
+
 use super::Handed;
 use super::history::{Committed, Ghost, History, holding};
 use super::shared_list::SharedList;

@@ -90,8 +90,14 @@ impl Wing {
         }
     }
 
-    /// Whether a rule makes rungs here.
-    fn has_rungs_by(self, rule: &RuleInfo) -> bool {
+    /// Whether releases that differ in the rule of this name are explored separately here.
+    #[deprecated(since = "0.1.1", note = "use `rungs` or `rung_of`")]
+    pub fn has_rungs_by(self, rule: &str) -> bool {
+        Rules::list().iter().any(|known| known.name == rule && self.separates_releases_by(known))
+    }
+
+    /// Whether releases that differ in this rule are explored separately here.
+    fn separates_releases_by(self, rule: &RuleInfo) -> bool {
         // What befalls replicas does so without ZooKeeper, too.
         let own = if self == Wing::Quorum { Wing::Replication } else { self };
         self.can_ask(rule) && Wing::by(rule.subject) == own
@@ -100,7 +106,7 @@ impl Wing {
     /// What the rules that make rungs here say in a release.
     pub(super) fn asked(self, release: Release) -> Vec<(&'static str, &'static str)> {
         let rules = Rules::list().into_iter().zip(Rules::of(release).values());
-        rules.filter(|(rule, _)| self.has_rungs_by(rule)).map(|(_, value)| value).collect()
+        rules.filter(|(rule, _)| self.separates_releases_by(rule)).map(|(_, value)| value).collect()
     }
 
     /// Releases that follow each other and have the same rules, as far as they make rungs.

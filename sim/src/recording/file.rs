@@ -317,3 +317,9 @@ pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
     };
     (path.key(name), Problem::new(what))
 }
+
+/// The answer to an OffsetsForLeaderEpoch request, in the words in which recordings are compared.
+#[deprecated(since = "0.1.1", note = "`Operation::EpochEnds` has the answers of a recording")]
+pub fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
+    super::answers::epoch_end(error, epoch, end_offset)
+}

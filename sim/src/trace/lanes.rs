@@ -100,27 +100,9 @@ impl Lanes {
     /// `#` down, `z` paused.
     pub fn draw(&mut self, event: EventId, nodes: &Nodes) -> Arc<str> {
         let partitions = Arc::clone(self.partitions(event, nodes));
-        let mut brokers: Vec<(BrokerId, NodeId)> = nodes.broker_nodes().collect();
-        brokers.sort();
-        let lanes: String = brokers
-            .into_iter()
-            .map(|(_, node)| match (nodes.slot(node).status, nodes.broker(node)) {
-                (Status::Down, _) | (_, None) => DOWN,
-                (Status::Paused, _) => PAUSED,
-                (Status::Up, Some(broker)) => match &partitions[..] {
-                    [] => NEITHER,
-                    [one] => match broker.replica(*one).map(|view| view.role) {
-                        Some(Role::Leader) => 'L',
-                        Some(Role::Follower(_)) => 'f',
-                        Some(Role::Idle) | None => NEITHER,
-                    },
-                    many => {
-                        let leads = self.of(node).refresh(event, || leads(broker, many));
-                        char::from_digit(*leads, 10).unwrap_or(MANY)
-                    }
-                },
-            })
-            .collect();
+        let lanes = symbols(&partitions, nodes, |node, broker| {
+            *self.of(node).refresh(event, || leads(broker, &partitions))
+        });
         if *self.last != *lanes {
             self.last = lanes.into();
         }
@@ -128,8 +110,32 @@ impl Lanes {
     }
 }
 
-/// How many of these partitions a broker leads.
-fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
+/// The character of each broker, in the order of their ids. `count_leads` says how many of the partitions a broker leads.
+pub(super) fn symbols(
+    partitions: &[TopicPartition],
+    nodes: &Nodes,
+    mut count_leads: impl FnMut(NodeId, &Broker) -> u32,
+) -> String {
+    let mut brokers: Vec<(BrokerId, NodeId)> = nodes.broker_nodes().collect();
+    brokers.sort();
+    let symbol = |(_, node)| match (nodes.slot(node).status, nodes.broker(node)) {
+        (Status::Down, _) | (_, None) => DOWN,
+        (Status::Paused, _) => PAUSED,
+        (Status::Up, Some(broker)) => match partitions {
+            [] => NEITHER,
+            [one] => match broker.replica(*one).map(|view| view.role) {
+                Some(Role::Leader) => 'L',
+                Some(Role::Follower(_)) => 'f',
+                Some(Role::Idle) | None => NEITHER,
+            },
+            _ => char::from_digit(count_leads(node, broker), 10).unwrap_or(MANY),
+        },
+    };
+    brokers.into_iter().map(symbol).collect()
+}
+
+/// How many of these partitions, which are sorted, a broker leads.
+pub(super) fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
     let own = broker.partitions().into_iter().filter(|own| partitions.binary_search(own).is_ok());
     let leads = own.filter(|own| broker.replica(*own).is_some_and(|view| view.role == Role::Leader));
     leads.count() as u32

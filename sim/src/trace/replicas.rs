@@ -15,6 +15,15 @@ const SHOWN: usize = 9;
 /// Where readers of what is committed have to stop, in the cells of a log.
 pub const LAST_STABLE: &str = "~";
 
+/// The lanes of a story for these partitions: a character for each broker, with spaces between them.
+#[deprecated(since = "0.1.1", note = "use `Line::lanes` of a recorded line")]
+pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
+    let mut sorted = focus.to_vec();
+    sorted.sort_unstable();
+    let symbols = super::lanes::symbols(&sorted, nodes, |_, broker| super::lanes::leads(broker, &sorted));
+    symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
+}
+
 /// A replica as it was when its process last ran: what its machine's disk holds if nothing was lost since.
 #[derive(Clone, Debug)]
 struct Last {

@@ -3,6 +3,7 @@
 pub mod checkpoints;
 mod current_leader;
 pub mod delete_records;
+mod deprecated;
 pub mod epoch_end;
 pub mod fetch;
 pub(in crate::broker) mod fetch_sessions;

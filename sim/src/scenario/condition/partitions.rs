@@ -184,6 +184,12 @@ impl Claim<ElrIs> for claim::Elr {
     }
 }
 
+impl fmt::Display for StateIs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        claim::State::say(self, f)
+    }
+}
+
 impl Claim<StateIs> for claim::State {
     fn check(is: &StateIs, names: &Names, path: &Path) -> Result<(), Found> {
         partition_at(names, is.of.0, &path.key("of"))

@@ -84,6 +84,12 @@ impl ReplicaIs {
 
 objects!(ReplicaIs);
 
+impl fmt::Display for ReplicaIs {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        claim::Replica::say(self, f)
+    }
+}
+
 impl Claim<ReplicaIs> for claim::Replica {
     fn check(is: &ReplicaIs, names: &Names, path: &Path) -> Result<(), Found> {
         role(names, &is.at, Whom::Brokers, &path.key("at"))?;

@@ -120,7 +120,7 @@ fn read_of(ready: &Ready) -> BTreeSet<String> {
 }
 
 /// What makes the difference between two eras that came to different verdicts, the earlier first.
-fn between(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
+fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
     let seeds = match steady(runs, earlier)? && steady(runs, later)? {
         // Where nothing hangs on moments, a few more seeds tell whether a rule does more than move them.
         true => (1..=SEVERAL).collect(),
@@ -142,7 +142,7 @@ fn between(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Decidi
             Ok(came.is_some_and(|is| same(&is, later.1)))
         };
         if is_later(&candidates)? {
-            let needed = needed(candidates.clone(), is_later)?;
+            let needed = smallest_subset(candidates.clone(), is_later)?;
             let rules: Vec<_> = needed.iter().map(|index| earlier.0.rules.values()[*index].0).collect();
             return Ok(Deciding { together: rules.len() > 1, rules, known: Known::Steady });
         }
@@ -260,7 +260,10 @@ fn changing(
 }
 
 /// Of several that do something together those that are needed for it: the others are left out, the last first.
-fn needed<T: Clone, E>(mut all: Vec<T>, do_it: impl Fn(&[T]) -> Result<bool, E>) -> Result<Vec<T>, E> {
+fn smallest_subset<T: Clone, E>(
+    mut all: Vec<T>,
+    do_it: impl Fn(&[T]) -> Result<bool, E>,
+) -> Result<Vec<T>, E> {
     for index in (0..all.len()).rev() {
         let mut fewer = all.clone();
         fewer.remove(index);
@@ -307,11 +310,25 @@ pub fn differences(ready: &Ready, results: &[RunResult]) -> Vec<(usize, usize, D
         if !alike(&earlier.verdict, &later.verdict) {
             let came = |result: &'_ RunResult| (result.era.clone(), result.verdict.clone());
             let ((one, first), (other, second)) = (came(earlier), came(later));
-            let deciding = between(&runs, (&one, &first), (&other, &second));
+            let deciding = deciding_rules(&runs, (&one, &first), (&other, &second));
             found.push((pair[0], pair[1], deciding.unwrap_or_else(|Spent| Deciding::only(Known::Open))));
         }
     }
     found
+}
+
+/// The rules that make two releases end differently from this seed. `earlier` is the older release.
+#[deprecated(since = "0.1.1", note = "use `differences`")]
+pub fn between(ready: &Ready, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
+    let runs = Runs::new(ready, seed, None, &[]);
+    deciding_rules(&runs, earlier, later).unwrap_or_else(|Spent| Deciding::only(Known::Open))
+}
+
+/// Removes each element, from the last to the first, that `do_it` does not need in order to return true.
+#[deprecated(since = "0.1.1", note = "`differences` already returns only the rules that are needed")]
+pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
+    let Ok(needed) = smallest_subset(all, |some| Ok::<_, std::convert::Infallible>(do_it(some)));
+    needed
 }
 
 /// What is always spent for a story, in events, however short its run: a fraction of a second.
@@ -365,7 +382,7 @@ fn beside_it(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<
     let came = (written.0, &came);
     let mut both = [is, came];
     both.sort_by_key(|(era, _)| era.release);
-    let deciding = between(runs, both[0], both[1])?;
+    let deciding = deciding_rules(runs, both[0], both[1])?;
     Ok((!deciding.rules.is_empty() || deciding.known != Known::Steady).then_some(deciding))
 }
 

@@ -1,0 +1,40 @@
+//! Released names of the ledger that Trial itself no longer uses.
+#![allow(deprecated, reason = "this file defines the deprecated names")]
+
+use super::Ledger;
+use bytes::Bytes;
+use kafka::ids::NodeId;
+
+/// The longest value that can be the name of a record, in bytes.
+const LONGEST_NAME: usize = 24;
+
+/// The first value of a send: all of it if it is short enough to be a name, or else its size.
+#[deprecated(since = "0.1.1", note = "use `trial::record_name::RecordName`")]
+#[derive(Clone, Debug)]
+pub enum FirstValue {
+    /// The record is a tombstone.
+    None,
+    /// A value that is short enough to be a name.
+    Short(Bytes),
+    /// The size of a longer value, in bytes.
+    Long(usize),
+}
+
+impl FirstValue {
+    /// What is kept of this value.
+    pub fn of(value: Option<&Bytes>) -> FirstValue {
+        match value {
+            None => FirstValue::None,
+            Some(value) if value.len() <= LONGEST_NAME => FirstValue::Short(value.clone()),
+            Some(value) => FirstValue::Long(value.len()),
+        }
+    }
+}
+
+impl Ledger {
+    /// Whether several sends of this node may share a batch: true for every producer.
+    #[deprecated(since = "0.1.1", note = "the sends of every producer share batches")]
+    pub fn gathers(&self, producer: NodeId) -> bool {
+        self.producers.contains_key(&producer)
+    }
+}
