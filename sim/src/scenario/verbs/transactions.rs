@@ -263,12 +263,6 @@ impl Verb<SendOffsets> for verb::SendOffsets {
         in_transaction(whole, &sent.by, path)
     }
 
-    fn idle(sent: &SendOffsets, run: &Runner<'_>) -> Option<String> {
-        let (_, offsets) = sent.offsets(run)?;
-        let consumer = sent.of.as_ref().filter(|_| offsets.is_empty())?;
-        Some(format!("{consumer} has no position in any partition"))
-    }
-
     fn act(sent: &SendOffsets, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let clients: Vec<String> = std::iter::once(&sent.by).chain(&sent.of).cloned().collect();
         run.running(&clients, &at.argument)?;
