@@ -1,8 +1,10 @@
-//! The causes of a failing trial: for every property that it violates, the cause that [`super::search`] finds, or none. Then
-//! the failure is *unattributed*.
+//! The causes of a failing trial: for every property that it violates, the cause that [`super::search`] finds, or none.
+//! Then the failure is *unattributed*.
 //!
-//! The strongest failure comes first. Other violations that its fix prevents count as its consequences if they are in the same
-//! partition; otherwise they get a search of their own. Violations that remain with the fix are attributed next, and so on.
+//! The strongest failure comes first. Other violations that its fix prevents count as its consequences if they are in
+//! the same partition; otherwise they get a search of their own. Violations that remain with the fix are attributed
+//! next, and so on. If the strongest failure has no cause, the one that occurred first is tried: a late consequence
+//! recurs less reliably.
 //!
 //! A pure function of the trial: nothing is remembered from one to the next, so the answer depends on nothing else.
 
@@ -71,7 +73,13 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         searches += 1;
         let search = Search::new(&base, &left, judge, BUDGET);
         let Some(cure) = (searches <= ROUNDS).then(|| search.cure()).flatten() else {
-            all.0.push(Explained { fails_by: left.clone(), causes: Vec::new(), alike: search.alike() });
+            let first = fails_by.iter().copied().find(|name| left.contains(name)).unwrap_or(left[0]);
+            if first == left[0] {
+                all.0.push(Explained { fails_by: left.clone(), causes: Vec::new(), alike: search.alike() });
+            } else {
+                let others = left.iter().copied().filter(|name| *name != first);
+                pending.push((base.clone(), [first].into_iter().chain(others).collect()));
+            }
             continue;
         };
         let fixed = cure.given_to(&base).expect("the fix was tested");
@@ -110,6 +118,9 @@ fn consequences(
     gone.into_iter().partition(|name| {
         let can_follow =
             subjects.is_empty() || subjects.iter().any(|subject| Scope::of(name).depends_on(*subject));
-        can_follow && partitions(name).iter().any(|partition| affected.contains(partition))
+        // Every partition depends on the metadata quorum.
+        let is_affected = Scope::of(strongest) == Scope::Quorum
+            || partitions(name).iter().any(|partition| affected.contains(partition));
+        can_follow && is_affected
     })
 }

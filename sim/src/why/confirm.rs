@@ -2,15 +2,18 @@
 //!
 //! Any change of a rule also changes the timing of a run, so a failure can disappear by accident. Therefore:
 //!
-//! 1. The two runs, with the fix and without it, are compared event by event. The point at which they diverge is the first
-//!    decision of the rule that has an effect. It comes before the violation, or the failure would still be there.
+//! 1. The two runs, with the fix and without it, are compared event by event. The point at which they diverge is the
+//!    first decision of the rule that has an effect. It comes before the violation, or the failure would still be
+//!    there.
 //! 2. Both are repeated in pairs, with the same change of timing in each ([`Timing`]).
-//! 3. Without the fix the failure must recur at least [`RECURRENCES`] times. If the fix only changed timing, each of these
-//!    failures would be equally likely to occur with it: that all of them occur without it has a chance of 1 in 256.
-//! 4. With the fix it must not recur. A plan may contain a second flaw that violates the same property, so a few recurrences
-//!    are accepted if the other known fixes prevent them, and each of them raises the number that step 3 asks for.
-//! 5. With KRaft, a fix that changes a run from its start may only make metadata travel faster. So the failure must not recur
-//!    with it when one broker after the other gets its metadata late.
+//! 3. Without the fix the failure must recur at least [`RECURRENCES`] times. If the fix only changed timing, each of
+//!    these failures would be equally likely to occur with it: that all of them occur without it has a chance of 1 in
+//!    256.
+//! 4. With the fix it must not recur. A plan may contain a second flaw that violates the same property, so a few
+//!    recurrences are accepted if the other known fixes prevent them, and each of them raises the number that step 3
+//!    asks for.
+//! 5. With KRaft, a fix that changes a run from its start may only make metadata travel faster. So the failure must not
+//!    recur with it when one broker after the other gets its metadata late.
 
 use super::case::Case;
 use super::change::has_quorum;
@@ -31,8 +34,8 @@ const PENALTY: usize = 4;
 const MOST_WITH_FIX: usize = 6;
 /// Every kind of [`Timing`] is tried at least so often.
 const LEAST_ROUNDS: u64 = 3;
-/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least so many rounds. Such a fix can shift
-/// every later event in one direction, whatever the seed.
+/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least so many rounds. Such a fix can
+/// shift every later event in one direction, whatever the seed.
 const LEAST_DELAYS: u64 = 8;
 /// A failure that has not recurred in so many rounds is not looked for any longer.
 const PATIENT_ROUNDS: u64 = 8;

@@ -1,7 +1,8 @@
 //! What a run must contain before its failure is attributed to a known flaw.
 //!
-//! Some known flaws are tested by changing the plan: without the loss of a page cache, with longer time-outs. Such a change
-//! prevents other failures too. So the mechanism of the flaw must also be observed in the failing run, before the violation.
+//! Some known flaws are tested by changing the plan: without the loss of a page cache, with longer time-outs. Such a
+//! change prevents other failures too. So the mechanism of the flaw must also be observed in the failing run, before
+//! the violation.
 
 use super::case::Case;
 use crate::checkers::Violation;
@@ -14,6 +15,7 @@ use crate::world::World;
 use kafka::command::{Delivery, TransactionCall};
 use kafka::ids::{NodeId, Offset};
 use kafka::messages::Request;
+use kafka::raft::client::RaftClient;
 use kafka::time::Time;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,7 +29,7 @@ pub(super) enum Evidence {
     CommittedRecordLost,
     /// A controller restarted without metadata that was committed.
     MetadataLost,
-    /// A controller on a strict file system restarted with an empty metadata log.
+    /// A controller on a strict file system restarted without its metadata log and its epoch.
     MetadataDirectoryLost,
     /// A request of a transaction was still in the network when that transaction had ended.
     LateRequest,
@@ -47,8 +49,8 @@ pub(super) enum Evidence {
 const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
 
 impl Evidence {
-    /// Looks for the evidence in a failing run, and describes it in a sentence. `violation` is `None` if the failure is no
-    /// violation of a property.
+    /// Looks for the evidence in a failing run, and describes it in a sentence. `violation` is `None` if the failure is
+    /// no violation of a property.
     pub(super) fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
         let run = Run { case, until: violation.map_or(Time::NEVER, |violation| violation.at), budget };
         match self {
@@ -57,7 +59,10 @@ impl Evidence {
             Evidence::MetadataLost => metadata_lost(&run, |_| true),
             Evidence::MetadataDirectoryLost => {
                 let is_strict = case.plan.cluster.disks.journal == JournalWord::Strict;
-                metadata_lost(&run, |end| is_strict && end == Offset::ZERO)
+                // The epoch is stored in that directory too. The only voter elects itself as soon as it starts.
+                metadata_lost(&run, |raft| {
+                    is_strict && raft.election().epoch.0 <= i32::from(raft.voters().len() == 1)
+                })
             }
             Evidence::LateRequest => run.first(|world| late_request(case, world)),
             Evidence::RepeatedMarker => run.first(repeated_marker),
@@ -140,8 +145,8 @@ fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> 
     })
 }
 
-/// `counts` is given the end of the log after the restart.
-fn metadata_lost(run: &Run<'_>, counts: impl Fn(Offset) -> bool) -> Option<String> {
+/// `counts` is given the controller just after its restart.
+fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
     let mut committed = Offset::ZERO;
     // For each controller: which of its processes was seen last, and where its log ended.
     let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
@@ -152,7 +157,7 @@ fn metadata_lost(run: &Run<'_>, counts: impl Fn(Offset) -> bool) -> Option<Strin
             committed = committed.max(raft.high_watermark().unwrap_or(Offset::ZERO));
             let (last_life, last_end) = ends.insert(node, (life, end))?;
             let is_lost = life != last_life && end < last_end.min(committed);
-            (is_lost && counts(end)).then(|| {
+            (is_lost && counts(raft)).then(|| {
                 format!(
                     "{name} restarted at {} ms with a metadata log that ends at offset {end}; it had held committed \
                      metadata up to offset {}.",
@@ -185,7 +190,9 @@ fn late_request(case: &Case, world: &World) -> Option<String> {
             }
         });
         let (late, at) = (late?, world.now().millis());
-        Some(format!("A transaction of {name} ended at {at} ms while one of its {late} requests was still in the network."))
+        Some(format!(
+            "A transaction of {name} ended at {at} ms while one of its {late} requests was still in the network."
+        ))
     })
 }
 

@@ -1,11 +1,12 @@
 //! Known flaws: failures of Kafka that no rule of a later release prevents, or none with ZooKeeper.
 //!
-//! Each entry has a counterfactual: the same case with one change that prevents the flaw. That is a value of a rule that no
-//! release has, or a change of the plan. The change must be as small as possible, since it may prevent other failures too. A
-//! change of the plan therefore comes with `Evidence` that the failing run must contain. [`super::search`] tests both.
+//! Each entry has a counterfactual: the same case with one change that prevents the flaw. That is a value of a rule
+//! that no release has, or a change of the plan. The change must be as small as possible, since it may prevent other
+//! failures too. A change of the plan therefore comes with `Evidence` that the failing run must contain.
+//! [`super::search`] tests both.
 //!
-//! **To add one**: an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is nothing to change),
-//! and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
+//! **To add one**: an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is nothing to
+//! change), and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
 
 use super::case::Case;
 use super::change::{has_quorum, rules_of};
@@ -327,8 +328,8 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "deleted-settings",
         source: "KAFKA-16206",
-        about: "A broker that starts reads the metadata log as one change. If a topic was deleted and created again in it, \
-                the broker applies the settings of the deleted topic to the new one.",
+        about: "A broker that starts reads the metadata log as one change. If a topic was deleted and created again \
+                in it, the broker applies the settings of the deleted topic to the new one.",
         end: End::Never,
         subject: Subject::Storing,
         evidence: Evidence::Decision,
@@ -337,8 +338,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "kept-position",
         source: "KIP-516",
-        about: "A consumer keeps its position by the name of a topic. If the topic is deleted and created again, and grows \
-                beyond that position before the next fetch, the consumer skips its first records without an error.",
+        about: "A consumer keeps its position by the name of a topic. If the topic is deleted and created again, \
+                and grows beyond that position before the next fetch, the consumer skips its first records without \
+                an error.",
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::PositionOfDeletedTopic,

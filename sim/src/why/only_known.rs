@@ -1,7 +1,7 @@
 //! Whether a trial fails by nothing but known flaws ([`super::known`]): a user's test need not fail for those.
 //!
-//! A search for causes ([`super::causes`]) takes many runs. One run comes first: if the trial holds with the rules of the
-//! newest release, the test fails and no cause is looked for.
+//! A search for causes ([`super::causes`]) takes many runs. One run comes first: if the trial holds with the rules of
+//! the newest release, the test fails and no cause is looked for.
 
 use super::case::Case;
 use super::causes::{Attribution, causes};

@@ -99,8 +99,8 @@ fn test_in_words(support: &Support) -> Vec<String> {
         some => format!("in {some} with it, which may have another cause"),
     };
     let test = format!(
-        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and network delays, the failure \
-         recurs in {without_fix} without the fix, and {with_fix}.",
+        "Test: the fix first changes the run after {} ms. Of {pairs} runs with other seeds and network delays, \
+         the failure recurs in {without_fix} without the fix, and {with_fix}.",
         same_until.millis()
     );
     evidence.iter().map(|sentence| format!("In this run: {sentence}")).chain([test]).collect()
@@ -150,7 +150,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let needed = all(Some(false));
     if needed.len() > NEEDED {
         lines.extend(indented(&format!(
-            "without any one of {} steps it holds: many of them may only change the timing. `trial shrink` removes those",
+            "without any one of {} steps it holds: many of them may only change the timing. \
+             `trial shrink` removes those",
             needed.len()
         )));
     } else {

@@ -1,7 +1,8 @@
 //! The part of Kafka that a property is about, and therefore the rules whose decisions can lead to its violation.
 //!
-//! Brokers must keep their replicas consistent whatever clients do, and the metadata quorum must be safe whatever brokers do.
-//! So a rule of the consumer can move the moment at which a replica loses a record, but it cannot be the cause.
+//! Brokers must keep their replicas consistent whatever clients do, and the metadata quorum must be safe whatever
+//! brokers do. So a rule of the consumer can move the moment at which a replica loses a record, but it cannot be the
+//! cause.
 
 use kafka::rules::Subject;
 

@@ -1,13 +1,14 @@
-//! The search for the cause of a failure: a fix with which the failing run holds, and which passes the test of `confirm`.
+//! The search for the cause of a failure: a fix with which the failing run holds, and which passes the test of
+//! `confirm`.
 //!
 //! 1. Only rules and known flaws of the parts of Kafka that the violated property depends on are considered (`scope`).
-//! 2. They are tried in this order: one rule of a later release; several of them; one known flaw ([`super::known`]); known
-//!    flaws and rules together, if two flaws violate one property in one run; a later release as a whole, whose messages have
-//!    fields that a rule may need.
-//! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested first: the
-//!    others change more than what is wrong.
-//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run that has held for
-//!    `AFTERMATH` longer than the failing one is ended. Most of a run is the quiet time at its end.
+//! 2. They are tried in this order: one rule of a later release; several of them; one known flaw ([`super::known`]);
+//!    known flaws and rules together, if two flaws violate one property in one run; a later release as a whole, whose
+//!    messages have fields that a rule may need.
+//! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested
+//!    first: the others change more than what is wrong.
+//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run that has held
+//!    for `AFTERMATH` longer than the failing one is ended. Most of a run is the quiet time at its end.
 
 use super::case::Case;
 use super::change::{Change, has_quorum, later, rungs, up_to_date};
@@ -37,8 +38,8 @@ const FIRST_NEIGHBOURS: u64 = 5;
 /// Of releases, and of combinations of fixes, with which the failing run holds, only the first so many are tested.
 const MOST_TESTED: usize = 3;
 
-/// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR, and
-/// groups have rebalanced.
+/// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR,
+/// and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
 /// A run with another timing has the same failure if it has it at most so much later.
@@ -121,8 +122,9 @@ impl<'a> Search<'a> {
         Some((self.judge)(&gone.result))
     }
 
-    /// Runs a case until it has the strongest failure, or can no longer have it, and returns what it fails by. It begins at a
-    /// fork and with another seed if `from` is given. A run that has held for `longer` than the failing one counts as one that holds.
+    /// Runs a case until it has the strongest failure, or can no longer have it, and returns what it fails by. It
+    /// begins at a fork and with another seed if `from` is given. A run that has held for `longer` than the failing one
+    /// counts as one that holds.
     fn look(&self, case: &Case, from: Option<(&Fork, u64)>, longer: Micros) -> Option<Vec<&'static str>> {
         let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
@@ -167,8 +169,8 @@ impl<'a> Search<'a> {
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// What the failing run shows of a known flaw: `None` if its evidence is missing, and no sentence if the flaw is the value
-    /// of a rule.
+    /// What the failing run shows of a known flaw: `None` if its evidence is missing, and no sentence if the flaw is
+    /// the value of a rule.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         match known.evidence {
             Evidence::Decision => Some(None),
@@ -228,7 +230,8 @@ impl<'a> Search<'a> {
             let each_rule = || changes.iter().map(Cure::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
-        // With KRaft many rules change the timing of a whole run, so the first release with which it holds means little.
+        // With KRaft many rules change the timing of a whole run, so the first release with which it holds means
+        // little.
         if has_quorum(self.base) {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
@@ -286,8 +289,8 @@ impl<'a> Search<'a> {
         Some(self.decided(cure, changes))
     }
 
-    /// KIP-447, if a result is committed twice until the release that brought it. No rule prevents that by itself, since it
-    /// needs new messages.
+    /// KIP-447, if a result is committed twice until the release that brought it. No rule prevents that by itself,
+    /// since it needs new messages.
     fn by_members(&self, changes: &[Change]) -> Option<Cure> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
@@ -298,8 +301,8 @@ impl<'a> Search<'a> {
             .then(|| self.decided(fixed, std::slice::from_ref(change)))
     }
 
-    /// The change, in the ladder's order, with which and all before it the case holds, and without which it does not. Found by
-    /// bisection.
+    /// The change, in the ladder's order, with which and all before it the case holds, and without which it does not.
+    /// Found by bisection.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -312,8 +315,8 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// The changes with each of which the failing run holds, in the ladder's order; `with` adds other fixes to each. A group
-    /// of changes with which it still fails is not searched.
+    /// The changes with each of which the failing run holds, in the ladder's order; `with` adds other fixes to each. A
+    /// group of changes with which it still fails is not searched.
     fn alone(&self, changes: &[Change], with: &dyn Fn(Cure) -> Cure) -> Vec<Cure> {
         match changes {
             [] => Vec::new(),
@@ -334,8 +337,8 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// A release that prevents the failure before the last of these rules has come: one of its rules needs the messages of
-    /// that release.
+    /// A release that prevents the failure before the last of these rules has come: one of its rules needs the messages
+    /// of that release.
     fn of_an_earlier_release(&self, several: &Cure, changes: &[Change]) -> Option<Cure> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);

@@ -11,7 +11,8 @@
 //! 5. the last changes of the partition, the quorum, the group or the transaction (`related`);
 //! 6. of a record in a transaction: its append, and the markers before and behind it.
 //!
-//! Further violations of the same property are counted. Everything else is left out, and if that is still too much, what is least telling.
+//! Further violations of the same property are counted. Everything else is left out, and if that is still too much,
+//! what is least telling.
 
 use super::case::{Case, era_of};
 use super::failure::Failure;

@@ -123,8 +123,8 @@ fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
     }
 }
 
-/// The planted mistake stands for a bug in Trial. It shows only while a leader has not heard of its replacement, and the rule
-/// `commit-news` of 4.1 makes that time shorter.
+/// The planted mistake stands for a bug in Trial. It shows only while a leader has not heard of its replacement, and
+/// the rule `commit-news` of 4.1 makes that time shorter.
 const DEPENDS_ON_TIMING: &str = r#"{
   "title": "A planted mistake that shows only while the old leader has not heard of an election",
   "cluster": {
