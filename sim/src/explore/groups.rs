@@ -5,7 +5,8 @@
 //! Members die and come back, are busy, stop polling, leave and join again, and what they say about it may be late or lost;
 //! their coordinator moves. In the end all are there, work quickly, and the group must come to rest and get on ([`LIVENESS`]).
 //!
-//! Left out: members of different releases; applications that commit before they work, and so lose records when they are killed.
+//! Left out: members of different releases; applications that commit before they work, and so lose records when they
+//! are killed.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;

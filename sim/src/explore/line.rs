@@ -179,8 +179,8 @@ impl Asked {
         Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
 
-    /// The plan, ready to run. If the line has a plan hash, this is the plan with that hash, whichever generation of the generator
-    /// drew it; otherwise the newest.
+    /// The plan, ready to run. If the line has a plan hash, this is the plan with that hash, whichever generation of
+    /// the generator drew it; otherwise the newest.
     pub fn plan_of_its_time(&self) -> (Drawn, Ready) {
         let named = self.plan.and_then(|wanted| {
             let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));

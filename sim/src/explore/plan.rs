@@ -50,8 +50,8 @@ pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile,
     draw_as(ground, era, rules, profile, Generation::NEWEST, seed)
 }
 
-/// The generations of the plan generator, oldest first, each named after what it added. Older generations are kept so that a replay
-/// line of an earlier version still finds its plan.
+/// The generations of the plan generator, oldest first, each named after what it added. Older generations are kept so
+/// that a replay line of an earlier version still finds its plan.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Generation {
     /// Faults of brokers and clients.

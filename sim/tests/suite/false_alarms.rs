@@ -1,12 +1,13 @@
-//! Ordinary use that the checkers must not report: `transform` with slow work, a static member in a new process, and operator
-//! commands that random plans have shown to be misjudged.
+//! Ordinary use that the checkers must not report: `transform` with slow work, a static member in a new process, and
+//! operator commands that random plans have shown to be misjudged.
 
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
 use trial::scenario::source::Source;
 use trial::scenario::validate::validate;
 
-/// Runs a scenario in each release of its verdicts, and returns the violated properties. Panics if a step or an expectation fails.
+/// Runs a scenario in each release of its verdicts, and returns the violated properties. Panics if a step or an
+/// expectation fails.
 fn violations(text: &str) -> Vec<String> {
     let parsed = parse(Source::of("case.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
     let ready = validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
@@ -19,15 +20,18 @@ fn violations(text: &str) -> Vec<String> {
     violated
 }
 
-/// A `transform` of three records, with these options of its consumer and this transaction timeout. `consumer-1` reads the results.
+/// A `transform` of three records, with these options of its consumer and this transaction timeout. `consumer-1` reads
+/// the results.
 fn transform(consumer: &str, timeout: u32, steps: &str) -> String {
     format!(
         r#"{{ "title": "A transform", "cluster": {{ "brokers": 3,
         "settings": {{ "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1,
-            "group.initial.rebalance.delay.ms": 0, "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500 }},
+            "group.initial.rebalance.delay.ms": 0,
+            "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500 }},
         "topics": {{ "in": {{ "replication-factor": 3 }}, "out": {{ "replication-factor": 3 }} }},
         "consumers": {{ "isolation.level": "read_committed", "auto.offset.reset": "earliest" }},
-        "clients": {{ "producer-1": {{}}, "producer-2": {{ "transactional.id": "a", "transaction.timeout.ms": {timeout} }},
+        "clients": {{ "producer-1": {{}},
+            "producer-2": {{ "transactional.id": "a", "transaction.timeout.ms": {timeout} }},
             "consumer-1": {{ "assign": "out-0" }},
             "consumer-2": {{ "group.id": "g", "enable.auto.commit": false, {consumer} }} }} }},
         "steps": [

@@ -1,4 +1,5 @@
-//! Random plans use every verb and every client option, and a plan replays to the same hash from its line and from its file.
+//! Random plans use every verb and every client option, and a plan replays to the same hash from its line and from its
+//! file.
 
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;

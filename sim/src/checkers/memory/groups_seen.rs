@@ -43,7 +43,8 @@ pub(in crate::checkers) struct GroupSeen {
 /// The member that a partition is assigned to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(in crate::checkers) enum Owner {
-    /// A static member, by `group.instance.id`. A new process with this id inherits the assignment, whatever its `client.id` is.
+    /// A static member, by `group.instance.id`. A new process with this id inherits the assignment, whatever its
+    /// `client.id` is.
     Static(Arc<str>),
     /// A dynamic member, by `client.id`.
     Dynamic(Arc<str>),

@@ -61,8 +61,8 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
     behind.map(line).collect()
 }
 
-/// Whether a broker's image is the committed one. Settings of a deleted topic that the broker still has (rule `deleted-settings`) do
-/// not count: they have no effect unless a topic of that name exists again.
+/// Whether a broker's image is the committed one. Settings of a deleted topic that the broker still has (rule
+/// `deleted-settings`) do not count: they have no effect unless a topic of that name exists again.
 fn is_current(image: &MetadataImage, committed: &MetadataImage) -> bool {
     let mut image = image.clone();
     let exists = |name: &str| committed.topic_ids.contains_key(&Topic::new(name));

@@ -1,4 +1,5 @@
-//! Extras about producers and consumers: their less common settings, fetching from followers, closing and sending again.
+//! Extras about producers and consumers: their less common settings, fetching from followers, closing and sending
+//! again.
 
 use super::{Plan, replace, require};
 use crate::explore::draw::{Draw, Draws};
@@ -8,8 +9,8 @@ use crate::scenario::step::{Step, Workload};
 use crate::scenario::words::{Destination, Many, Role, Span};
 use kafka::config::{ConfigKind, default_of, has_an_effect};
 
-/// Client settings that the profiles leave at their defaults, with the values to draw from. No value makes a client wait longer than
-/// the time that a plan gives the cluster to settle.
+/// Client settings that the profiles leave at their defaults, with the values to draw from. No value makes a client
+/// wait longer than the time that a plan gives the cluster to settle.
 const SETTINGS: [(&str, &[&str]); 18] = [
     ("retry.backoff.ms", &["20", "500"]),
     ("retry.backoff.max.ms", &["100", "2000"]),
@@ -31,7 +32,8 @@ const SETTINGS: [(&str, &[&str]); 18] = [
     ("default.api.timeout.ms", &["3000", "15000"]),
 ];
 
-/// Every client gets about a third of the [`SETTINGS`] that its kind and its release have. Members may get a `client.id`.
+/// Every client gets about a third of the [`SETTINGS`] that its kind and its release have. Members may get a
+/// `client.id`.
 pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     for (index, (client, spec)) in plan.cluster.clients.0.iter_mut().enumerate() {
         let kind = match ClientKind::of(client) {
@@ -48,7 +50,8 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
                 set(&mut spec.settings, name, value);
             }
         }
-        // A consumer that waits for more bytes than it may fetch gets one batch per `fetch.max.wait.ms`, and never catches up.
+        // A consumer that waits for more bytes than it may fetch gets one batch per `fetch.max.wait.ms`, and never
+        // catches up.
         if spec.settings.get("fetch.min.bytes").is_some() {
             spec.settings.0.retain(|(name, _)| {
                 !["fetch.max.bytes", "max.partition.fetch.bytes"].contains(&name.as_str())
@@ -78,7 +81,8 @@ pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     Some(())
 }
 
-/// A producer with a steady workload is closed or killed. After its restart the application sends again what has no answer.
+/// A producer with a steady workload is closed or killed. After its restart the application sends again what has no
+/// answer.
 pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let mut names: Vec<String> = plan.shape.producers.iter().map(|(name, _)| name.clone()).collect();
     names.retain(|name| !plan.shape.transactional.contains(name));
@@ -103,7 +107,8 @@ pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
     Some(())
 }
 
-/// The producers with `acks=all` and no transactions are idempotent, and their sequence numbers wrap around after a few records.
+/// The producers with `acks=all` and no transactions are idempotent, and their sequence numbers wrap around after a few
+/// records.
 pub(super) fn start_near_last_sequence(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const FIRST_SEQUENCE: &str = "trial.first.sequence";
     default_of(ConfigKind::Producer, plan.era, FIRST_SEQUENCE)?;

@@ -1,4 +1,5 @@
-//! Extras about brokers and controllers: dynamic settings, features, voters, controlled shutdown of controllers, and clocks.
+//! Extras about brokers and controllers: dynamic settings, features, voters, controlled shutdown of controllers, and
+//! clocks.
 
 use super::{Plan, broker_role, replace, require};
 use crate::explore::controllers;
@@ -53,7 +54,8 @@ pub(super) fn upgrade_feature(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
 pub(super) fn replace_voter(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let names = controllers::names(&plan.cluster);
     let is_dynamic = features::allows(&features::supported_by(plan.era.release), KRAFT_FEATURE, 1);
-    // A controller with a new disk has no vote in a dynamic quorum. With one more voter removed, the majority could be gone.
+    // A controller with a new disk has no vote in a dynamic quorum. With one more voter removed, the majority could be
+    // gone.
     let wipes = |step: &Step| matches!(step, Step::Disk(disk) if disk.fault == Fault::Wipe);
     require(plan.has_quorum() && is_dynamic && names.len() >= 3)?;
     require(!plan.has_step(wipes))?;

@@ -1,4 +1,5 @@
-//! Extras for plans with a consumer group: worker threads, static members, patterns, `pause`, `seek`, `close`, and custom assignors.
+//! Extras for plans with a consumer group: worker threads, static members, patterns, `pause`, `seek`, `close`, and
+//! custom assignors.
 
 use super::{Plan, has_leader, replace, require, when};
 use crate::explore::draw::{Draw, Draws};
@@ -56,7 +57,8 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     }
     let subscribe = Subscribe { by: Many(vec![NEW.to_owned()]), to: Some(topics), pattern: None };
     plan.at(at + millis(draw.of(6, &[1, 500, 3_000])), Step::Subscribe(subscribe));
-    // A fenced process cannot recover. Both processes are killed, and the old one is restarted when the cluster settles.
+    // A fenced process cannot recover. Both processes are killed, and the old one is restarted when the cluster
+    // settles.
     let end = plan.last_moment() + millis(6_000);
     for name in [NEW.to_owned(), old] {
         plan.at(end, Step::Kill(Role::Node(name)));

@@ -1,7 +1,8 @@
 //! Extras: the verbs and client options that the faults and the workload of a profile do not use.
 //!
-//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have random draws of their own, so
-//! the rest of the plan is the same without them. An extra damages no machine, and undoes its faults before the cluster must settle.
+//! One plan in three gets one to three extras, in addition to everything else that it has. Extras have random draws of
+//! their own, so the rest of the plan is the same without them. An extra damages no machine, and undoes its faults
+//! before the cluster must settle.
 //!
 //! Plans on a cluster or with settings that the caller gives have no extras.
 
@@ -26,7 +27,8 @@ use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 
-/// Adds an extra to a plan. Returns `None`, and changes nothing, if the release, the profile or the cluster does not allow it.
+/// Adds an extra to a plan. Returns `None`, and changes nothing, if the release, the profile or the cluster does not
+/// allow it.
 type Extra = fn(&mut Plan<'_>, &Draws, Draw) -> Option<()>;
 
 /// Every extra. Its position selects its random draws.
@@ -117,7 +119,8 @@ impl Plan<'_> {
         self.planned.push((at, step));
     }
 
-    /// Runs operator commands one after the other once a partition has a leader. The plan does not wait for their results.
+    /// Runs operator commands one after the other once a partition has a leader. The plan does not wait for their
+    /// results.
     fn operate(&mut self, at: Micros, of: TopicPartition, steps: Vec<Step>) {
         self.at(at, when(has_leader(of), Micros::ZERO, steps));
     }

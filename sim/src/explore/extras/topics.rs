@@ -17,7 +17,8 @@ pub(super) fn delete_and_recreate(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     let (of, _) = plan.partition(draw, 3);
     let topic = of.topic.to_string();
     let mut spec = plan.cluster.topics.get(&topic)?.clone();
-    // Each `send()` to a topic that does not exist blocks for `max.block.ms`. The default of a minute would outlast the run.
+    // Each `send()` to a topic that does not exist blocks for `max.block.ms`. The default of a minute would outlast the
+    // run.
     for (name, _) in plan.shape.producers.clone() {
         let longest = if plan.shape.transactional.contains(&name) { 1_000 } else { 150 };
         replace(&mut plan.client(&name).settings, "max.block.ms", longest);
@@ -72,7 +73,8 @@ pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     Some(())
 }
 
-/// One replica is down until it has left the ISR, and comes back when all others are killed. An operator has it elected.
+/// One replica is down until it has left the ISR, and comes back when all others are killed. An operator has it
+/// elected.
 pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::ElectLeaders, 1))?;
     let (of, replicas) = plan.partition(draw, 3);

@@ -1,4 +1,5 @@
-//! Extras for plans with transactions: slow work inside a transaction, the tool `kafka-transactions.sh`, and exhausted epochs.
+//! Extras for plans with transactions: slow work inside a transaction, the tool `kafka-transactions.sh`, and exhausted
+//! epochs.
 
 use super::{Plan, require};
 use crate::explore::draw::{Draw, Draws};
@@ -12,8 +13,8 @@ use crate::scenario::words::{Many, Partition, Role, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 
-/// The instances of a `transform` need time for each record. The longest times exceed their `transaction.timeout.ms` and their
-/// `max.poll.interval.ms`.
+/// The instances of a `transform` need time for each record. The longest times exceed their `transaction.timeout.ms`
+/// and their `max.poll.interval.ms`.
 pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> Option<()> {
     require(plan.profile == Profile::Transactions && !plan.shape.transactional.is_empty())?;
     require(!plan.has_step(|step| matches!(step, Step::DeleteTopic(_))))?;
@@ -35,7 +36,8 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
 pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
-    // Every plan with transactions has the transactional id `a`. A plan does not fail if the list differs from this one.
+    // Every plan with transactions has the transactional id `a`. A plan does not fail if the list differs from this
+    // one.
     let tools = [
         Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
         Step::DescribeTransaction("a".to_owned()),
@@ -45,8 +47,8 @@ pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()
     Some(())
 }
 
-/// A producer is killed in a transaction, and an operator aborts that transaction before it times out. It has a topic of its own:
-/// aborting part of a transaction that its producer later commits would break atomicity.
+/// A producer is killed in a transaction, and an operator aborts that transaction before it times out. It has a topic
+/// of its own: aborting part of a transaction that its producer later commits would break atomicity.
 pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     const PRODUCER: &str = "producer-7";
     const TOPIC: &str = "abandoned";
@@ -72,7 +74,8 @@ pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
     Some(())
 }
 
-/// Producer epochs start close to their limit, so that a few transactions or restarts exhaust them and the producer id is replaced.
+/// Producer epochs start close to their limit, so that a few transactions or restarts exhaust them and the producer id
+/// is replaced.
 pub(super) fn start_near_last_epoch(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty())?;
     set(&mut plan.cluster.settings, "trial.first.producer.epoch", draw.between(3, 32_760, 32_766));

@@ -5,9 +5,10 @@
 //! 1. `initTransactions`; then it subscribes, and polls.
 //! 2. `poll` returns records: `beginTransaction`, a result for each, `sendOffsetsToTransaction` with the positions and the group
 //!    metadata of that `poll`, `commitTransaction`, and the next `poll`.
-//!    The work on the records (`processing`) is part of the transaction: each result is sent when its record is done, and the offsets
-//!    after the last one. So slow work can exceed `transaction.timeout.ms` and `max.poll.interval.ms`. An application with `threads`
-//!    keeps polling while they work, and aborts if a partition that they work on is revoked.
+//!    The work on the records (`processing`) is part of the transaction: each result is sent when its record is done,
+//!    and the offsets after the last one. So slow work can exceed `transaction.timeout.ms` and `max.poll.interval.ms`.
+//!    An application with `threads` keeps polling while they work, and aborts if a partition that they work on is
+//!    revoked.
 //! 3. It repeats an init, commit or abort that has timed out. If a call fails otherwise it aborts, goes back to where `poll` had begun,
 //!    and tries again. If it cannot abort it leaves its group, and ends.
 //! 4. If one of its two clients is restarted, it begins anew with both: a new producer, and the offsets that the group has committed.
