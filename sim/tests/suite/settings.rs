@@ -112,7 +112,7 @@ fn a_setting_changes_a_run_unless_trial_warns() {
             let before =
                 *hashes_without.entry(key).or_insert_with(|| run_in(&without, controller, release).0.hash);
             let (after, notes) = run_in(&with, controller, release);
-            let is_about_it = |note: &&String| note.split([' ', ',']).any(|word| word == name);
+            let is_about_it = |note: &&String| note.split([' ', ',', ':']).any(|word| word == name);
             let warns =
                 notes.iter().filter(is_about_it).any(|note| note.starts_with("nothing here depends on"));
             let place = format!("{} setting {name} in {release} with {controller}", kind.name());
