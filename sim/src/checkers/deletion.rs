@@ -13,7 +13,7 @@ use super::{Checks, Context, Finding, Observed, committed_read, fenced_producer,
 use crate::world::nodes::Nodes;
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
@@ -80,6 +80,18 @@ impl Checks {
         fenced_producer::on_delivery(delivery, history, &mut context);
         true
     }
+}
+
+/// Whether a group runs a `transform` whose output topic is deleted and not created again. Its application blocks in `send()`.
+pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &Context<'_>) -> bool {
+    let transactions = &context.ledger.transactions;
+    let is_deleted = |to: Topic| history.is_being_deleted(to, context.nodes);
+    let mut current = transactions.inputs.iter();
+    let mut deleted = transactions.deleted_inputs.iter();
+    current.any(|((to, _), inputs)| inputs.iter().any(|input| *input.group == *group) && is_deleted(*to))
+        || deleted.any(|((to, _), inputs)| {
+            inputs.iter().any(|(_, input)| *input.group == *group) && is_deleted(*to)
+        })
 }
 
 /// The partition whose log a delivery says something about.

@@ -4,6 +4,7 @@ use super::groups_seen::{GroupsSeen, coordinated_home, members};
 use super::history::{Ghost, History};
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::checkers::deletion::writes_to_deleted_topic;
 use crate::world::nodes::{Nodes, Process};
 use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
@@ -21,7 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "work that takes longer; partitions without a leader; a group without a coordinator or without a running application; an owner that has done all its work",
+    excused: "work that takes longer; partitions without a leader; a group without a coordinator or without a running application; an owner that has done all its work; a `transform` whose output topic is deleted",
 };
 
 /// Records may wait for so long.
@@ -31,6 +32,9 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
     for (name, seen) in groups.all() {
         // Who would take its commits?
         if coordinated_home(history, context.nodes, name).is_none() {
+            continue;
+        }
+        if writes_to_deleted_topic(name, history, context) {
             continue;
         }
         let members = members(context.nodes, name);

@@ -5,6 +5,7 @@ use super::groups_seen::coordinated_home;
 use super::history::History;
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::checkers::deletion::writes_to_deleted_topic;
 use crate::world::nodes::{Process, Status};
 use kafka::consumer::member::Member;
 use kafka::era::Release;
@@ -19,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "partitions without a leader; a consumer that knows no running broker, whose group has no coordinator, or whose application has ended",
+    excused: "partitions without a leader; a consumer that knows no running broker, whose group has no coordinator, or whose application has ended; a `transform` whose output topic is deleted",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -32,6 +33,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         // Whoever waits for a commit, and has no coordinator, waits for ever; and at whom `poll` throws reads no more.
         let stays = |member: &Member| {
             member.application.has_ended()
+                || writes_to_deleted_topic(member.membership.group(), history, context)
                 || coordinated_home(history, nodes, member.membership.group()).is_none()
         };
         if consumer.member().is_some_and(stays) {

@@ -3,6 +3,7 @@
 use super::groups_seen::{GroupsSeen, coordinated_home, current};
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
+use crate::checkers::deletion::writes_to_deleted_topic;
 use kafka::era::Release;
 use kafka::group::metadata::GroupState;
 use kafka::ids::Offset;
@@ -17,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a group whose members change in the last 15 seconds; a group without a coordinator",
+    excused: "a group whose members change in the last 15 seconds; a group without a coordinator; a `transform` whose output topic is deleted",
 };
 
 /// For so long a generation must have lasted.
@@ -28,7 +29,9 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
         let Some(group) = current(context.nodes, name).filter(|group| !group.members.is_empty()) else {
             continue;
         };
-        if has_converged(group.state, seen.since, context.at) {
+        if has_converged(group.state, seen.since, context.at)
+            || writes_to_deleted_topic(name, history, context)
+        {
             continue;
         }
         let Some(ghost) = coordinated_home(history, context.nodes, name) else { continue };
