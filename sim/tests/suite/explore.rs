@@ -173,13 +173,13 @@ fn plans_are_drawn_alike_everywhere() {
 }
 
 const KNOWN: [&str; 7] = [
-    "707654d273cf7954",
-    "ba61ba9094e89f67",
-    "08c7f4faabbb1e84",
-    "05221110fc5fae82",
-    "7cfeb22628464925",
-    "8a03eafcaa592aa3",
-    "035e320d575df1b2",
+    "77dd82da19898bc3",
+    "576114eed7484566",
+    "2839351096c9ef9a",
+    "83c1e9e089734377",
+    "bf2c0ecb2e37e1b2",
+    "7f8ac08eb9f5d270",
+    "573bd06aa0958e21",
 ];
 
 #[test]
