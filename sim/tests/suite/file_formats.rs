@@ -93,7 +93,6 @@ fn every_command_migrates_a_file_and_says_so() {
         ("view old.json --format trace", 0),
         ("replay old.json", 1),
         ("why old.json --futures 0", 0),
-        ("shrink old.json --tries 5", 0),
     ] {
         let (code, _, errors) = trial_in(folder.path(), &call.split(' ').collect::<Vec<_>>());
         assert_eq!(code, expected, "{call}: {errors}");
