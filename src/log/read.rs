@@ -76,6 +76,11 @@ impl PartitionLog {
         (&self.closed[after - 1], Some(next))
     }
 
+    /// Whether a segment begins after `from` and before `to`.
+    pub(crate) fn has_segment_between(&self, from: Offset, to: Offset) -> bool {
+        self.segment_of(from).1.is_some_and(|next| next < to)
+    }
+
     /// Reads the batch of this number in the index.
     pub(super) fn read_batch(
         &self,

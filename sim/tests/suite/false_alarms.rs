@@ -196,3 +196,17 @@ fn a_broker_that_keeps_settings_of_a_deleted_topic_is_reported_only_if_the_topic
         assert_eq!(violations(&text), expected, "{between}");
     }
 }
+
+#[test]
+fn a_fetch_of_an_older_segment_does_not_wait_for_min_bytes() {
+    let text = r#"{ "title": "Small segments", "cluster": { "brokers": 1, "topics": { "t": { "segment.bytes": 100 } },
+        "clients": { "consumer-1": { "fetch.min.bytes": 5000, "fetch.max.wait.ms": 4000 } } },
+        "steps": [
+            { "produce": { "to": "t-0", "values": ["m1", "m2", "m3", "m4"], "every": "100ms" } }, { "run_for": "1s" },
+            { "consume": { "from": "t-0", "start": "earliest" } }, { "run_for": "1s" },
+            { "expect": [
+                { "read": { "value": "m3", "by": "consumer-1" } },
+                { "not": { "read": { "value": "m4", "by": "consumer-1" } } } ] } ],
+        "verdicts": { "2.8": "holds", "3.9": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}

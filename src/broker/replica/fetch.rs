@@ -27,8 +27,8 @@
 //! A request of a fetch session is made whole first, and what is no news is taken out of its answer
 //! (`fetch_sessions.rs`).
 //!
-//! Left out: throttling, the early answer to a fetch that reads an older segment. The high watermark is looked at
-//! only if the follower's position has moved, as from 2.4 on (KAFKA-8841).
+//! Left out: throttling. The high watermark is looked at only if the follower's position has moved, as from 2.4 on
+//! (KAFKA-8841).
 
 use crate::broker::fetch_sessions::{Asked, FetchContext, FetchSession};
 use crate::broker::partition::Partition;
@@ -102,7 +102,7 @@ pub(in crate::broker) struct Look {
     committed_only: bool,
     /// Bytes that can be read, none beyond what the asker takes.
     bytes: u64,
-    /// The answer should not wait, because of the high watermark or of a nearer replica.
+    /// The answer should not wait, because of the high watermark, a nearer replica, or a read of an older segment.
     hurries: bool,
     /// A follower that is not assigned: it is sent nothing, or the whole request is refused.
     stranger: bool,
@@ -363,6 +363,9 @@ impl ReplicaManager {
         } else {
             partition.readable_bytes(asked.fetch_offset, limit, u64::from(asked.max_bytes))
         };
+        // A read stays within one segment, so waiting cannot add bytes to one of an older segment (`DelayedFetch`).
+        let is_short = (1..u64::from(fetch.request.min_bytes)).contains(&bytes);
+        let hurries = hurries || is_short && partition.log.has_segment_between(asked.fetch_offset, limit);
         let hurries = hurries || preferred.is_some() && self.era.rules.preferred_replica.answers_at_once();
         Ok(Look {
             log_start,
