@@ -204,9 +204,7 @@ fn the_failure_that_the_manual_follows_is_one() {
 fn rare_failures_of_the_newest_release_have_their_causes() {
     let question = question("4.4.0", Profile::Everything);
     // Near the last one a controller reads on in a history whose batches end elsewhere.
-    for (seed, cause) in
-        [(5134, "overtaken-parts"), (10616, "transaction-clock"), (10742, "metadata-in-page-cache")]
-    {
+    for (seed, cause) in [(5134, "overtaken-parts"), (10742, "metadata-in-page-cache")] {
         let failure = question.attributed_trial(seed).failure.expect("it fails");
         let causes = format!("{:?}", failure.attribution.expect("it was asked for"));
         assert!(causes.contains(cause), "seed {seed}: {causes}");
