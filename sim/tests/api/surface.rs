@@ -35,7 +35,7 @@ pub fn add_crate(surface: &mut Surface, json: &Value, members: Members) {
         let facts = surface.entry(path).or_default();
         facts.insert(walker.declaration(item, walker.writer));
         if described.insert(item["id"].as_u64()) || members == Members::UnderEveryPath {
-            walker.add_members(item, facts);
+            walker.add_members(item, members, facts);
         }
     }
 }
@@ -94,7 +94,7 @@ impl<'a> Walker<'a> {
         }
     }
 
-    fn add_members(&self, item: &'a Value, facts: &mut BTreeSet<String>) {
+    fn add_members(&self, item: &'a Value, members: Members, facts: &mut BTreeSet<String>) {
         let (kind, inner) = tagged(&item["inner"]);
         match kind {
             "struct" => self.add_fields(item, &inner["kind"], "", facts),
@@ -128,6 +128,11 @@ impl<'a> Walker<'a> {
             _ => return,
         }
         self.add_impls(&inner["impls"], facts);
+        // rustdoc does not work out the auto traits of a hidden type, so they are not judged.
+        let is_synthetic = |item: &Value| item["inner"]["impl"]["is_synthetic"] == true;
+        if members == Members::UnderEveryPath && !self.children(&inner["impls"]).any(is_synthetic) {
+            facts.extend(["impl Send", "impl Sync"].map(str::to_owned));
+        }
     }
 
     /// The fields of a struct or of a variant. If a program can write a literal of it, also that there are no others.
