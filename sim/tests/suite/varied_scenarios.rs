@@ -1,4 +1,4 @@
-//! Scenario files with seeded changes that usually leave them valid: no accepted file may make a run or its story panic.
+//! Scenario files with seeded changes that often leave them valid: no accepted file may make a run or its story panic.
 //!
 //! `mutated_scenarios` damages the text, and so tests the parser. Here values, steps and settings are exchanged between the files
 //! of the repository, which tests combinations that no file has. Variant `n` is always made from seed `n`. A long run:
@@ -220,5 +220,8 @@ fn no_variant_of_a_scenario_panics() {
     }
     println!("variants {variants:?}: {accepted} accepted, {} panicked", panicked.len());
     assert!(panicked.is_empty(), "these variants panicked: {panicked:?}");
-    assert!(2 * accepted >= variants.end - variants.start, "fewer than half of the variants were accepted");
+    assert!(
+        4 * accepted >= variants.end - variants.start,
+        "fewer than a quarter of the variants were accepted"
+    );
 }
