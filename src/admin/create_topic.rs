@@ -161,7 +161,7 @@ impl CreateTopic {
     }
 
     fn look_for_topic(&mut self, era: &Era) -> Step {
-        topic_name::validate(self.topic.name(), era)?;
+        topic_name::validate_new(self.topic.name(), era)?;
         self.stage = Stage::Exists;
         Ok(Next::Ask(vec![exists(topic_path(self.topic))]))
     }

@@ -3,6 +3,7 @@
 use crate::command::{OperatorError, refuse};
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
+use crate::log::log_manager::METADATA_TOPIC;
 
 /// `MAX_NAME_LENGTH`.
 const MAX_LENGTH: usize = 249;
@@ -10,8 +11,23 @@ const MAX_LENGTH: usize = 249;
 /// From 0.11 on the messages are those of the clients' library.
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
+/// Whether CreateTopics refuses the name of the metadata log, with ZooKeeper and with KRaft.
+const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 3, 2), true)];
+
 fn is_legal(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '.' | '_' | '-')
+}
+
+/// Refuses a name with which no topic may be created.
+pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
+    if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
+        // Up to 3.8.0 Kafka answers TOPIC_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
+        return refuse(
+            KafkaError::InvalidRequest,
+            format!("Creation of internal topic {name} is prohibited."),
+        );
+    }
+    validate(name, era)
 }
 
 /// Refuses a name that no topic may have.
@@ -62,6 +78,12 @@ pub(crate) fn collide(one: &str, other: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_the_metadata_log_is_reserved_from_3_3_2_on() {
+        let is_refused = |release| validate_new(METADATA_TOPIC, &Era::parse(release).unwrap()).is_err();
+        assert_eq!(["2.8.2", "3.3.1", "3.3.2", "3.9.2"].map(is_refused), [false, false, true, true]);
+    }
 
     fn message(name: &str, release: &str) -> Option<String> {
         validate(name, &Era::parse(release).expect("a release")).err().map(|refusal| refusal.message)

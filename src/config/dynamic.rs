@@ -65,7 +65,17 @@ const OTHERS: &[&str] = &[
 ];
 
 /// Prefixes of the settings of listeners and their security, which Kafka also changes while a broker runs.
-const OTHER_PREFIXES: &[&str] = &[LISTENER_PREFIX, "listeners", "listener.security.", "sasl.", "ssl."];
+const OTHER_PREFIXES: &[&str] = &[
+    LISTENER_PREFIX,
+    "listeners",
+    "listener.security.",
+    "sasl.enabled.mechanisms",
+    "sasl.jaas.config",
+    "sasl.kerberos.",
+    "sasl.login.refresh.",
+    "sasl.mechanism.inter.broker.protocol",
+    "ssl.",
+];
 
 /// What comes of a change while a broker runs.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -128,5 +138,7 @@ mod tests {
         assert_eq!(reconfiguration("log.segment.bytes"), Reconfiguration::OfTopics("segment.bytes"));
         assert_eq!(reconfiguration("num.io.threads"), Reconfiguration::NotHere);
         assert_eq!(reconfiguration("num.partitions"), Reconfiguration::Refused);
+        assert_eq!(reconfiguration("sasl.jaas.config"), Reconfiguration::NotHere);
+        assert_eq!(reconfiguration("sasl.server.max.receive.size"), Reconfiguration::Refused);
     }
 }

@@ -77,6 +77,13 @@ impl QuorumController {
         if let Err(error) = self.config.topic_defaults.with(&self.era, &of_topics.collect::<Vec<_>>()) {
             return refuse(KafkaError::InvalidRequest, error.to_string());
         }
+        let of_producers =
+            changes.iter().filter(|(name, _)| reconfiguration(name) == Reconfiguration::OfProducers);
+        let of_producers: Vec<_> =
+            of_producers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
+        if let Err(error) = self.config.transactions.reconfigured(&self.era, &of_producers) {
+            return refuse(KafkaError::InvalidRequest, error.to_string());
+        }
         if let Some(value) = changes.get(MIN_ISR).filter(|_| self.state.is_elr_enabled()) {
             if broker.is_some() {
                 let message = "Broker-level min.insync.replicas cannot be altered while ELR is enabled.";

@@ -5,10 +5,8 @@ use super::placement::{UsableBroker, place};
 use super::{Decision, QuorumController};
 use crate::admin::topic_name;
 use crate::command::{OperatorError, Placement, refuse};
-use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, PartitionEpoch, Topic, TopicId, TopicPartition};
-use crate::log::log_manager::METADATA_TOPIC;
 use crate::messages::Response;
 use crate::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
@@ -25,9 +23,6 @@ use crate::metadata::image::{BrokerRegistration, PartitionRegistration};
 use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
 use crate::node::{Env, Purpose};
 use crate::rules::quorum::oversized_change::MAX_RECORDS;
-
-/// Whether CreateTopics refuses the name of the metadata log.
-const RESERVES_METADATA_TOPIC: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 4, 0), true)];
 
 /// Records to write, or why not.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
@@ -49,12 +44,7 @@ impl QuorumController {
 
     fn new_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Outcome {
         let CreateTopicsRequest { topic, placement, settings } = request;
-        if topic.name() == METADATA_TOPIC && self.era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true)
-        {
-            let message = format!("Creation of internal topic {METADATA_TOPIC} is prohibited.");
-            return refuse(KafkaError::InvalidRequest, message);
-        }
-        topic_name::validate(topic.name(), &self.era)?;
+        topic_name::validate_new(topic.name(), &self.era)?;
         if self.state.topic_ids.contains_key(&topic) {
             return refuse(KafkaError::TopicAlreadyExists, format!("Topic '{topic}' already exists."));
         }

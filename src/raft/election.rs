@@ -146,7 +146,12 @@ impl RaftClient {
     pub(super) fn become_unattached(&mut self, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let until = match &self.role {
             _ if !self.is_voter() => Time::NEVER,
-            Role::Unattached { until } | Role::Resigned { until, .. } if *until > env.now => *until,
+            Role::Unattached { until } if *until > env.now => *until,
+            Role::Resigned { until, .. }
+                if *until > env.now && self.rules.pre_vote.resigned_keeps_timeout() =>
+            {
+                *until
+            }
             Role::Prospective(campaign) | Role::Candidate(campaign) if campaign.until > env.now => {
                 campaign.until
             }

@@ -26,6 +26,11 @@ impl PreVote {
         (self == PreVote::AsksFirst).then_some(Micros::from_millis(25))
     }
 
+    /// Whether a leader that has resigned keeps its election timeout when it hears of a newer epoch, instead of drawing a new one.
+    pub(crate) fn resigned_keeps_timeout(self) -> bool {
+        self == PreVote::AsksFirst
+    }
+
     /// Whether a voter that follows still remembers for whom it has voted in this epoch, also on its disk.
     pub fn follower_keeps_vote(self) -> bool {
         self == PreVote::AsksFirst
