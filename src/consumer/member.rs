@@ -397,6 +397,10 @@ impl Consumer {
         }
         for event in events {
             if matches!(event, RebalanceEvent::Threw(_) | RebalanceEvent::Refused(_)) {
+                // An application that has ended calls `poll` no more, so nothing is thrown to it.
+                if member.application.has_ended() {
+                    continue;
+                }
                 member.application.doing = Doing::Nothing;
             }
             env.push(Effect::Deliver(Delivery::Rebalanced(event)));
