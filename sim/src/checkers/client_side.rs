@@ -66,7 +66,7 @@ impl Kind {
                     "no-silent-gap",
                     "whole-transaction",
                 ],
-                "a declared loss, or who reads there began behind it",
+                "a declared loss, or the reader started after it",
             ),
             Kind::Duplicate => (
                 &["exactly-once-append", "appended-once"],

@@ -76,12 +76,13 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
     let unnamed = audit.records.each().filter(|record| !record.is_named);
-    let (mut sent, mut kept, mut aborted, mut open) = (0, 0, 0, 0);
+    let (mut sent, mut kept, mut aborted, mut open, mut waiting) = (0, 0, 0, 0, 0);
     for record in unnamed {
         sent += record.sends;
         match record.fate {
             Fate::Aborted => aborted += record.sends,
             Fate::Open => open += record.sends,
+            Fate::Waiting => waiting += record.sends,
             _ if record.fate.is_kept() => kept += record.sends,
             _ => {}
         }
@@ -122,6 +123,9 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
             if count > 0 {
                 let _ = write!(out, ", {count} of them {what}");
             }
+        }
+        if waiting > 0 {
+            let _ = write!(out, "; {waiting} on replicas that wait for a leader");
         }
         out.push('\n');
     }

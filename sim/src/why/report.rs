@@ -140,7 +140,11 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let all = |breaks: Option<bool>| {
         let mut words: Vec<String> = Vec::new();
         for spared in why.steps.iter().filter(|spared| spared.breaks == breaks) {
-            let step = in_words(&spared.step);
+            let mut step = in_words(&spared.step);
+            // The file may have the same step twice, and only one of them may be needed.
+            if why.steps.iter().any(|other| other.step == spared.step && other.breaks != breaks) {
+                step += &format!(" (step {})", spared.index + 1);
+            }
             if !words.contains(&step) {
                 words.push(step);
             }

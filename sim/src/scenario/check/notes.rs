@@ -75,7 +75,8 @@ impl Ready {
         let is_for_plugins = |name: &&str| ConfigKind::ALL.iter().any(|kind| is_passed_on(*kind, name));
         let (of_plugins, others): (Vec<&str>, Vec<&str>) =
             self.unused.iter().map(String::as_str).partition(is_for_plugins);
-        let others = (!others.is_empty()).then(|| format!("nothing here depends on {}", others.join(", ")));
+        let others = (!others.is_empty())
+            .then(|| format!("nothing here depends on {}: not modelled in this cluster", others.join(", ")));
         let of_plugins = of_plugins
             .iter()
             .map(|name| format!("{name} has no effect here: listeners and plugins are not simulated"));
