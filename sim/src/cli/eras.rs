@@ -77,6 +77,7 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(aborted) = failed {
         return Err(aborted.into());
     }
+    out.notes(ready);
     out.warnings(&results[0].warnings());
     let table = jobs::meanwhile("which rules make the difference?", || era_table(ready, &results));
     out.text(&table);

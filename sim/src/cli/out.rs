@@ -3,6 +3,7 @@
 use super::args::When;
 use crate::explore::found::is_stream;
 use crate::scenario::problem::Problem;
+use crate::scenario::validate::Ready;
 use crate::trace::layout::harmless_page;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
@@ -74,6 +75,14 @@ impl Out {
     /// Writes notes and warnings to standard error, one on each line.
     pub fn warnings(&self, lines: &[String]) {
         lines.iter().for_each(|line| self.error(&format!("{line}\n")));
+    }
+
+    /// Writes the notes of a scenario to standard error: what in it has no effect, and what Trial has chosen for its author.
+    pub fn notes(&self, ready: &Ready) {
+        ready
+            .notes()
+            .iter()
+            .for_each(|note| self.error(&format!("note: {}: {note}\n", ready.parsed.source.name)));
     }
 
     /// Writes a line about an output file: to standard error if the file is a pipe or a device, which may be standard output.

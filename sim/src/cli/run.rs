@@ -26,10 +26,8 @@ use std::path::{Path, PathBuf};
 pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let all = read_all(&arguments.files, asked.as_ref(), &arguments.overrides.rule, &arguments.settings.set)?;
-    for ready in all.iter().filter(|_| arguments.format == Format::Text) {
-        for note in ready.notes() {
-            out.error(&format!("note: {}: {note}\n", ready.parsed.source.name));
-        }
+    if arguments.format == Format::Text {
+        all.iter().for_each(|ready| out.notes(ready));
     }
     all.iter().for_each(|ready| out.warnings(&ready.warnings()));
     if arguments.timings {

@@ -76,9 +76,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
 
 /// What a table is about.
 fn heading(first: &Ready, identity: &str, out: &mut Out) {
-    for note in first.notes() {
-        out.error(&format!("note: {}: {note}\n", first.parsed.source.name));
-    }
+    out.notes(first);
     out.line(identity);
     wrapped(&first.scenario().title, PAGE).iter().for_each(|line| out.line(line));
     out.line("");

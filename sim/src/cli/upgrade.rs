@@ -81,6 +81,7 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         Ok((ready, result))
     };
     let ((old, before), (ready, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
+    out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
     let found = jobs::meanwhile("which rules make the difference?", || decisive::differences(&ready, &both));

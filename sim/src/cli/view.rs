@@ -177,6 +177,7 @@ fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<Strin
     let (ready, other) =
         side_by_side(parsed, asked.as_ref(), &overrides.rule, &settings.set, beside.as_deref())?;
     let run = |ready: &Ready| run_kept(ready, first_era(ready), seed_of(ready, *seed), None);
+    out.notes(&ready);
     out.warnings(&ready.warnings());
     let result = run(&ready)?;
     out.warnings(&result.warnings());
