@@ -90,12 +90,15 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// The first answer of `look`, which is called after every event.
+    /// The first answer of `look`, which is called after every event. A violation can also occur in a step, such as
+    /// a restart. The world with that violation is first seen after the next event, so `look` is called then too.
     fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
-        let mut found = None;
+        let (mut found, mut was_seen) = (None, false);
         self.case.watched(self.budget, &mut |world: &World| {
-            found = (world.now() <= self.until).then(|| look(world)).flatten();
-            found.is_none() && world.now() <= self.until
+            let counts = world.now() <= self.until || !was_seen;
+            was_seen = world.checks.violations().iter().any(|violation| violation.at >= self.until);
+            found = counts.then(|| look(world)).flatten();
+            found.is_none() && counts
         });
         found
     }
