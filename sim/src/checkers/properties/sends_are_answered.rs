@@ -1,12 +1,13 @@
 //! `sends-are-answered`: when all has calmed down, every application has been told what became of its records.
 
 use super::excuse::{is_below_minimum, knows_nobody};
-use super::history::History;
+use super::history::{Ghost, History};
 use super::ledger::Outcome;
 use super::stable_offset_arrives::coordinators_can_write;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::Status;
 use kafka::era::Release;
+use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::time::Micros;
@@ -21,11 +22,19 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker; sends that wait for the metadata of a deleted topic, for max.block.ms",
+    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker, or a partition of transactions has an ISR too small for one; sends that wait for the metadata of a deleted topic, for max.block.ms",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);
+    let gets_markers = |ghost: &Ghost| {
+        ghost.partition.topic.name() == OFFSETS_TOPIC
+            || ledger
+                .sends()
+                .any(|send| send.partition == ghost.partition && ledger.transactions.of(send.id).is_some())
+    };
+    // A marker is written with acks=all, and the coordinator repeats it for as long as it gets NOT_ENOUGH_REPLICAS.
+    let refuses_markers = |ghost: &Ghost| is_below_minimum(ghost, nodes) && gets_markers(ghost);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
         // `send()` blocks for a deleted topic, and the later sends of the same producer wait behind it.
@@ -43,7 +52,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             continue;
         }
         // Its coordinator would have to know of it first, and to have ended the transaction before.
-        let can_end = || history.ghosts().all(|ghost| ghost.current_leader().is_some());
+        let can_end =
+            || history.ghosts().all(|ghost| ghost.current_leader().is_some() && !refuses_markers(ghost));
         if ledger.transactions.of(send.id).is_some() && !(coordinators_can_write(history, nodes) && can_end())
         {
             continue;
