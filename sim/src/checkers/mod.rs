@@ -456,9 +456,10 @@ impl Checks {
             for change in history.read_states(nodes, &deletions.partitions) {
                 ledger.transactions.partition_exists(change.partition);
                 let mut context = Context { at, event, nodes, ledger, force, findings };
+                let added = history.read_added(change.partition, nodes);
                 let ghost = history.ghost_mut(change.partition);
                 one_active_controller::on_state(&change, ghost, &mut context);
-                isr_subset::on_state(ghost, &mut context);
+                isr_subset::on_state(ghost, &added, &mut context);
                 eligible_isr::on_state(&change, ghost, &mut context);
                 log_matching::on_state(ghost, &mut context);
                 candidate_completeness::on_state(ghost, &mut context);

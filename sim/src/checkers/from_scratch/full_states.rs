@@ -10,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct States {
     before: BTreeMap<TopicPartition, PartitionState>,
+    /// The replicas that a reassignment adds, or had added before it was cancelled and that are still in the ISR.
+    added: BTreeMap<TopicPartition, Vec<BrokerId>>,
 }
 
 impl States {
@@ -24,7 +26,7 @@ impl States {
         let mut broken = BTreeSet::new();
         for partition in agreed.partitions() {
             let (now, _) = agreed.partition_state(partition).expect("it is listed");
-            if is_strange(partition, now, nodes) {
+            if is_strange(partition, now, self.added.entry(partition).or_default(), nodes) {
                 let told = checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
                 assert!(told || !checks.in_force(SUBSET), "{SUBSET} is broken for {partition}: {now:?}");
                 broken.insert((SUBSET, partition));
@@ -63,8 +65,13 @@ const ONE: &str = one_active_controller::INFO.name;
 const ELIGIBLE: &str = eligible_isr::INFO.name;
 const SUBSET: &str = isr_subset::INFO.name;
 
-/// Whether the ISR holds somebody who is not assigned, or lacks the leader.
-fn is_strange(partition: TopicPartition, state: &PartitionState, nodes: &Nodes) -> bool {
+/// Whether the ISR holds somebody who is not assigned, or lacks the leader. Updates `added` from the assignment.
+fn is_strange(
+    partition: TopicPartition,
+    state: &PartitionState,
+    added: &mut Vec<BrokerId>,
+    nodes: &Nodes,
+) -> bool {
     let leads = state.leader != BrokerId::NONE;
     if !nodes.has_zookeeper() {
         let assigned = nodes.control_plane().assigned(partition);
@@ -76,6 +83,10 @@ fn is_strange(partition: TopicPartition, state: &PartitionState, nodes: &Nodes) 
         Some((ZnodeData::Topic(topic), _)) => topic.get(&partition.partition),
         _ => None,
     };
+    added.retain(|member| {
+        state.isr.contains(member) && held.is_some_and(|held| !held.replicas.contains(member))
+    });
+    added.extend(held.into_iter().flat_map(|held| held.adding.iter().copied()));
     let moves = match zookeeper.get("/admin/reassign_partitions") {
         Some((ZnodeData::ReassignPartitions(moving), _)) => moving.get(&partition),
         _ => None,
@@ -84,6 +95,7 @@ fn is_strange(partition: TopicPartition, state: &PartitionState, nodes: &Nodes) 
         held.is_none_or(|held| {
             [&held.replicas, &held.adding, &held.removing].into_iter().any(|some| some.contains(member))
         }) || moves.is_some_and(|targets| targets.contains(member))
+            || added.contains(member)
     };
     !state.isr.iter().all(assigned) || leads && !state.isr.contains(&state.leader)
 }

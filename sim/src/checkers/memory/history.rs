@@ -17,6 +17,7 @@ use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::partition_map::PartitionMap;
 use kafka::time::Time;
+use kafka::zookeeper::znode::{ZnodeData, topic_path};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -59,6 +60,8 @@ pub struct History {
     pub states_version: u64,
     /// The same of assignments.
     assignments_version: u64,
+    /// The last result of `read_added` for each partition, unless it was empty.
+    added: BTreeMap<TopicPartition, Vec<BrokerId>>,
     /// The names of the topics whose deletion an operator has ever requested. In KRaft mode, with the id that the name had last.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
     /// What the logs of deleted topics held.
@@ -205,6 +208,32 @@ impl History {
             changed.push(change);
         }
         changed
+    }
+
+    /// The replicas that a reassignment in ZooKeeper adds to a partition, and those that a cancelled reassignment had
+    /// added and that are still in the ISR. Must be called after every change of the partition's state or assignment.
+    pub(in crate::checkers) fn read_added(
+        &mut self,
+        partition: TopicPartition,
+        nodes: &Nodes,
+    ) -> Vec<BrokerId> {
+        if !nodes.has_zookeeper() {
+            return Vec::new();
+        }
+        let mut added = self.added.remove(&partition).unwrap_or_default();
+        let held = match nodes.zookeeper().get(&topic_path(partition.topic)) {
+            Some((ZnodeData::Topic(topic), _)) => topic.get(&partition.partition),
+            _ => None,
+        };
+        let (Some(held), Some((state, _))) = (held, nodes.control_plane().partition_state(partition)) else {
+            return Vec::new();
+        };
+        added.retain(|member| state.isr.contains(member) && !held.replicas.contains(member));
+        added.extend(held.adding.iter().copied());
+        if !added.is_empty() {
+            self.added.insert(partition, added.clone());
+        }
+        added
     }
 
     /// A process started or ended.
