@@ -9,6 +9,7 @@ use crate::scenario::look::Look;
 use crate::world::{EventId, World};
 use kafka::messages::Request;
 use kafka::messages::produce::Acks;
+use std::collections::BTreeSet;
 
 impl Runner<'_> {
     /// What was to be sent, and has not come to its producer.
@@ -68,6 +69,9 @@ impl Runner<'_> {
             }
             allowed_by.push(declared.and_then(DeclaredLoss::parse));
         }
+        // A `transform` sends a result again after an abort, and a verdict may name a record only once.
+        let mut named = BTreeSet::new();
+        verdict.loses.retain(|name| named.insert(name.clone()));
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));
         }
