@@ -164,6 +164,20 @@ impl AtLeastOnce {
         behind.iter().for_each(|key| self.check(key, groups, history, context));
     }
 
+    /// Excuses the records that a member has skipped with a seek, if it has not polled from its new position yet. It
+    /// can commit that position before it does.
+    fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
+        for (node, partition) in self.sought.iter().filter(|(_, partition)| *partition == key.1) {
+            let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
+            let is_member = consumer.member().is_some_and(|member| *member.membership.group() == key.0);
+            let Some(position) = consumer.position(*partition).filter(|_| is_member) else { continue };
+            let Some(done) = Arc::make_mut(&mut self.done).get_mut(key) else { continue };
+            if let Some(up_to) = done.up_to {
+                done.add(up_to..position.0.max(up_to));
+            }
+        }
+    }
+
     fn check(&mut self, key: &Key, groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
         let (group, partition) = key;
         let committed = groups.get(group).and_then(|seen| seen.committed.get(partition));
@@ -177,6 +191,7 @@ impl AtLeastOnce {
                 return;
             }
         }
+        self.excuse_skipped_records(key, context.nodes);
         let start = ghost.replicas.iter().map(|replica| replica.start.0).max().unwrap_or_default();
         let mut open = self.done.get(key).map(|done| done.holes(start, committed.0)).unwrap_or_default();
         for (of, held) in self.in_hand.values().flatten() {
