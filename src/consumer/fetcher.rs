@@ -53,7 +53,9 @@ impl Consumer {
         let mut retry_at = Time::NEVER;
         let mut unknown = false;
         let mut readers = std::mem::take(&mut self.targets);
+        let refreshes_metadata = self.era.rules.preferred_replica.is_given_up();
         for assigned in &mut self.subscriptions.partitions {
+            let had_preferred_replica = assigned.preferred_replica.is_some_and(|(_, until)| env.now <= until);
             match reader(assigned, self.rule.tracks_epochs(), &self.client.metadata, env.now) {
                 Reader::From(from) if readers.iter().all(|known| known.node != from.node) => {
                     readers.push(from)
@@ -61,6 +63,9 @@ impl Consumer {
                 Reader::From(_) | Reader::Nobody => {}
                 Reader::Unknown => unknown = true,
             }
+            // `reader` clears a preferred read replica that is missing from the metadata. The leader will name it
+            // again and return no records, until the consumer has refreshed its metadata (KAFKA-14379).
+            unknown |= refreshes_metadata && had_preferred_replica && assigned.preferred_replica.is_none();
         }
         if unknown {
             self.client.metadata.request_update();

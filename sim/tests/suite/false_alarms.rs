@@ -210,3 +210,42 @@ fn a_fetch_of_an_older_segment_does_not_wait_for_min_bytes() {
         "verdicts": { "2.8": "holds", "3.9": "holds" } }"#;
     assert_eq!(violations(text), [""; 0]);
 }
+
+#[test]
+fn a_member_may_commit_the_position_of_a_seek_before_it_polls_a_record() {
+    let text = r#"{ "title": "A commit after a seek", "cluster": { "brokers": 1,
+        "settings": { "offsets.topic.num.partitions": 1, "offsets.topic.replication.factor": 1,
+            "group.initial.rebalance.delay.ms": 0 },
+        "topics": { "t": {} },
+        "clients": { "consumer-1": { "subscribe": "t", "group.id": "g", "auto.offset.reset": "earliest",
+            "auto.commit.interval.ms": 500 } } },
+        "steps": [
+            { "produce": { "to": "t-0", "value": "m1" } },
+            { "run_until": { "read": { "value": "m1", "by": "consumer-1" } } },
+            { "stop_polling": "consumer-1" },
+            { "produce": { "to": "t-0", "value": "m2" } }, { "run_until": { "acked": "m2" } },
+            { "seek": { "by": "consumer-1", "of": "t-0", "to": "latest" } },
+            { "poll_again": "consumer-1" }, { "run_for": "3s" },
+            { "expect": [
+                { "committed": { "group": "g", "of": "t-0", "is": 2 } },
+                { "not": { "read": { "value": "m2", "by": "consumer-1" } } } ] } ],
+        "verdicts": { "2.8": "holds", "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
+
+#[test]
+fn a_consumer_refreshes_metadata_that_lacks_its_preferred_read_replica() {
+    let text = r#"{ "title": "A preferred read replica that is not in the metadata", "cluster": {
+        "brokers": { "broker-0": { "broker.rack": "west" }, "broker-1": { "broker.rack": "east" } },
+        "settings": { "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector" },
+        "topics": { "t": { "assignment": [[0, 1]] } },
+        "clients": { "consumer-1": { "client.rack": "east" } } },
+        "steps": [
+            { "kill": "broker-1" }, { "run_for": "40s" },
+            { "consume": { "from": "t-0", "start": "earliest" } }, { "run_for": "1s" },
+            { "restart": "broker-1" }, { "run_for": "10s" },
+            { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "2s" },
+            { "expect": { "read": { "value": "m1", "by": "consumer-1" } } } ],
+        "verdicts": { "3.9": "holds", "4.4": "holds" } }"#;
+    assert_eq!(violations(text), [""; 0]);
+}
