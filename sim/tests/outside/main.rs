@@ -2,7 +2,7 @@
 //! madsim host), and its tests pass.
 //!
 //! - From the packages, as a registry would give them: what is not in them is missed here. Its program comes to the same
-//!   hashes as we do. The example of each released commit passes too, unedited.
+//!   hashes as we do. The example of each released commit passes too, with its source unedited.
 //! - From a git URL, as the README has it: that of the last commit here.
 //!
 //! Takes minutes, since everything is compiled once more; CI asks for it with `-- --ignored`.
@@ -85,6 +85,9 @@ fn example(commit: Option<&str>, from: &str, more: &str) -> tempfile::TempDir {
         let archive = outside.path().join("example.tar").display().to_string();
         run("git", repository(), &["archive", "--output", &archive, &format!("{commit}:{EXAMPLE}")]);
         run("tar", outside.path(), &["-xmf", &archive]);
+        // With other versions of the dependencies, Cargo would compile the simulator again.
+        let lock = repository().join(EXAMPLE).join("Cargo.lock");
+        std::fs::copy(lock, outside.path().join("Cargo.lock")).expect("the lock file is copied");
     } else {
         copy(&repository().join(EXAMPLE), outside.path());
     }
