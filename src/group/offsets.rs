@@ -225,7 +225,16 @@ fn answer_commit(
     refused: Vec<(TopicPartition, KafkaError)>,
     env: &mut Env<'_>,
 ) {
+    env.reply(asker.to, OffsetCommitResponse { partitions: commit_errors(stored, error, refused) }.into());
+}
+
+/// The error of each partition in the response to an offset commit: `error` for the partitions that were appended, and
+/// its own error for each partition that was refused.
+pub(super) fn commit_errors(
+    stored: &[TopicPartition],
+    error: Option<KafkaError>,
+    refused: Vec<(TopicPartition, KafkaError)>,
+) -> Vec<(TopicPartition, Option<KafkaError>)> {
     let refused = refused.into_iter().map(|(partition, error)| (partition, Some(error)));
-    let partitions = stored.iter().map(|partition| (*partition, error)).chain(refused).collect();
-    env.reply(asker.to, OffsetCommitResponse { partitions }.into());
+    stored.iter().map(|partition| (*partition, error)).chain(refused).collect()
 }

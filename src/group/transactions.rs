@@ -210,7 +210,6 @@ fn answer(
     refused: Vec<(TopicPartition, KafkaError)>,
     env: &mut Env<'_>,
 ) {
-    let refused = refused.into_iter().map(|(partition, error)| (partition, Some(error)));
-    let partitions = stored.iter().map(|partition| (*partition, error)).chain(refused).collect();
+    let partitions = offsets::commit_errors(stored, error, refused);
     env.reply(asker.to, TxnOffsetCommitResponse { partitions }.into());
 }

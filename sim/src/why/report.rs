@@ -107,12 +107,12 @@ fn test_in_words(support: &Support) -> Vec<String> {
 }
 
 fn otherwise(why: &Why, lines: &mut Vec<String>) {
-    let mended: Vec<&Ruled> = why.rules.iter().filter(|ruled| ruled.breaks == Some(false)).collect();
+    let preventing: Vec<&Ruled> = why.rules.iter().filter(|ruled| ruled.breaks == Some(false)).collect();
     if let Some(cure) = why.reason.cure() {
         lines.extend(indented(&format!("with {cure} it holds")));
     }
     let others =
-        mended.iter().map(|ruled| &ruled.change).filter(|change| !why.reason.changes().contains(change));
+        preventing.iter().map(|ruled| &ruled.change).filter(|change| !why.reason.changes().contains(change));
     let mut others: Vec<String> = others.map(|change| format!("{}: {}", change.rule, change.to)).collect();
     if !others.is_empty() {
         let more = others.split_off(others.len().min(OTHER_FIXES)).len();
@@ -125,7 +125,7 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let breaks = why.rules.iter().filter(|ruled| ruled.breaks == Some(true));
     let mut unique: Vec<&str> = Vec::new();
     for source in breaks.filter_map(|ruled| ruled.change.value().brought_by()) {
-        if !unique.contains(&source) && !mended.iter().any(|ruled| ruled.change.source == source) {
+        if !unique.contains(&source) && !preventing.iter().any(|ruled| ruled.change.source == source) {
             unique.push(source);
         }
     }
