@@ -35,6 +35,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
         (ready, expected, recorded)
     } else {
         let ready = parse::read(Path::new(&arguments.what[0]), None, &[])?;
+        out.notes(&ready);
         let recorded = Recorded::of_file(&ready);
         (ready, None, recorded)
     };

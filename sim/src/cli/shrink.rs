@@ -97,7 +97,9 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
         from_line(&asked)?.0
     } else {
         let asked = era.as_deref().map(eras::read).transpose()?;
-        parse::read(Path::new(&what[0]), asked.as_ref(), rule)?
+        let ready = parse::read(Path::new(&what[0]), asked.as_ref(), rule)?;
+        out.notes(&ready);
+        ready
     };
     out.warnings(&ready.warnings());
     let mut case = Case::of(ready.scenario(), first_era(&ready), seed_of(&ready, *seed));
