@@ -1,4 +1,4 @@
-//! The last part of a story: what became of every record.
+//! The audit at the end of a story: the final state of every record.
 
 use super::layout::wrapped;
 use super::paint::Paint;
@@ -6,7 +6,7 @@ use super::story::width;
 use crate::checkers::audit::{Audit, Audited, Fate};
 use std::fmt::Write;
 
-/// What a record is called: by its name, or its offset.
+/// Returns the label of a record: its name, or its offset if it has no name.
 fn called(record: &Audited) -> String {
     match record.batch.filter(|_| !record.is_named) {
         Some(batch) => format!("#{}", batch.base_offset),
@@ -14,12 +14,12 @@ fn called(record: &Audited) -> String {
     }
 }
 
-/// A row for each record that has a name or is lost: what it is called, what its application was told, who has it, what became of
-/// it.
+/// Returns a row for each record that has a name or is lost. The columns are the record's label, the result that its
+/// application received, the brokers that have a copy, and the record's final state.
 pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
     let named = |record: &Audited| record.is_named;
     let mut rows: Vec<[String; 4]> = Vec::new();
-    // What has no name and shares its fate is told as one.
+    // Unnamed records of one partition that have the same copies and final state share a row.
     let mut nameless: Vec<(usize, Vec<Audited>)> = Vec::new();
     let told = audit.records.each();
     for record in told.filter(|record| named(record) || matches!(record.fate, Fate::Lost { .. })) {
@@ -33,7 +33,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             Fate::KeptFrom(start) => format!("kept from offset {start} on; the operator deleted the rest"),
             Fate::Deleted(start) => format!("deleted by the operator, below log start offset {start}"),
             Fate::TopicDeleted => "deleted by the operator, with its topic".to_owned(),
-            Fate::NotPromised => "not promised".to_owned(),
+            Fate::NotPromised => "not guaranteed".to_owned(),
             Fate::Aborted => "aborted".to_owned(),
             Fate::Open => "in an open transaction".to_owned(),
             Fate::Torn(marker) => {
@@ -72,7 +72,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
     rows
 }
 
-/// What became of the records that have names, and of the others by number.
+/// Writes the audit to `out`: a row for each named or lost record, and totals for the unnamed records.
 pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     let rows = rows(audit);
     let unnamed = audit.records.each().filter(|record| !record.is_named);
@@ -90,14 +90,14 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
     if rows.is_empty() && sent == 0 {
         return;
     }
-    let _ = writeln!(out, "{}", paint.blue("── audit: what became of every record"));
+    let _ = writeln!(out, "{}", paint.blue("── audit: the final state of every record"));
     let widest = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let (one, two, three) = (widest(0), widest(1), widest(2));
     const SHOWN: usize = 24;
     for [name, told, copies, fate] in rows.iter().take(SHOWN) {
         let row = format!("        {name:<one$}  {told:<two$}  {copies:<three$}  ");
         let room = width().saturating_sub(row.chars().count());
-        // What does not fit beside the row stands below it.
+        // A final state that does not fit on the row is printed below it.
         let below = room < 30 && fate.chars().count() > room;
         let indent = if below { 10 + one } else { row.chars().count() };
         if below {

@@ -1,4 +1,4 @@
-//! Clients in words: what they note, and what their applications are told.
+//! Story lines for clients: their notes, and the results that they deliver to their applications.
 
 use super::layout::few;
 use super::lines::{Scene, Wording, epoch_of, listed, plain, told};
@@ -9,16 +9,16 @@ use kafka::ids::Offset;
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
 
-/// What a client notes, in words; none if nobody will look so closely.
+/// Returns the story line for a client's note, or `None` if the line is too detailed for the recorded zoom level.
 pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match note {
         ClientNote::MetadataRefreshed { changes, broker } if changes.is_empty() => {
             scene.tells(Zoom::Messages)?;
             let broker = scene.nodes.name(*broker);
-            plain(Zoom::Messages, format!("refreshes its metadata from {broker}: nothing new"))
+            plain(Zoom::Messages, format!("refreshes its metadata from {broker}: no change"))
         }
         ClientNote::MetadataRefreshed { changes, broker } => {
-            // What a member learns before it has joined is news to nobody else.
+            // Metadata that a group member fetches before it has found its coordinator is left out of the story.
             let is_new =
                 group_lines::member_of(scene).is_some_and(|member| member.membership.coordinator().is_none());
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
@@ -41,23 +41,23 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             let what = named.map_or("a batch".to_owned(), |name| name.to_string());
             let error = error.name(scene.era());
             let from = scene.broker(*broker);
-            let before = format!("is told {error} by {from}, will send ");
-            scene.goes_on(*partition, listed(zoom, before, what, " again"))
+            let before = format!("gets {error} from {from}, will retry ");
+            scene.goes_on(*partition, listed(zoom, before, what, ""))
         }
         ClientNote::ProducerIdGiven { id, epoch } => {
             plain(Zoom::Story, format!("is idempotent: it has producer id {id}, epoch {epoch}"))
         }
         ClientNote::ProducerIdGivenUp { decided } => {
-            let text = "GIVES UP its producer id and asks for another";
+            let text = "DISCARDS its producer id and requests a new one";
             Wording { decided: Some(*decided), ..plain(Zoom::Story, text) }
         }
         ClientNote::NumbersFromZero { partition, epoch, decided } => {
             let wording =
-                listed(Zoom::Story, "numbers its records FROM 0 again, in epoch ", epoch.to_string(), "");
+                listed(Zoom::Story, "restarts its sequence numbers FROM 0, in epoch ", epoch.to_string(), "");
             scene.goes_on(*partition, Wording { decided: Some(*decided), ..wording })
         }
         ClientNote::AsksForEpoch { transactional_id } => {
-            plain(Zoom::Story, format!("asks for its epoch as {transactional_id}"))
+            plain(Zoom::Story, format!("sends InitProducerId for {transactional_id}"))
         }
         ClientNote::TransactionCoordinatorFound { transactional_id, broker } => {
             let text = format!("finds the coordinator of {transactional_id}: {}", scene.broker(*broker));
@@ -71,7 +71,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             plain(Zoom::Story, format!("adds {} to its transaction", few(&partitions, ", ")))
         }
         ClientNote::CoordinatorBusy => {
-            let text = "waits: its coordinator is busy with the last transaction";
+            let text = "waits: its coordinator is still completing the previous transaction";
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::Fenced { decided } => {
@@ -82,34 +82,34 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::TransactionsEnd { error, decided } => {
-            let text = format!("can have NO transaction any more: {}", error.name(scene.era()));
+            let text = format!("FATAL error, NO further transactions: {}", error.name(scene.era()));
             Wording { decided: *decided, ..plain(Zoom::Story, text) }
         }
         ClientNote::BufferFull { .. } => {
-            let text = "its buffer is FULL: the application waits in send()";
+            let text = "its buffer is FULL: the application blocks in send()";
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {
-                1 => format!("{partition}: its batch is too large, but fits batch.size: sends it again"),
+                1 => format!("{partition}: its batch is too large, but fits batch.size: retries it"),
                 _ => format!("{partition}: its batch is too large: splits it into {parts}"),
             };
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::SenderDies => {
-            plain(Zoom::Story, "its sender thread DIES of StackOverflowError: it sends nothing any more")
+            plain(Zoom::Story, "its sender thread DIES of StackOverflowError: nothing more is sent")
         }
         ClientNote::BatchForgotten { partition } => plain(
             Zoom::Story,
-            format!("{partition}: has FORGOTTEN a batch in flight, and cannot send it again"),
+            format!("{partition}: has LOST TRACK of an in-flight batch, and cannot retry it"),
         ),
         ClientNote::FetchedInVain { partition, is_paused } => {
-            let why = if *is_paused { "the partition is paused" } else { "its position is in doubt" };
-            let text = format!("{partition}: throws away what it has fetched: {why}");
+            let why = if *is_paused { "the partition is paused" } else { "its position is not validated" };
+            let text = format!("{partition}: discards fetched records: {why}");
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::SendHangs { .. } => {
-            let text = "`send()` looks for a partition for ever: the application HANGS";
+            let text = "`send()` loops forever choosing a partition: the application HANGS";
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::Rebootstraps => {
@@ -117,7 +117,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             Wording { once: true, ..plain(Zoom::Story, text) }
         }
         ClientNote::TopicForgotten { topic } => {
-            plain(Zoom::Story, format!("forgets the metadata of idle topic {topic}"))
+            plain(Zoom::Story, format!("expires the metadata of idle topic {topic}"))
         }
         ClientNote::IdleConnectionClosed { node } => {
             let node = scene.nodes.name(*node);
@@ -126,22 +126,23 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         ClientNote::ConnectionLost { node, timed_out } => {
             let node = scene.nodes.name(*node);
             let text = match timed_out {
-                true => format!("gives up waiting for {node} and closes the connection"),
+                true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
             };
-            // Brokers, controllers and tools have many connections, and say what comes of it themselves.
+            // Brokers, controllers and tools have many connections, and their own notes report the effects of a lost
+            // one.
             let is_application = matches!(
                 &*scene.nodes.slot(scene.node).process,
                 Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
             );
             let zoom = if is_application { Zoom::Story } else { Zoom::Messages };
-            // That it gives up may go on for long; a connection that is lost was lost for a reason.
+            // Timeouts can repeat for a long time, so they share one line. Every other disconnection gets its own line.
             Wording { once: *timed_out, ..plain(zoom, text) }
         }
         ClientNote::PositionChecked { epoch, end_offset, position, partition } => plain(
             Zoom::Story,
             format!(
-                "{}checks its position {position} with the leader: {} ended at {end_offset}",
+                "{}validates its position {position} with the leader: {} ended at {end_offset}",
                 scene.of(*partition),
                 epoch_of(*epoch)
             ),
@@ -161,19 +162,20 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
             plain(Zoom::Effects, format!("`poll` returns {records} records"))
         }
         ClientNote::FetchRefused { partition, offset, error } => {
-            let after = format!(" is refused: {}", error.name(scene.era()));
-            let wording = listed(Zoom::Story, "its read at offset ", offset.to_string(), after);
+            let after = format!(" is rejected: {}", error.name(scene.era()));
+            let wording = listed(Zoom::Story, "its fetch at offset ", offset.to_string(), after);
             scene.goes_on(*partition, wording)
         }
     };
     Some(wording)
 }
 
-/// What an application was told, in words; none if nobody will look so closely.
+/// Returns the story line for a result that a client delivers to its application, or `None` if the line is too detailed
+/// for the recorded zoom level.
 pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match delivery {
         Delivery::Acked { send, base_offset, .. } => {
-            // With `acks=0` nobody answers: the producer only knows that it is sent.
+            // With `acks=0` there is no response: the producer only knows that the batch was sent.
             let waits = || scene.ledger.get(*send).is_some_and(|send| send.acks != Acks::None);
             let done = if base_offset.is_some() || waits() { " acked" } else { " sent, acks=0" };
             match scene.name_of(*send) {
@@ -187,8 +189,8 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
         Delivery::Failed { send, error, may_have_been_appended, partition } => {
             let error = error.name(scene.era());
             let [one, several] = match may_have_been_appended {
-                true => ["in doubt, it may be written", "in doubt, they may be written"],
-                false => ["it is not written", "they are not written"],
+                true => ["it may have been written", "they may have been written"],
+                false => ["it was not written", "they were not written"],
             };
             let words = |what: &str| format!(" FAILED: {error}; {what}");
             let named = scene.name_of(*send);
@@ -222,7 +224,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
             let zoom = if new.iter().any(named) { Zoom::Story } else { Zoom::Messages };
             scene.tells(zoom)?;
             let cells = scene.names.cells(*partition, new.iter().copied());
-            // Not all of the last batch, if `max.poll.records` says so.
+            // `max.poll.records` can end the poll in the middle of the last batch.
             let last = new.last().map_or(*position, |batch| batch.header.last_offset());
             let part =
                 if *position <= last { format!(", up to offset {}", position.0 - 1) } else { String::new() };
@@ -233,14 +235,14 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 Zoom::Story,
                 format!("{}its position is RESET from {from} to {to}", scene.of(*partition)),
             ),
-            None => plain(Zoom::Messages, format!("{}begins at offset {to}", scene.of(*partition))),
+            None => plain(Zoom::Messages, format!("{}starts at offset {to}", scene.of(*partition))),
         },
         Delivery::LogTruncated { partition, position, diverges_at } => {
-            let at = diverges_at.map_or("somewhere below".to_owned(), |offset| format!("at {offset}"));
+            let at = diverges_at.map_or("at a lower offset".to_owned(), |offset| format!("at {offset}"));
             plain(
                 Zoom::Story,
                 format!(
-                    "{}LogTruncationException: it is at {position}, the log was cut {at}",
+                    "{}LogTruncationException: its position is {position}, the log was truncated {at}",
                     scene.of(*partition)
                 ),
             )
@@ -255,19 +257,19 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
         Delivery::EndOffset { partition, offset, broker } => plain(
             Zoom::Story,
             format!(
-                "{}is told by {} that the log ends at {offset}",
+                "{}learns from {} that the log ends at {offset}",
                 scene.of(*partition),
                 scene.broker(*broker)
             ),
         ),
-        Delivery::Taken { count, .. } => plain(Zoom::Effects, format!("takes {count} records")),
+        Delivery::Taken { count, .. } => plain(Zoom::Effects, format!("receives {count} records")),
         Delivery::TransactionsListed(all) => plain(Zoom::Story, transaction_lines::listed(all)),
         Delivery::TransactionDescribed(told) => plain(Zoom::Story, transaction_lines::description(told)),
         Delivery::ProducersDescribed(of, all) => plain(Zoom::Story, transaction_lines::producers(*of, all)),
         Delivery::Moving(moving) => plain(Zoom::Story, quorum_lines::moving(moving)),
         Delivery::Done(Ok(())) => plain(Zoom::Messages, "done"),
         Delivery::Done(Err(refused)) => {
-            plain(Zoom::Story, format!("REFUSED: {}: {}", refused.name(scene.era()), refused.message))
+            plain(Zoom::Story, format!("REJECTED: {}: {}", refused.name(scene.era()), refused.message))
         }
     };
     Some(wording)

@@ -1,6 +1,6 @@
-//! The columns beside the lines of a story: when, the lanes, who.
+//! The columns to the left of each story line: the time, one status character (lane) per broker, and the node name.
 //!
-//! Of many brokers only those have a lane to which something happens.
+//! In a large cluster, only the brokers whose status changes get a lane.
 
 use super::Zoom;
 use super::entry::{Entry, Line};
@@ -8,32 +8,33 @@ use super::lanes::{DOWN, PAUSED};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
 
-/// So many brokers have a lane each, whatever happens; of more at most so many.
+/// The maximum number of broker lanes. In a cluster up to this size, every broker gets a lane.
 const LANES: usize = 12;
-/// Narrower are the columns of time and of names never.
+/// The minimum widths of the time column and the node name column.
 const TIME: usize = 6;
 const WHO: usize = 8;
 
-/// Between two lines that are further apart a reader should see that time has passed.
+/// A gap between two story lines that is at least this long is marked with `…`.
 const LATER: Micros = Micros(2_000_000);
 
-/// Whether a line is told some time after the last one; before the first there was none.
+/// Returns whether `line` comes at least [`LATER`] after the previous line, printed at `last`. False for the first
+/// line.
 pub(super) fn is_later(last: Time, line: &Line) -> bool {
     last > Time::ZERO && line.at.since(last) >= LATER
 }
 
-/// How wide they are, and which brokers have a lane.
+/// The widths of a story's columns, and the brokers that have a lane.
 pub(super) struct Columns {
     time: usize,
     who: usize,
-    /// The places of these brokers in the lanes of a line.
+    /// For each broker that has a lane, its index in [`Line::lanes`].
     places: Vec<usize>,
-    /// How wide the lane of a broker is.
+    /// The width of one broker's lane.
     lane: usize,
 }
 
 impl Columns {
-    /// Of the lines that are told.
+    /// Computes the columns that fit the story lines to be printed.
     pub fn of<'a>(brokers: &[BrokerId], told: impl Iterator<Item = &'a Line> + Clone) -> Columns {
         let mut last = Time::ZERO;
         let wide = told.clone().map(|line| {
@@ -51,12 +52,12 @@ impl Columns {
         Columns { time: time.max(TIME), who: who.max(WHO), places, lane }
     }
 
-    /// How wide lanes and time are together, with the space behind them.
+    /// Returns the combined width of the time column and the lanes, including the space after them.
     pub fn indent(&self) -> usize {
         self.time + 2 + self.places.len() * (self.lane + 1) + 1
     }
 
-    /// Where the words of a line begin.
+    /// Returns the column in which the text of a story line starts.
     pub fn text(&self) -> usize {
         self.indent() + self.who + 2
     }
@@ -66,7 +67,8 @@ impl Columns {
         format!("{time:>width$}  {}", lanes.collect::<String>(), width = self.time)
     }
 
-    /// What stands above them: the unit of time and, apart, the brokers' ids, with how many have no lane.
+    /// Returns the two parts of the header row: the time unit, and the broker ids followed by the number of brokers
+    /// that have no lane.
     pub fn head(&self, brokers: &[BrokerId]) -> (String, String) {
         let ids: Vec<String> = self
             .places
@@ -80,7 +82,7 @@ impl Columns {
         (format!("{:>width$}  ", "ms", width = self.time), ids.join(" ").trim_end().to_owned() + &hidden)
     }
 
-    /// What stands before the words of a line; `…` where time has passed since the one above.
+    /// Returns the prefix of a story line: time, lanes and node name. With `is_later`, `…` marks the gap in time.
     pub fn beside(&self, line: &Line, is_later: bool) -> String {
         let lanes: Vec<char> = line.lanes.chars().collect();
         let row = self.row(&format!("{}{}", if is_later { "…" } else { "" }, line.at.millis()), |place| {
@@ -89,14 +91,14 @@ impl Columns {
         format!("{row} {:<width$}  ", line.who, width = self.who)
     }
 
-    /// What stands before the name of a violated property.
+    /// Returns the time column for the line that names a violated property.
     pub fn at(&self, millis: u64) -> String {
         format!("{millis:>width$}  ", width = self.time)
     }
 }
 
-/// The places of the brokers to which something happens, so many as there is room for: those that are down or paused at
-/// some time first, then those that lead now more, now less.
+/// Returns the indexes of up to [`LANES`] brokers whose status changes. Brokers that are ever down or paused have
+/// priority over brokers whose leadership changes.
 fn eventful<'a>(brokers: usize, told: impl Iterator<Item = &'a Line>) -> Vec<usize> {
     let mut first: Option<Vec<char>> = None;
     let mut marks = vec![0_u8; brokers];
@@ -119,7 +121,7 @@ fn eventful<'a>(brokers: usize, told: impl Iterator<Item = &'a Line>) -> Vec<usi
     places
 }
 
-/// The lines that are told at a zoom.
+/// Returns the story lines that are printed at a zoom level.
 pub(super) fn told(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line> + Clone {
     entries.iter().filter_map(move |entry| match entry {
         Entry::Line(line) if is_told(line, zoom) => Some(line),
@@ -127,7 +129,8 @@ pub(super) fn told(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line>
     })
 }
 
-/// Whether a line is told at a zoom: what a story only counts is told to whoever looks closer.
+/// Returns whether a line is printed at a zoom level. A repeat that the story zoom only counts is printed in full at
+/// the more detailed levels.
 pub(super) fn is_told(line: &Line, zoom: Zoom) -> bool {
     line.zoom <= zoom && !(line.is_counted && zoom == Zoom::Story)
 }

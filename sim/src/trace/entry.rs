@@ -1,4 +1,4 @@
-//! What a story consists of.
+//! The entries of a story: step headings, the author's text, lines, replica tables and violations.
 
 use super::kept::Kept;
 use super::layout::few;
@@ -12,14 +12,14 @@ use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// How the author of a story speaks.
+/// The kind of text that a scenario's author adds to a story.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Voice {
-    /// Says what happens.
+    /// A remark that describes what happens.
     Says,
-    /// Asks the reader.
+    /// A question to the reader.
     Asks,
-    /// Answers what was asked.
+    /// The answer to the previous question.
     Answers,
 }
 
@@ -27,109 +27,109 @@ pub enum Voice {
 #[allow(clippy::large_enum_variant, reason = "nearly all entries are lines")]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Entry {
-    /// A step of the scenario begins.
+    /// The start of a scenario step.
     Step {
-        /// When.
+        /// The time at which the step starts.
         at: Time,
-        /// The step, in words.
+        /// The description of the step.
         heading: String,
     },
-    /// The author speaks.
+    /// Text that the scenario's author wrote for the reader.
     Words {
-        /// How.
+        /// Whether the text is a remark, a question or an answer.
         voice: Voice,
-        /// What.
+        /// The author's text.
         text: String,
     },
-    /// A fact.
+    /// A line that describes something that happened on a node.
     Line(Line),
-    /// All replicas of a partition.
+    /// A table of all replicas of a partition.
     Table {
-        /// Which.
+        /// The partition that the table shows.
         partition: TopicPartition,
-        /// Broker, role, epoch, log.
+        /// One row per replica: broker, role, leader epoch and log contents.
         rows: Vec<[String; 4]>,
     },
-    /// A property is violated.
+    /// A violation of a property.
     Violated {
-        /// When.
+        /// The time of the violation.
         at: Time,
-        /// Which.
+        /// The name of the violated property.
         property: String,
-        /// The report.
+        /// The lines that describe the violation.
         report: Vec<String>,
     },
 }
 
-/// A fact in a story.
+/// One line of a story: something that happened on a node.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Line {
-    /// When.
+    /// The simulated time of the line.
     pub at: Time,
-    /// After which event.
+    /// The simulator event that produced the line.
     pub event: EventId,
-    /// The event that caused it.
+    /// The event that caused `event`.
     pub cause: EventId,
-    /// The last event that it tells of: of several facts that are told as one, the last one's.
+    /// The last event that the line covers. It differs from `event` if several facts are merged into the line.
     pub until: EventId,
-    /// From which zoom on it is told.
+    /// The least detailed zoom level at which the line is printed.
     pub zoom: Zoom,
-    /// A character per broker.
+    /// One status character per broker, in the order of the broker ids.
     pub lanes: Arc<str>,
-    /// On which node.
+    /// The node that the line is about.
     pub node: NodeId,
-    /// Who speaks: the node, or the controller on it.
+    /// The name printed before the text: the node's name, or `controller@N` for the controller on broker N.
     pub who: String,
-    /// What it was made of: one fact, or several of a kind that are told as one.
+    /// The facts that the line describes: one, or several of the same kind that were merged.
     pub facts: Vec<Kept>,
-    /// The partition it is about, if that must be said.
+    /// The partition to print before the text, if it needs to be named.
     pub(super) of: Option<TopicPartition>,
-    /// What stands before the items.
+    /// The text before `items`.
     pub(super) before: String,
-    /// What it is about, when several facts are told as one.
+    /// The parts in which the merged facts differ, such as record names. They are printed as a list.
     pub(super) items: Vec<String>,
-    /// What stands after them.
+    /// The text after `items`.
     pub(super) after: String,
-    /// The same, where there are several.
+    /// The plural form of `after`, used if there are several items.
     pub(super) several: Option<String>,
-    /// How many records without a name it is about, if it is about such.
+    /// The number of unnamed records that the line is about, or 0.
     pub(super) records: u64,
-    /// The rule that decided.
+    /// The rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
-    /// Whether it is no news while it goes on.
+    /// Whether the line is printed only once while the same thing keeps happening.
     pub once: bool,
-    /// Whether it takes in lines like it although others of the same node stand between.
+    /// Whether the line is merged with a similar earlier line even if other lines of the same node come between them.
     pub(super) gathers: bool,
-    /// Where cases like it are counted that have no line of their own.
+    /// The index of the counter for repeats of this line that are not printed themselves.
     pub(super) others: Option<usize>,
-    /// Whether it is such a case: told only to whoever looks closer.
+    /// Whether this line is a repeat that the story zoom only counts. More detailed zoom levels print it.
     pub(super) is_counted: bool,
 }
 
 impl Line {
-    /// Whether another says the same, of other things.
+    /// Returns whether `other` has the same node name, partition and text as this line, apart from the items.
     pub(super) fn is_like(&self, other: &Line) -> bool {
         self.of == other.of
             && (&self.who, &self.before, &self.after) == (&other.who, &other.before, &other.after)
     }
 
-    /// Whether one of its facts is of one of these kinds.
+    /// Returns whether any fact of the line has one of the given kinds.
     pub fn is_of(&self, kinds: &[&str]) -> bool {
         self.facts.iter().any(|fact| kinds.contains(&fact.kind))
     }
 
-    /// Whether it is about a record of this name.
+    /// Returns whether the line is about the record with the given name.
     pub fn is_about(&self, record: &str) -> bool {
         self.facts.iter().flat_map(|fact| &fact.records).any(|name| **name == *record)
     }
 
-    /// The whole sentence.
+    /// Returns the full text of the line.
     pub fn text(&self) -> String {
         let items = unique(&self.items);
         format!("{}{}{}{}", Of(self.of), self.before, items.join(", "), self.after(items.len()))
     }
 
-    /// The same for a story, where others like it are counted.
+    /// Returns the text of the line for the story zoom, with a summary of its repeats (`others`).
     pub(super) fn text_beside(&self, others: Others) -> String {
         let Others { count, until, partitions, items, records, elsewhere, .. } = others;
         let of = match &partitions.first[..] {
@@ -145,21 +145,21 @@ impl Line {
             (1, _) => ("a record".to_owned(), 1),
             (records, _) => (format!("{records} records"), 2),
         };
-        // They may all be named.
+        // If the item list already names every repeat, the count is left out.
         let count =
             if count < items.first.len() as u64 && until.since(self.at) <= SAME_MOMENT { 0 } else { count };
         let how_many = match records {
             0 => format!("{count} more"),
             _ => String::new(),
         };
-        let where_else = if elsewhere { "also elsewhere" } else { "" };
+        let where_else = if elsewhere { "also on other nodes" } else { "" };
         let until = match until.millis() == self.at.millis() {
             true => String::new(),
             false => format!("until {} ms", until.millis()),
         };
         let more: Vec<&str> =
             [&*how_many, where_else, &*until].into_iter().filter(|part| !part.is_empty()).collect();
-        // Between how many and until when there is no comma.
+        // No comma separates the count from the end time: "3 more until 500 ms".
         let more = more.join(if elsewhere { ", " } else { " " });
         let more = if count == 0 || more.is_empty() { String::new() } else { format!(" ({more})") };
         format!("{of}{}{what}{}{more}", self.before, self.after(number))

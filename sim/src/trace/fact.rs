@@ -1,4 +1,4 @@
-//! Facts, as the kernel tells them, and which of them need words.
+//! Converts the facts that the simulator kernel reports into story lines.
 
 pub use crate::world::facts::{Fact, MessageEvent};
 
@@ -15,7 +15,7 @@ use kafka::node::{ChannelEvent, ExitReason};
 use kafka::note::Note;
 
 impl MessageEvent {
-    /// From which zoom on it is told.
+    /// Returns the least detailed zoom level at which this message event is printed.
     #[inline]
     fn zoom(self) -> Zoom {
         match self {
@@ -27,7 +27,8 @@ impl MessageEvent {
 }
 
 impl Fact<'_> {
-    /// Whether it was told before the event's step: the processes are still as they were.
+    /// Returns whether the fact is reported before the node handles the event, so that process state is still
+    /// unchanged.
     pub(super) fn is_before_step(&self) -> bool {
         matches!(
             self,
@@ -38,7 +39,7 @@ impl Fact<'_> {
         )
     }
 
-    /// From which zoom on a message is told; nothing is said of other facts.
+    /// Returns the least detailed zoom level that prints this message, or `None` if the fact is not a message.
     #[inline]
     pub(super) fn zoom_of_message(&self) -> Option<Zoom> {
         match self {
@@ -47,7 +48,7 @@ impl Fact<'_> {
         }
     }
 
-    /// The replica that it is about.
+    /// Returns the partition of the replica that the fact is about, if it is a replica note.
     pub(super) fn changed_replica(&self) -> Option<TopicPartition> {
         match self {
             Fact::Note(Note::Replica(partition, _)) => Some(*partition),
@@ -56,7 +57,7 @@ impl Fact<'_> {
     }
 }
 
-/// A fact in words; none if nobody will look so closely.
+/// Returns the story line for a fact, or `None` if the line is too detailed for the recorded zoom level.
 pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
     match fact {
         Fact::Note(note) => lines::note(note, scene),
@@ -73,14 +74,14 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             let is_pong = matches!(response, Response::ZooKeeper(it) if it.answer == ZooKeeperAnswer::Pong);
             message(*to, *event, is_pong, scene, |era| match (event, response.api()) {
                 (MessageEvent::Held | MessageEvent::Released, Some(api)) => {
-                    format!("{} answer", api.name_in(era))
+                    format!("{} response", api.name_in(era))
                 }
                 _ => message_lines::response(response, scene.names, era),
             })
         }
         Fact::Command(command) => {
             scene.tells(Zoom::Effects)?;
-            Some(lines::plain(Zoom::Effects, format!("is asked: {command:?}")))
+            Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
         }
         Fact::Waits(Wait { what, partition, why }) => {
             let of = partition.filter(|_| scene.many);
@@ -91,7 +92,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             scene.tells(Zoom::Effects)?;
             let event = match event {
                 ChannelEvent::Connected { .. } => "connected",
-                ChannelEvent::Accepted => "accepted, but not answered",
+                ChannelEvent::Accepted => "accepted, but no response",
                 ChannelEvent::Failed => "could not connect",
                 ChannelEvent::Disconnected => "disconnected",
             };
@@ -101,16 +102,16 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
     }
 }
 
-/// A message in words, with its fate.
+/// Returns the story line for a message that is sent, delivered, held, released or lost.
 fn message(
     to: NodeId,
     event: MessageEvent,
-    says_it_lives: bool,
+    is_ping: bool,
     scene: &Scene<'_>,
     text: impl Fn(&Era) -> String,
 ) -> Option<Wording> {
-    // That a session lives is said again and again.
-    let zoom = if says_it_lives { Zoom::Effects } else { event.zoom() };
+    // ZooKeeper pings are so frequent that only the most detailed zoom level prints them.
+    let zoom = if is_ping { Zoom::Effects } else { event.zoom() };
     scene.tells(zoom)?;
     let (to, text) = (scene.nodes.name(to), text(scene.era()));
     let text = match event {
@@ -125,11 +126,11 @@ fn message(
 
 fn life(life: LifeEvent, exit: Option<ExitReason>) -> Option<String> {
     let text = match (life, exit) {
-        (LifeEvent::Started, _) => return None, // its own note says more
-        (LifeEvent::Ended, None) => "is KILLED: its memory is gone, its page cache is not",
+        (LifeEvent::Started, _) => return None, // The process's own start note has more detail.
+        (LifeEvent::Ended, None) => "is KILLED: loses its memory, but not the page cache",
         (LifeEvent::Ended, Some(ExitReason::ShutDown)) => "stops cleanly",
         (LifeEvent::Ended, Some(ExitReason::NodeExists)) => {
-            "EXITS: its znode of an earlier life is still there (NodeExists)"
+            "EXITS: the znode of its previous incarnation still exists (NodeExists)"
         }
         (LifeEvent::Ended, Some(ExitReason::FollowerAheadOfLeader)) => {
             "HALTS: its log is longer than its leader's"
@@ -138,9 +139,9 @@ fn life(life: LifeEvent, exit: Option<ExitReason>) -> Option<String> {
         (LifeEvent::Ended, Some(ExitReason::InconsistentBrokerId)) => {
             "EXITS: its log directory cannot be used"
         }
-        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: it cannot go on with its metadata log",
+        (LifeEvent::Ended, Some(ExitReason::QuorumFailed)) => "HALTS: fatal error in its metadata log",
         (LifeEvent::Ended, Some(ExitReason::NotRegistered)) => {
-            "EXITS: no controller has taken it in for a minute"
+            "EXITS: it could not register with a controller within a minute"
         }
         (LifeEvent::LostPower, _) => "LOSES POWER",
         (LifeEvent::DiskDamaged, _) => "its disk is DAMAGED",

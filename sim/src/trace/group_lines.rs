@@ -1,5 +1,5 @@
-//! Groups in words: what their coordinator notes, and messages between it and members (what stands behind the name of
-//! the API).
+//! Story lines for consumer groups: the notes of the coordinator and the members, and the text that follows the API
+//! name in group requests and responses.
 
 use super::Zoom;
 use super::layout::few;
@@ -29,13 +29,13 @@ fn refused(error: Option<KafkaError>, era: &Era, otherwise: impl FnOnce() -> Str
     error.map_or_else(otherwise, |error| error.name(era).to_owned())
 }
 
-/// `t-0 t-1`, or `nothing`.
+/// Formats partitions as `t-0 t-1`, or as `nothing` if there are none.
 fn partitions(partitions: &[TopicPartition]) -> String {
     let names: Vec<String> = partitions.iter().map(TopicPartition::to_string).collect();
     if names.is_empty() { "nothing".to_owned() } else { few(&names, " ") }
 }
 
-/// An assignment of Kafka's consumers, or how long it is.
+/// Formats an assignment: its partitions if it uses the consumer protocol, or else its size in bytes.
 fn assignment(bytes: &Bytes) -> String {
     match protocol::read_assignment(bytes) {
         Ok(assigned) => partitions(&assigned),
@@ -44,7 +44,7 @@ fn assignment(bytes: &Bytes) -> String {
     }
 }
 
-/// A member by what its application called it: its id without the UUID behind.
+/// Returns the client id of a group member: its member id without the trailing UUID.
 pub(super) fn member(id: &str) -> &str {
     const UUID: usize = 36;
     match id.len().checked_sub(UUID + 1).and_then(|end| Some((id.get(..end)?, id.get(end..end + 1)?))) {
@@ -54,12 +54,12 @@ pub(super) fn member(id: &str) -> &str {
     }
 }
 
-/// The consumer that a line is about, if it is a member of a group.
+/// Returns the group membership of the consumer that the current line is about, if it has one.
 pub(super) fn member_of<'a>(scene: &Scene<'a>) -> Option<&'a Member> {
     member_on(scene.node, scene.nodes)
 }
 
-/// The consumer on a node, if it is a member of a group.
+/// Returns the group membership of the consumer on `node`, if it has one.
 pub(super) fn member_on(node: NodeId, nodes: &Nodes) -> Option<&Member> {
     match &*nodes.slot(node).process {
         Process::Consumer(consumer) => consumer.member(),
@@ -67,81 +67,82 @@ pub(super) fn member_on(node: NodeId, nodes: &Nodes) -> Option<&Member> {
     }
 }
 
-/// What the thread of an application does at this moment, as `jstack` would say; `spins`: it computes without end.
+/// Describes what the application thread on `node` is doing, in the style of `jstack`. `spins` says that the thread is
+/// in a busy loop.
 pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     let name = nodes.name(node);
     let member = member_on(node, nodes);
     let has_ended = member.is_some_and(|member| member.application.has_ended());
     let does = match member.map(|member| member.application.doing) {
-        _ if has_ended => "its application has ended, and polls no more".to_owned(),
+        _ if has_ended => "its application has exited and does not poll".to_owned(),
         Some(Doing::Polls { .. }) if spins => {
-            "RUNNABLE in KafkaConsumer.poll: it computes, and nothing comes of it".to_owned()
+            "RUNNABLE in KafkaConsumer.poll: busy loop without progress".to_owned()
         }
-        Some(Doing::Polls { .. }) => {
-            "WAITING in KafkaConsumer.poll: it sleeps until something comes".to_owned()
-        }
+        Some(Doing::Polls { .. }) => "WAITING in KafkaConsumer.poll: blocked until data arrives".to_owned(),
         Some(Doing::Commits { .. }) => "WAITING in KafkaConsumer.commitSync".to_owned(),
         Some(Doing::Closes) => "WAITING in KafkaConsumer.close".to_owned(),
         Some(Doing::Works { until }) => {
-            format!("at work on its records, for {} ms more", until.since(nodes.now).millis())
+            format!("processing records for another {} ms", until.since(nodes.now).millis())
         }
-        Some(Doing::Nothing) | None => "busy with something else".to_owned(),
+        Some(Doing::Nothing) | None => "running outside KafkaConsumer".to_owned(),
     };
     format!("{name}: {does}")
 }
 
-/// An application has worked on records. A story tells of those that had been worked on before.
+/// Returns the line for records that an application has processed. The story zoom shows only records that were
+/// processed before.
 pub(super) fn worked(portion: &Portion, scene: &Scene<'_>) -> (Zoom, String) {
     let again = scene.names.done_again();
     if again.is_empty() {
         let Portion { partition, from, to } = portion;
-        return (Zoom::Messages, format!("is done with {partition} up to offset {}, from {from}", to.0 - 1));
+        return (Zoom::Messages, format!("has processed {partition} up to offset {}, from {from}", to.0 - 1));
     }
     let names = match again {
         [first, .., last] if again.len() > 6 => format!("{first} to {last}"),
         few => few.join(", "),
     };
     match member_of(scene).is_some_and(|member| member.application.processing.once_per_key) {
-        true => (Zoom::Story, format!("finds the key of {names} in its table: that counts no second time")),
-        false => (Zoom::Story, format!("has worked on {names} AGAIN")),
+        true => (Zoom::Story, format!("finds the key of {names} in its table: skips the duplicate")),
+        false => (Zoom::Story, format!("processes {names} AGAIN")),
     }
 }
 
-/// What a member says of its part in the group.
+/// Returns the text for a consumer's note about its group membership.
 pub(super) fn of_member(note: &ClientNote, scene: &Scene<'_>) -> String {
     match note {
         ClientNote::CoordinatorFound { group, broker } => {
-            format!("group {group} is coordinated by {}", scene.broker(*broker))
+            format!("discovers the coordinator of group {group}: {}", scene.broker(*broker))
         }
-        ClientNote::Joins { group, keeps } if keeps.is_empty() => format!("asks to join group {group}"),
+        ClientNote::Joins { group, keeps } if keeps.is_empty() => format!("requests to join group {group}"),
         ClientNote::Joins { group, keeps } => {
-            format!("asks to join group {group} anew, and keeps {}", partitions(keeps))
+            format!("rejoins group {group}, and keeps {}", partitions(keeps))
         }
         ClientNote::DealsOut { assignor, assignment } => {
             let parts = assignment.iter().map(|(id, own)| format!("{} {}", member(id), partitions(own)));
             let parts: Vec<String> = parts.collect();
             let assignor = assignor.as_deref().unwrap_or("none");
-            format!("leads, and deals out by {assignor}: {}", few(&parts, ", "))
+            format!("as group leader, assigns with {assignor}: {}", few(&parts, ", "))
         }
         ClientNote::PollTimedOut { interval } => {
             format!("has not been polled for {} ms, and LEAVES its group", interval.millis())
         }
-        other => unreachable!("it is not about being a member: {other:?}"),
+        other => unreachable!("not a note about group membership: {other:?}"),
     }
 }
 
-/// What an application is told of its partitions; `has_none`: it owns nothing now.
+/// Returns the line for a rebalance event that an application receives. `has_none` says that the consumer owns no
+/// partitions after the event.
 pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (Zoom, String) {
     let text = match event {
-        RebalanceEvent::Revoked(revoked) => format!("gives up {}", partitions(revoked)),
+        RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),
         RebalanceEvent::Lost(lost) => format!("has LOST {}: it is too late to commit", partitions(lost)),
-        RebalanceEvent::Assigned(added) if added.is_empty() && has_none => "is given NOTHING".to_owned(),
+        RebalanceEvent::Assigned(added) if added.is_empty() && has_none => "is assigned NOTHING".to_owned(),
         RebalanceEvent::Assigned(added) if added.is_empty() => {
-            return (Zoom::Messages, "is given nothing new".to_owned());
+            return (Zoom::Messages, "is assigned no new partitions".to_owned());
         }
-        RebalanceEvent::Assigned(added) => format!("is given {}", partitions(added)),
+        RebalanceEvent::Assigned(added) => format!("is assigned {}", partitions(added)),
         RebalanceEvent::ReadsOn(had) => {
-            format!("takes itself for a member, and READS ON what it had: {}", partitions(had))
+            format!("assumes it is still a member, and KEEPS READING {}", partitions(had))
         }
         RebalanceEvent::Threw(what) => format!("`poll` THROWS {what}, which ends its application"),
         RebalanceEvent::Refused(error) => {
@@ -151,7 +152,7 @@ pub(super) fn rebalanced(event: &RebalanceEvent, has_none: bool, era: &Era) -> (
     (Zoom::Story, text)
 }
 
-/// What became of a commit, as the consumer knows.
+/// Returns the line for the result of an offset commit, as the consumer sees it.
 pub(super) fn committed(
     offsets: &[(TopicPartition, Offset)],
     result: Result<(), CommitError>,
@@ -170,31 +171,31 @@ pub(super) fn committed(
 
 fn because(reason: Reason) -> &'static str {
     match reason {
-        Reason::Joined => "a new member",
-        Reason::Subscribes => "a member joins again",
-        Reason::LeaderRejoined => "the leader joins again",
-        Reason::StaticRejoined => "a static member is back",
+        Reason::Joined => "a new member joins",
+        Reason::Subscribes => "a member rejoins",
+        Reason::LeaderRejoined => "the leader rejoins",
+        Reason::StaticRejoined => "a static member rejoins",
         Reason::Left => "a member has left",
-        Reason::Silent => "a member is silent",
-        Reason::NeverSynced => "members never asked for their assignment",
+        Reason::Silent => "a member timed out",
+        Reason::NeverSynced => "members never sent SyncGroup",
         Reason::NotStored => "the assignment could not be written",
-        Reason::PutOut => "the session of a member ends that was put out before",
+        Reason::PutOut => "a removed member's session expired",
     }
 }
 
 impl Scene<'_> {
-    /// A member as a coordinator speaks of it: its process may have begun another life since.
+    /// Returns the name of a group member, marked as an old incarnation if its process has restarted since it joined.
     fn member(&self, id: &str) -> String {
         let name = member(id);
         let life = self.nodes.find(name).map(|node| self.nodes.slot(node).life);
         match self.news.life_of(id).is_some_and(|own| life.is_some_and(|now| own < now)) {
-            true => format!("{name} (former life)"),
+            true => format!("{name} (old incarnation)"),
             false => name.to_owned(),
         }
     }
 }
 
-/// What a coordinator says of a group.
+/// Returns the line for a coordinator's note about a group.
 pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, String) {
     let member = |id: &str| scene.member(id);
     match note {
@@ -205,8 +206,8 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
             (Zoom::Story, format!("group {group}: {} leaves", member(id)))
         }
         GroupNote::MemberRemoved { member: id, late } => {
-            let why = if *late { "too late" } else { "silent" };
-            (Zoom::Story, format!("group {group}: {} is OUT: {why}", member(id)))
+            let why = if *late { "rebalance timeout" } else { "heartbeat expired" };
+            (Zoom::Story, format!("group {group}: {} is REMOVED: {why}", member(id)))
         }
         GroupNote::RebalanceBegan { generation, reason } => (
             Zoom::Story,
@@ -215,10 +216,13 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
         GroupNote::GenerationBegan { generation, leader: Some(leader), members, .. } => {
             let members: Vec<String> = members.iter().map(|id| member(id)).collect();
             let (leader, members) = (member(leader), few(&members, ", "));
-            (Zoom::Story, format!("group {group}: generation {generation} begins: {members}; {leader} leads"))
+            (
+                Zoom::Story,
+                format!("group {group}: generation {generation} starts: {members}; leader {leader}"),
+            )
         }
         GroupNote::GenerationBegan { generation, .. } => {
-            (Zoom::Story, format!("group {group}: generation {generation}: nobody is left"))
+            (Zoom::Story, format!("group {group}: generation {generation} is empty"))
         }
         GroupNote::Stable { generation } => {
             (Zoom::Messages, format!("group {group}: generation {generation} is stable"))
@@ -228,14 +232,16 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
             (Zoom::Story, format!("group {group}: committed {}", super::message_lines::joined(offsets)))
         }
         GroupNote::OffsetsForgotten { partitions: forgotten } => {
-            (Zoom::Story, format!("group {group}: offsets of {} are FORGOTTEN", partitions(forgotten)))
+            (Zoom::Story, format!("group {group}: offsets of {} are DELETED", partitions(forgotten)))
         }
-        GroupNote::Forgotten => (Zoom::Story, format!("group {group}: forgotten, nobody uses it")),
+        GroupNote::Forgotten => {
+            (Zoom::Story, format!("group {group}: deleted, it has no members or offsets"))
+        }
         GroupNote::Loaded { generation, members, offsets } => {
             let what = format!("generation {generation}, {members} members, offsets of {offsets} partitions");
-            (Zoom::Story, format!("group {group}: read from the log: {what}"))
+            (Zoom::Story, format!("group {group}: loaded from the log: {what}"))
         }
-        GroupNote::Unloaded => (Zoom::Story, format!("group {group}: not coordinated here any more")),
+        GroupNote::Unloaded => (Zoom::Story, format!("group {group}: unloaded, the coordinator has moved")),
     }
 }
 
@@ -254,7 +260,7 @@ pub(super) fn offset_commit_answer(answer: &OffsetCommitResponse, era: &Era) -> 
 }
 
 pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
-    let asked = fetch.partitions.as_deref().map_or("everything".to_owned(), partitions);
+    let asked = fetch.partitions.as_deref().map_or("all partitions".to_owned(), partitions);
     format!("group {}; {asked}", fetch.group)
 }
 
@@ -284,17 +290,17 @@ pub(super) fn find_coordinator_answer(answer: &FindCoordinatorResponse, era: &Er
 
 pub(super) fn join_group(join: &JoinGroupRequest) -> String {
     let protocols: Vec<&str> = join.protocols.iter().map(|(name, _)| &**name).collect();
-    format!("group {}; {} knows {}", join.group, member(&join.member), protocols.join(", "))
+    format!("group {}; {} supports {}", join.group, member(&join.member), protocols.join(", "))
 }
 
 pub(super) fn join_group_answer(answer: &JoinGroupResponse, era: &Era) -> String {
     match answer.error {
-        Some(KafkaError::MemberIdRequired) => format!("MEMBER_ID_REQUIRED, it is {}", answer.member),
+        Some(KafkaError::MemberIdRequired) => format!("MEMBER_ID_REQUIRED, member id {}", answer.member),
         Some(error) => error.name(era).to_owned(),
         None if answer.members.is_empty() => {
-            format!("generation {}, {} leads", answer.generation, member(&answer.leader))
+            format!("generation {}, leader {}", answer.generation, member(&answer.leader))
         }
-        None => format!("generation {}, you lead {} members", answer.generation, answer.members.len()),
+        None => format!("generation {}, as leader of {} members", answer.generation, answer.members.len()),
     }
 }
 

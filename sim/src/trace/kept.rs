@@ -1,7 +1,7 @@
-//! What a line keeps of the fact that it was made of: its kind, what it is about, and its values.
+//! The structured data behind a story line: the kind of each fact, its subject and its values.
 //!
-//! Sentences are for people. Whoever looks for something in a story (`trial why`, programs, a picture) looks here, so that a
-//! better sentence changes nothing for them.
+//! The text of a line is for people. Code that searches a story (`trial why`, user programs, the HTML view) uses this
+//! data, so that rewording a line does not affect it.
 
 use super::fact::{Fact, MessageEvent};
 use super::lines::Scene;
@@ -14,42 +14,43 @@ use kafka::note::value::{AsValue, Fields, Naming, Value};
 use kafka::note::{Note, ReplicaNote};
 use std::sync::Arc;
 
-/// Who told it.
+/// The origin of a fact in a story.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Source {
-    /// A node noted it.
+    /// A note that a node emitted.
     Note,
-    /// An application was told.
+    /// A result that a client delivered to its application.
     Delivery,
-    /// A process began or ended, or its machine lost something.
+    /// A process started or ended, or its machine lost power or had its disk damaged.
     Life,
-    /// A message, and its fate.
+    /// A message was sent, delivered, held, released or lost.
     Message,
-    /// An application told its client, or an operator his tool.
+    /// A command from an application to its client, or from an operator to an admin tool.
     Command,
-    /// A connection.
+    /// A change in the state of a connection.
     Channel,
-    /// A client that waits.
+    /// A client has been waiting for a long time.
     Wait,
 }
 
-/// A fact, as a line keeps it.
+/// The structured form of a fact, stored with its story line.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Kept {
-    /// Who told it.
+    /// The origin of the fact.
     pub source: Source,
-    /// What it is: `Truncated`, `BecameLeader`, `Acked`, `Killed`, `Held`. Of a note its name, which `sees` takes as well.
+    /// The kind of fact, such as `Truncated`, `BecameLeader`, `Acked`, `Killed` or `Held`. For a note this is the
+    /// note's name, which a scenario's `sees` also accepts.
     pub kind: &'static str,
-    /// The partition that it is about, if it is about one.
+    /// The partition that the fact is about, if any.
     pub partition: Option<TopicPartition>,
-    /// The names of the records that it is about.
+    /// The names of the records that the fact is about.
     pub records: Vec<Arc<str>>,
-    /// What it says.
+    /// The named values of the fact.
     pub fields: Fields,
 }
 
 impl Kept {
-    /// What is kept of a fact.
+    /// Extracts the structured data of a fact.
     pub(super) fn of(fact: &Fact<'_>, scene: &Scene<'_>) -> Kept {
         let node = |node| Arc::clone(&scene.nodes.slot(node).name);
         let naming = Naming { era: scene.era(), node: &node };
@@ -108,12 +109,12 @@ impl Kept {
         }
     }
 
-    /// Whether one of its values is this text.
+    /// Returns whether any field of the fact equals `text`.
     pub fn says(&self, text: &str) -> bool {
         self.fields.iter().any(|(_, value)| matches!(value, Value::Text(own) if **own == *text))
     }
 
-    /// The value of this name.
+    /// Returns the value of the field `name`.
     pub fn field(&self, name: &str) -> Option<&Value> {
         self.fields.iter().find(|(own, _)| *own == name).map(|(_, value)| value)
     }
@@ -129,7 +130,7 @@ fn fate(event: MessageEvent) -> &'static str {
     }
 }
 
-/// The one partition that a note names.
+/// Returns the partition of a controller or client note that is about exactly one partition.
 fn partition_of(note: &Note) -> Option<TopicPartition> {
     use kafka::note::{ClientNote, ControllerNote};
     match note {

@@ -1,7 +1,7 @@
-//! The lanes: one character a broker beside every line, so that the eye can follow it down the page.
+//! Lanes: one status character per broker beside every story line, so that a reader can follow a broker down the page.
 //!
-//! How many partitions a broker leads is counted anew only after its roles have changed, and once for all that one event
-//! changes.
+//! The number of partitions that a broker leads is recounted only after its roles have changed, and at most once per
+//! event.
 
 use crate::world::facts::EventId;
 use crate::world::nodes::{Nodes, Status};
@@ -11,22 +11,22 @@ use kafka::ids::{BrokerId, NodeId, TopicPartition};
 use kafka::note::{BrokerNote, Note, ReplicaNote, ZooKeeperNote};
 use std::sync::Arc;
 
-/// A broker that is down.
+/// The lane character of a broker that is down.
 pub(super) const DOWN: char = '#';
-/// One that is paused.
+/// The lane character of a broker that is paused.
 pub(super) const PAUSED: char = 'z';
-/// One that leads more than can be told in a digit.
+/// The lane character of a broker that leads more than nine partitions.
 pub(super) const MANY: char = '+';
-/// One that has nothing to do with what is told.
+/// The lane character of a broker that is neither leader nor follower of the story's partition.
 const NEITHER: char = '·';
 
-/// Something counted, and whether it may be otherwise by now.
+/// A cached value, with the event ids that show whether it is stale.
 #[derive(Clone, Debug)]
 struct Counted<T> {
     value: T,
-    /// The last event whose outcome it includes.
+    /// The last event that the cached value reflects.
     as_of: Option<EventId>,
-    /// The last event that may have changed it.
+    /// The last event that may have changed the value.
     changed: EventId,
 }
 
@@ -46,19 +46,19 @@ impl<T> Counted<T> {
     }
 }
 
-/// What the lanes are drawn from.
+/// The cached state from which the lane characters are computed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Lanes {
     /// The partitions of all topics, in order.
     partitions: Counted<Arc<[TopicPartition]>>,
-    /// How many of them each broker leads, by node.
+    /// The number of partitions that each broker leads, indexed by node id.
     leads: Vec<Counted<u32>>,
-    /// The last ones drawn: mostly the next are the same.
+    /// The lanes of the previous line. The next line usually shares this string.
     last: Arc<str>,
 }
 
 impl Lanes {
-    /// A node has noted something in an event: it may lead others now, or there may be other partitions.
+    /// Marks the cached values as stale if `note` shows that leadership or the set of partitions may have changed.
     pub fn hear(&mut self, event: EventId, node: NodeId, note: &Note) {
         match note {
             Note::Replica(
@@ -87,7 +87,7 @@ impl Lanes {
         &mut self.leads[index]
     }
 
-    /// Whether there are several partitions, so that each must be named.
+    /// Returns whether the cluster has several partitions, in which case story lines must name their partition.
     pub fn many(&mut self, event: EventId, nodes: &Nodes) -> bool {
         self.partitions(event, nodes).len() > 1
     }
@@ -96,8 +96,9 @@ impl Lanes {
         self.partitions.refresh(event, || nodes.control_plane().partitions().into())
     }
 
-    /// A character for each broker, by its id. For one partition `L` leads, `f` follows; for several how many it leads;
-    /// `#` down, `z` paused.
+    /// Returns one character per broker, in the order of broker ids: `#` if down, `z` if paused. Otherwise, with one
+    /// partition, `L` for the leader and `f` for a follower; with several, the number of partitions that the broker
+    /// leads.
     pub fn draw(&mut self, event: EventId, nodes: &Nodes) -> Arc<str> {
         let partitions = Arc::clone(self.partitions(event, nodes));
         let lanes = symbols(&partitions, nodes, |node, broker| {
@@ -134,7 +135,7 @@ pub(super) fn symbols(
     brokers.into_iter().map(symbol).collect()
 }
 
-/// How many of these partitions, which are sorted, a broker leads.
+/// Returns how many of `partitions`, which must be sorted, the broker leads.
 pub(super) fn leads(broker: &Broker, partitions: &[TopicPartition]) -> u32 {
     let own = broker.partitions().into_iter().filter(|own| partitions.binary_search(own).is_ok());
     let leads = own.filter(|own| broker.replica(*own).is_some_and(|view| view.role == Role::Leader));

@@ -1,35 +1,35 @@
-//! Text in lines and columns, for stories and tables: nothing is wider than a page, and nothing commands a terminal.
+//! Text layout for stories and tables: wraps text to the page width and escapes terminal control characters.
 
 use std::borrow::Cow;
 use std::sync::OnceLock;
 
-/// No line is wider.
+/// The maximum width of an output line, in characters.
 pub const PAGE: usize = 120;
-/// Whoever has a narrower terminal has to turn it.
+/// The minimum page width. Output is not wrapped to fit terminals narrower than this.
 const NARROWEST_PAGE: usize = 80;
 
 static NARROWER: OnceLock<usize> = OnceLock::new();
 
-/// A terminal has so many columns: from now on no line is wider, in this process.
+/// Limits the page width to the terminal's `columns` for the rest of this process.
 pub fn fit_into(columns: usize) {
-    // Who says it first knows best.
+    // Only the first call has an effect.
     let _ = NARROWER.set(columns.clamp(NARROWEST_PAGE, PAGE));
 }
 
-/// How wide a page is here.
+/// Returns the page width for this process, in characters.
 pub fn page() -> usize {
     NARROWER.get().copied().unwrap_or(PAGE)
 }
 
-/// A column that can be broken keeps at least this.
+/// The minimum width of a table column whose cells can be wrapped.
 const NARROWEST: usize = 24;
 
-/// Longer lists are cut.
+/// Lists with more items than this are abbreviated.
 const LONGEST_LIST: usize = 12;
-/// So many of a list that is cut are named.
+/// The number of items that an abbreviated list shows.
 const NAMED: usize = 6;
 
-/// A list, for people: of a long one the first few, and how many more there are.
+/// Joins a list for display. A long list is abbreviated to its first few items and the number of the rest.
 pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
     let join = |some: &[T]| some.iter().map(T::as_ref).collect::<Vec<_>>().join(separator);
     match all.len() {
@@ -38,8 +38,8 @@ pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
     }
 }
 
-/// Text of somebody else with nothing in it that a terminal would obey, or that would change how other text is read: such
-/// characters are shown as JSON writes them, a new line and a tab as a space.
+/// Escapes untrusted text for a terminal. Control characters and bidirectional overrides become JSON-style `\uXXXX`
+/// escapes; newlines and tabs become spaces.
 pub fn harmless(text: &str) -> Cow<'_, str> {
     if !text.chars().any(commands) {
         return Cow::Borrowed(text);
@@ -52,13 +52,14 @@ pub fn harmless(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(shown).collect())
 }
 
-/// Whether a character tells a terminal to do something, or turns the direction of what follows.
+/// Returns whether `c` is a terminal control character or changes the direction of the text after it.
 fn commands(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// The same for a whole page of ours: lines end, and with `color` some of it is coloured.
+/// Like [`harmless`], but for a whole page of Trial's output: keeps newlines and tabs, and colour codes if `color` is
+/// set.
 pub fn harmless_page(text: &str, color: bool) -> Cow<'_, str> {
     if !text.chars().any(|c| c != '\n' && c != '\t' && commands(c)) {
         return Cow::Borrowed(text);
@@ -77,20 +78,20 @@ pub fn harmless_page(text: &str, color: bool) -> Cow<'_, str> {
     Cow::Owned(page)
 }
 
-/// How long the command is that a text begins with, if all it does is to colour.
+/// Returns the length of the ANSI colour sequence at the start of `text`, or 0 if there is none.
 fn length_of_color(text: &str) -> usize {
     let Some(command) = text.strip_prefix("\x1b[") else { return 0 };
     let numbers = command.len() - command.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').len();
     if command[numbers..].starts_with('m') { 2 + numbers + 1 } else { 0 }
 }
 
-/// Text in lines of at most `width` characters, broken at spaces, all indented as the first is.
+/// Wraps text at spaces into lines of at most `width` characters. Every line gets the indentation of the first.
 pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     let (text, width) = (harmless(text), width.min(page()));
     let indent = " ".repeat(text.len() - text.trim_start_matches(' ').len());
     let mut lines = vec![indent.clone()];
     for word in text[indent.len()..].split(' ') {
-        let last = lines.last_mut().expect("there is always one");
+        let last = lines.last_mut().expect("there is always at least one line");
         if *last != indent && last.chars().count() + 1 + word.chars().count() > width {
             lines.push(format!("{indent}{word}"));
         } else {
@@ -103,7 +104,7 @@ pub fn wrapped(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// The same in as few lines, all about equally long: no line is left with a word or two.
+/// Like [`wrapped`], but makes the lines about equally long, so that the last line is not just a word or two.
 pub fn balanced(text: &str, width: usize) -> Vec<String> {
     let lines = wrapped(text, width);
     let narrower = |narrow: usize| wrapped(text, narrow);
@@ -112,8 +113,8 @@ pub fn balanced(text: &str, width: usize) -> Vec<String> {
     narrowest.map_or(lines.clone(), narrower)
 }
 
-/// Rows with their columns aligned, two spaces between them, at most a page wide: cells of the `flexible` columns are
-/// broken at spaces, those of the first named most.
+/// Formats rows as a table with aligned columns, two spaces apart. To fit the page, the cells of the `flexible` columns
+/// are wrapped; the column listed first is narrowed first.
 pub fn table(rows: &[Vec<String>], flexible: &[usize]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let cell = |row: &Vec<String>, column: usize| row.get(column).map_or(0, |cell| cell.chars().count());
@@ -163,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn text_of_others_commands_no_terminal() {
+    fn control_characters_are_escaped() {
         assert_eq!(harmless("größte €, 订单"), "größte €, 订单");
         assert_eq!(harmless("a\x1b[2Jb\nc\u{9b}d\u{202e}e"), "a\\u001b[2Jb c\\u009bd\\u202ee");
         assert_eq!(wrapped("clear\x1b[2J me", 80), ["clear\\u001b[2J me"]);
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_list_is_cut() {
+    fn a_long_list_is_abbreviated() {
         let names: Vec<String> = (0..20).map(|number| format!("t-{number}")).collect();
         assert_eq!(few(&names[..3], " "), "t-0 t-1 t-2");
         assert_eq!(few(&names, ", "), "t-0, t-1, t-2, t-3, t-4, t-5 and 14 more");

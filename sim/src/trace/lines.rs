@@ -1,4 +1,4 @@
-//! Notes in words: one line per fact, the rule named where it decided, the surprising word in capitals.
+//! Story lines for notes: one line per fact, with the deciding rule named and the most important word in capitals.
 
 use super::Zoom;
 use super::layout::few;
@@ -18,50 +18,51 @@ use kafka::zookeeper::znode::{BROKER_IDS, CONTROLLER, CONTROLLER_EPOCH, ZnodeDat
 use std::fmt;
 use std::sync::Arc;
 
-/// A fact in words. Two lines of one node that differ only in `item` are told as one.
+/// The text of a story line, in parts. Two lines of one node that differ only in `item` are merged into one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wording {
-    /// From which zoom on it is told.
+    /// The least detailed zoom level at which the line is printed.
     pub zoom: Zoom,
-    /// The partition it is about, if that stands first.
+    /// The partition to print before the text, if any.
     pub of: Option<TopicPartition>,
-    /// What stands before the items.
+    /// The text before `item`.
     pub before: String,
-    /// What it is about, if several can be told together.
+    /// The part of the text that becomes a list when similar lines are merged, such as a record name.
     pub item: Option<String>,
-    /// What stands after them.
+    /// The text after `item`.
     pub after: String,
-    /// The same, where there are several.
+    /// The plural form of `after`, used if a merged line has several items.
     pub several: Option<String>,
-    /// How many records without a name it is about, if it is about such.
+    /// The number of unnamed records that the line is about, or 0.
     pub records: u64,
-    /// The rule that decided.
+    /// The rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
-    /// The partition whose table should follow.
+    /// The partition whose replica table should be printed after the line.
     pub table: Option<TopicPartition>,
-    /// Whether the controller speaks, not the broker it sits on.
+    /// Whether the line is attributed to the controller rather than to the broker that hosts it.
     pub controller: bool,
-    /// Whether it is no news while it goes on, with other items or partitions perhaps.
+    /// Whether the line is printed only once while the same thing keeps happening, even with other items or partitions.
     pub once: bool,
-    /// Whether it is told together with lines like it although others of the same node stand between, after them.
+    /// Whether the line absorbs a similar earlier line even if other lines of the same node come between them. The
+    /// merged line is printed after those lines.
     pub gathers: bool,
 }
 
-/// What wording needs to look at.
+/// The context needed to turn a fact into a story line.
 pub struct Scene<'a> {
-    /// The node that noted it.
+    /// The node that reported the fact.
     pub node: NodeId,
-    /// The processes.
+    /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
-    /// Batches' names.
+    /// The names of the record batches.
     pub names: &'a Names,
-    /// What was sent, and what became of it.
+    /// The records that producers sent, and the outcome of each send.
     pub ledger: &'a Ledger,
-    /// What was told before.
+    /// The leaders, committed offsets and group members that earlier facts reported.
     pub news: &'a News,
-    /// Whether the story is about more than one partition, so that each must be named.
+    /// Whether the story is about more than one partition, in which case lines must name their partition.
     pub many: bool,
-    /// How closely anybody will look: what is told from nearer only needs no words.
+    /// The most detailed zoom level that is recorded. No text is built for lines that are more detailed.
     pub closest: Zoom,
 }
 
@@ -69,7 +70,7 @@ pub(super) fn told((zoom, text): (Zoom, String)) -> Wording {
     plain(zoom, text)
 }
 
-/// A sentence and nothing else.
+/// Returns a story line that has only text: no item, partition, rule or table.
 pub fn plain(zoom: Zoom, text: impl Into<String>) -> Wording {
     Wording {
         zoom,
@@ -97,7 +98,7 @@ pub(super) fn listed(
 }
 
 impl Scene<'_> {
-    /// Nothing, if nobody will look so closely: for what happens all the time.
+    /// Returns `None` if lines at `zoom` are not recorded. Callers use it to skip formatting frequent facts.
     pub(super) fn tells(&self, zoom: Zoom) -> Option<()> {
         (zoom <= self.closest).then_some(())
     }
@@ -106,7 +107,7 @@ impl Scene<'_> {
         &self.nodes.slot(self.node).era
     }
 
-    /// What a send is called, if it has a name.
+    /// Returns the name of the record of a send, if it has one.
     pub(super) fn name_of(&self, send: SendId) -> Option<Arc<str>> {
         self.ledger.own_name(send)
     }
@@ -114,7 +115,7 @@ impl Scene<'_> {
     pub(super) fn broker(&self, id: BrokerId) -> String {
         match self.nodes.broker_node(id) {
             Some(node) => self.nodes.name(node).to_owned(),
-            None => "nobody".to_owned(),
+            None => "no broker".to_owned(),
         }
     }
 
@@ -122,18 +123,18 @@ impl Scene<'_> {
         few(&ids.iter().map(|id| self.broker(*id)).collect::<Vec<_>>(), ", ")
     }
 
-    /// Something that is no news while it goes on, of a partition.
+    /// Marks a line as being about `partition`, and as printed only once while it keeps repeating.
     pub(super) fn goes_on(&self, partition: TopicPartition, wording: Wording) -> Wording {
         Wording { of: self.many.then_some(partition), once: true, ..wording }
     }
 
-    /// `orders-0: `, if it must be said.
+    /// Returns the prefix `orders-0: `, or an empty prefix if the story has only one partition.
     pub(super) fn of(&self, partition: TopicPartition) -> Of {
         Of(self.many.then_some(partition))
     }
 }
 
-/// What stands before words about a partition.
+/// The optional partition prefix of a story line, such as `orders-0: `.
 pub(super) struct Of(pub Option<TopicPartition>);
 
 impl fmt::Display for Of {
@@ -142,7 +143,7 @@ impl fmt::Display for Of {
     }
 }
 
-/// An ISR as stories write it: `{0,2,1}`.
+/// Formats an ISR for a story: `{0,2,1}`.
 pub fn isr(ids: &[BrokerId]) -> String {
     format!("{{{}}}", ids.iter().map(|id| id.to_string()).collect::<Vec<_>>().join(","))
 }
@@ -151,7 +152,7 @@ pub(super) fn epoch_of(epoch: LeaderEpoch) -> String {
     format!("epoch {epoch}")
 }
 
-/// A note in words; none if nobody will look so closely.
+/// Returns the story line for a note, or `None` if the note has no line at the recorded zoom level.
 pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
     let mut wording = match note {
         Note::Replica(partition, note) => replica(*partition, note, scene)?,
@@ -162,7 +163,7 @@ pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
         Note::Group(group, note) => told(super::group_lines::note(group, note, scene)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
         Note::Client(note) => super::client_lines::client(note, scene)?,
-        // Only the head of a story names it.
+        // A rule decision without a note of its own appears only in the story's header.
         Note::Ruled(_) => return None,
     };
     wording.decided = note.decided();
@@ -185,27 +186,25 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         },
         ReplicaNote::BecameFollower { epoch, leader, .. } if *leader == BrokerId::NONE => Wording {
             table: Some(partition),
-            ..plain(Zoom::Story, format!("{of}follows nobody: no leader, {}", epoch_of(*epoch)))
+            ..plain(Zoom::Story, format!("{of}is a follower without a leader, {}", epoch_of(*epoch)))
         },
         ReplicaNote::BecameFollower { epoch, leader, .. } => Wording {
             table: Some(partition),
             ..plain(Zoom::Story, format!("{of}follows {}, {}", scene.broker(*leader), epoch_of(*epoch)))
         },
-        ReplicaNote::KeptFollowing { epoch, leader, .. } => plain(
-            Zoom::Story,
-            format!("{of}goes on following {}, {}", scene.broker(*leader), epoch_of(*epoch)),
-        ),
+        ReplicaNote::KeptFollowing { epoch, leader, .. } => {
+            plain(Zoom::Story, format!("{of}keeps following {}, {}", scene.broker(*leader), epoch_of(*epoch)))
+        }
         ReplicaNote::ControlRefused { epoch, error } => {
-            // The controller often says the same thing twice: that is no news.
+            // The controller often sends the same leader epoch twice, which is not worth a line at the story zoom.
             let view = scene.nodes.broker(scene.node).and_then(|broker| broker.replica(partition));
             let known = view.is_some_and(|view| view.leader_epoch == *epoch);
             let zoom = if known { Zoom::Messages } else { Zoom::Story };
-            plain(zoom, format!("{of}refuses {}: {}", epoch_of(*epoch), error.name(scene.era())))
+            plain(zoom, format!("{of}rejects leader {}: {}", epoch_of(*epoch), error.name(scene.era())))
         }
-        ReplicaNote::LeaderUnavailable { epoch, leader: BrokerId::NONE } => plain(
-            Zoom::Story,
-            format!("{of}is told that nobody leads {}: it stays as it is", epoch_of(*epoch)),
-        ),
+        ReplicaNote::LeaderUnavailable { epoch, leader: BrokerId::NONE } => {
+            plain(Zoom::Story, format!("{of}learns that {} has no leader: keeps its role", epoch_of(*epoch)))
+        }
         ReplicaNote::LeaderUnavailable { epoch, leader } => {
             let leader = scene.broker(*leader);
             let epoch = epoch_of(*epoch);
@@ -240,35 +239,39 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             high_watermark(partition, *from, *to, (members, forgotten), scene)?
         }
         ReplicaNote::LogStartRaised { from, to, leader: BrokerId::NONE, .. } => {
-            plain(Zoom::Story, format!("{of}DELETES what is below offset {to}: log start {from} → {to}"))
+            plain(Zoom::Story, format!("{of}DELETES records below offset {to}: log start {from} → {to}"))
         }
         ReplicaNote::LogStartRaised { from, to, .. } => {
-            plain(Zoom::Story, format!("{of}log start {from} → {to}, as its leader's"))
+            plain(Zoom::Story, format!("{of}log start {from} → {to}, to match its leader"))
         }
         ReplicaNote::DeletionRefused { before, error } => {
             let below = if before.0 == -1 { "the high watermark".to_owned() } else { before.to_string() };
             let error = error.name(scene.era());
-            plain(Zoom::Story, format!("{of}REFUSES to delete what is below {below}: {error}"))
+            plain(Zoom::Story, format!("{of}REFUSES to delete records below {below}: {error}"))
         }
         ReplicaNote::SegmentsDeleted { count, first } => {
             let segments = if *count == 1 { "the segment" } else { "the segments" };
             plain(Zoom::Story, format!("{of}removes {segments} below offset {first} from its disk"))
         }
         ReplicaNote::PartitionFailed => {
-            plain(Zoom::Story, format!("{of}STOPS copying: it cannot take its leader's answer"))
+            plain(Zoom::Story, format!("{of}STOPS replicating: its fetcher marks the partition as failed"))
         }
         ReplicaNote::HighWatermarkLost => {
             plain(Zoom::Story, format!("{of}CANNOT COMMIT: its old high watermark is not in its log"))
         }
-        ReplicaNote::LagCheckFailed => {
-            plain(Zoom::Story, format!("{of}the check for lag FAILS: a member of the ISR is not assigned"))
-        }
+        ReplicaNote::LagCheckFailed => plain(
+            Zoom::Story,
+            format!("{of}the ISR shrink check FAILS: an ISR member is not an assigned replica"),
+        ),
         ReplicaNote::SettingsUnread => {
-            plain(Zoom::Story, format!("{of}CANNOT create the log: ZooKeeper has not told its settings"))
+            plain(Zoom::Story, format!("{of}CANNOT create the log: reading its config from ZooKeeper failed"))
         }
         ReplicaNote::FetcherEnded { leader, .. } => {
             let leader = scene.broker(*leader);
-            plain(Zoom::Story, format!("{of}its fetcher from {leader} ENDS: what came cannot be appended"))
+            plain(
+                Zoom::Story,
+                format!("{of}its fetcher from {leader} DIES: the fetched data cannot be appended"),
+            )
         }
         ReplicaNote::AskedEpochEnd { leader, epoch } => {
             plain(Zoom::Story, format!("{of}asks {} where {} ended", scene.broker(*leader), epoch_of(*epoch)))
@@ -277,7 +280,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let leader = scene.broker(*leader);
             let answer = match answer {
                 Ok(end) if end.end_offset == Offset::NONE => {
-                    format!("{leader} cannot say where {} ended", epoch_of(*asked))
+                    format!("{leader} has no end offset for {}", epoch_of(*asked))
                 }
                 Ok(end) => match end.leader_epoch.filter(|epoch| epoch != asked) {
                     Some(epoch) => format!(
@@ -286,15 +289,15 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                         epoch_of(epoch),
                         end.end_offset
                     ),
-                    None => format!("{leader} answers: {} ended at {}", epoch_of(*asked), end.end_offset),
+                    None => format!("{leader} responds: {} ended at {}", epoch_of(*asked), end.end_offset),
                 },
-                Err(error) => format!("{leader} answers {}", error.name(scene.era())),
+                Err(error) => format!("{leader} responds with {}", error.name(scene.era())),
             };
             plain(Zoom::Story, format!("{of}{answer}"))
         }
         ReplicaNote::Truncated { from, to, .. } if from == to => {
             let zoom = if *to == Offset::ZERO { Zoom::Messages } else { Zoom::Story };
-            plain(zoom, format!("{of}has nothing to cut: keeps all up to {to}"))
+            plain(zoom, format!("{of}has nothing to truncate: keeps its log up to {to}"))
         }
         ReplicaNote::Truncated { to, dropped, .. } if dropped.is_empty() => {
             plain(Zoom::Story, format!("{of}starts its empty log at offset {to}"))
@@ -309,38 +312,44 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             Wording { table: Some(partition), ..plain(Zoom::Story, text) }
         }
         ReplicaNote::IsrProposed { from, to, .. } => {
-            plain(Zoom::Story, format!("{of}wants ISR {} → {}", isr(from), isr(to)))
+            plain(Zoom::Story, format!("{of}proposes ISR {} → {}", isr(from), isr(to)))
         }
         ReplicaNote::IsrShrunk { from, to } => {
             let gone: Vec<BrokerId> = from.iter().filter(|id| !to.contains(id)).copied().collect();
-            plain(Zoom::Story, format!("{of}ISR {} → {}: {} out", isr(from), isr(to), scene.brokers(&gone)))
+            plain(
+                Zoom::Story,
+                format!("{of}shrinks ISR {} → {}: removes {}", isr(from), isr(to), scene.brokers(&gone)),
+            )
         }
         ReplicaNote::IsrExpanded { from, to, .. } => {
             let new: Vec<BrokerId> = to.iter().filter(|id| !from.contains(id)).copied().collect();
-            plain(Zoom::Story, format!("{of}ISR {} → {}: {} in", isr(from), isr(to), scene.brokers(&new)))
+            plain(
+                Zoom::Story,
+                format!("{of}expands ISR {} → {}: adds {}", isr(from), isr(to), scene.brokers(&new)),
+            )
         }
         ReplicaNote::IsrChangeRefused { wanted, error } => {
-            plain(Zoom::Story, format!("{of}ISR {} REFUSED: {}", isr(wanted), error.name(scene.era())))
+            plain(Zoom::Story, format!("{of}ISR {} REJECTED: {}", isr(wanted), error.name(scene.era())))
         }
         ReplicaNote::ProduceRefused { from, error } => {
             let who = scene.nodes.name(*from);
-            let text = format!("refuses what {who} sends: {}", error.name(scene.era()));
+            let text = format!("rejects Produce from {who}: {}", error.name(scene.era()));
             scene.goes_on(partition, plain(Zoom::Story, text))
         }
         ReplicaNote::DuplicateProduced { from, offset } => {
             let who = scene.nodes.name(*from);
             plain(
                 Zoom::Story,
-                format!("{of}{who} sends AGAIN what stands at offset {offset}: not appended twice"),
+                format!("{of}{who} sends the batch at offset {offset} AGAIN: not appended twice"),
             )
         }
         ReplicaNote::ReadRefused { from, offset, error, .. } => {
             let who = scene.nodes.name(*from);
             let error = error.name(scene.era());
             let wording = match *offset {
-                Offset::NONE => plain(Zoom::Story, format!("refuses {who}'s question: {error}")),
+                Offset::NONE => plain(Zoom::Story, format!("rejects {who}'s offset request: {error}")),
                 offset => {
-                    let before = format!("refuses {who}'s read at offset ");
+                    let before = format!("rejects {who}'s fetch at offset ");
                     listed(Zoom::Story, before, offset.to_string(), format!(": {error}"))
                 }
             };
@@ -348,13 +357,16 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         }
         ReplicaNote::FoundDivergence { replica, end_offset, .. } => plain(
             Zoom::Story,
-            format!("{of}tells {} that their logs differ from {end_offset} on", scene.broker(*replica)),
+            format!(
+                "{of}reports to {} that their logs diverge at offset {end_offset}",
+                scene.broker(*replica)
+            ),
         ),
-        // Told by the side that refused.
+        // The story zoom already shows this rejection, as a line of the leader.
         ReplicaNote::FetchRefused { leader, offset, error } => plain(
             Zoom::Messages,
             format!(
-                "{of}its fetch at {offset} was refused by {}: {}",
+                "{of}its fetch at {offset} was rejected by {}: {}",
                 scene.broker(*leader),
                 error.name(scene.era())
             ),
@@ -362,7 +374,8 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::Stopped { deleted: true } => plain(Zoom::Story, format!("{of}DELETES the replica")),
         ReplicaNote::Stopped { deleted: false } => plain(Zoom::Story, format!("{of}stops the replica")),
         ReplicaNote::Recovered { from, log_end_offset, cut_bytes } => {
-            let cut = if *cut_bytes > 0 { format!(", {cut_bytes} bad bytes CUT") } else { String::new() };
+            let cut =
+                if *cut_bytes > 0 { format!(", {cut_bytes} invalid bytes TRUNCATED") } else { String::new() };
             let empty = *log_end_offset == Offset::ZERO && *cut_bytes == 0;
             plain(
                 if empty { Zoom::Messages } else { Zoom::Story },
@@ -416,7 +429,8 @@ fn high_watermark(
     Some(wording)
 }
 
-/// Where committed readers may go while the high watermark rises, if transactions keep them back.
+/// Describes how the last stable offset moves when the high watermark goes from `from` to `to`. Empty if the last
+/// stable offset equals the high watermark both times.
 fn last_stable(log: &PartitionLog, from: Offset, to: Offset) -> String {
     match (log.last_stable_offset(from), log.last_stable_offset(to)) {
         (before, after) if (before, after) == (from, to) => String::new(),
@@ -430,8 +444,8 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
         BrokerNote::Started { clean, partitions } => {
             let last = match (clean, partitions) {
                 (_, 0) => "with an empty log directory",
-                (true, _) => "after a clean stop",
-                (false, _) => "after an unclean stop",
+                (true, _) => "after a clean shutdown",
+                (false, _) => "after an unclean shutdown",
             };
             plain(Zoom::Story, format!("starts {last}"))
         }
@@ -445,16 +459,16 @@ fn broker(note: &BrokerNote, scene: &Scene<'_>) -> Wording {
         }
         BrokerNote::SessionExpired => plain(Zoom::Story, "learns that its ZooKeeper session has EXPIRED"),
         BrokerNote::ZooKeeperLost => plain(Zoom::Story, "loses its connection to ZooKeeper"),
-        BrokerNote::ZooKeeperBack => plain(Zoom::Story, "is back with ZooKeeper, in the same session"),
-        BrokerNote::ShutdownStarted => plain(Zoom::Story, "begins a controlled shutdown"),
-        BrokerNote::ShutdownAnswered { remaining: 0 } => plain(Zoom::Story, "leads nothing any more"),
+        BrokerNote::ZooKeeperBack => plain(Zoom::Story, "reconnects to ZooKeeper, in the same session"),
+        BrokerNote::ShutdownStarted => plain(Zoom::Story, "starts a controlled shutdown"),
+        BrokerNote::ShutdownAnswered { remaining: 0 } => plain(Zoom::Story, "has no partitions left to lead"),
         BrokerNote::ShutdownAnswered { remaining } => {
             plain(Zoom::Story, format!("still leads {remaining} partitions"))
         }
         BrokerNote::ControlRequestRefused { api, controller, controller_epoch, error } => plain(
             Zoom::Story,
             format!(
-                "REFUSES {} of {}, controller epoch {controller_epoch}: {}",
+                "REJECTS {} from {}, controller epoch {controller_epoch}: {}",
                 api.name_in(scene.era()),
                 scene.broker(*controller),
                 error.name(scene.era())
@@ -479,7 +493,7 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         ControllerNote::Initialized { brokers, partitions } => plain(
             Zoom::Story,
             format!(
-                "has set its watches and read back {partitions} partitions; live: {}",
+                "has set its watches and loaded {partitions} partitions; live: {}",
                 scene.brokers(brokers)
             ),
         ),
@@ -487,13 +501,14 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("{} RESIGNS, controller epoch {epoch}", scene.nodes.name(scene.node)))
         }
         ControllerNote::Event { name, routine } => {
-            // Every broker has a controller; of those that are not active only the race for the office is news.
+            // Every broker runs a controller. For an inactive one, the story zoom shows only the controller election.
             let active =
                 scene.nodes.broker(scene.node).is_some_and(|broker| broker.controller_epoch().is_some());
-            // A change of brokers is told with what it finds, one of an assignment by who made it.
-            let told_otherwise = ["BrokerChange", "PartitionModifications"];
-            let is_news = active && !routine && !told_otherwise.iter().any(|known| name.starts_with(known));
-            plain(if is_news { Zoom::Story } else { Zoom::Messages }, format!("takes event {name}"))
+            // `BrokerChange` has its own line with the changes found. A change of assignment is shown where it was
+            // made.
+            let shown_elsewhere = ["BrokerChange", "PartitionModifications"];
+            let is_news = active && !routine && !shown_elsewhere.iter().any(|known| name.starts_with(known));
+            plain(if is_news { Zoom::Story } else { Zoom::Messages }, format!("processes event {name}"))
         }
         ControllerNote::BrokersChanged { event, started, failed, bounced } => {
             let part = |word: &str, ids: &[BrokerId], what_follows: &str| {
@@ -502,13 +517,13 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             let parts = [
                 part("new", started, "onBrokerStartup"),
                 part("bounced", bounced, "onBrokerFailure, onBrokerStartup"),
-                part("gone", failed, "onBrokerFailure"),
+                part("dead", failed, "onBrokerFailure"),
             ];
             let parts: Vec<String> = parts.into_iter().flatten().collect();
-            let what = if parts.is_empty() { "nothing is new".to_owned() } else { parts.join("; ") };
-            plain(Zoom::Story, format!("{event}: compares {BROKER_IDS}: {what}"))
+            let what = if parts.is_empty() { "no change".to_owned() } else { parts.join("; ") };
+            plain(Zoom::Story, format!("{event}: reads {BROKER_IDS}: {what}"))
         }
-        // Told with the comparison that found them.
+        // The story zoom shows failed and started brokers in the line for `BrokersChanged`.
         ControllerNote::BrokerFailure { brokers } => {
             plain(Zoom::Messages, format!("onBrokerFailure: {}", scene.brokers(brokers)))
         }
@@ -516,13 +531,13 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Messages, format!("onBrokerStartup: {}", scene.brokers(brokers)))
         }
         ControllerNote::PartitionState { partition, from, to } => {
-            // That a partition is online again stands in the line of its leader.
+            // The line that names the new leader already shows that the partition is online again.
             let zoom = if *to == PartitionState::OnlinePartition { Zoom::Messages } else { Zoom::Story };
             listed(zoom, "", partition.to_string(), format!(": {from} → {to}"))
         }
         ControllerNote::ReplicaState { partition, broker, from, to } => {
             let before = format!("replica on {} of ", scene.broker(*broker));
-            // That a new replica of a new partition is there is no news.
+            // State changes of a newly created replica are left out of the story zoom.
             let is_new = [from, to].contains(&&ReplicaState::NewReplica);
             let zoom = if is_new { Zoom::Messages } else { Zoom::Story };
             let wording = listed(zoom, before, partition.to_string(), format!(": {from} → {to}"));
@@ -549,23 +564,28 @@ fn controller(note: &ControllerNote, scene: &Scene<'_>) -> Wording {
         ControllerNote::Imbalance { broker, led_elsewhere, preferred_of, allowed_percentage } => plain(
             Zoom::Story,
             format!(
-                "{} is preferred by {preferred_of}, others lead {led_elsewhere}: imbalance {} %, allowed {allowed_percentage} %",
+                "{} is the preferred leader of {preferred_of}, others lead {led_elsewhere}: \
+                     imbalance {} %, allowed {allowed_percentage} %",
                 scene.broker(*broker),
                 led_elsewhere * 100 / preferred_of,
             ),
         ),
         ControllerNote::NotElected { partition, reason } => {
-            plain(Zoom::Story, format!("{partition}: NOBODY can be elected: {reason}"))
+            plain(Zoom::Story, format!("{partition}: NO leader can be elected: {reason}"))
         }
         ControllerNote::WriteRefused { path, .. } if path == CONTROLLER_EPOCH => {
-            plain(Zoom::Story, "its write is REFUSED: /controller_epoch is not as it left it")
+            plain(Zoom::Story, "its write is REJECTED: /controller_epoch has changed")
         }
         ControllerNote::ShutdownRefused { broker, error } => plain(
             Zoom::Story,
-            format!("REFUSES to let {} go: {}", scene.broker(*broker), error.name(scene.era())),
+            format!(
+                "REJECTS the controlled shutdown of {}: {}",
+                scene.broker(*broker),
+                error.name(scene.era())
+            ),
         ),
         ControllerNote::WriteRefused { path, error } => {
-            plain(Zoom::Story, format!("its write of {path} is REFUSED: {}", error.name()))
+            plain(Zoom::Story, format!("its write of {path} is REJECTED: {}", error.name()))
         }
         ControllerNote::Sent { api, to, partitions } => {
             let about = match partitions.len() {
@@ -590,7 +610,7 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
     let name = |node: &NodeId| scene.nodes.name(*node);
     match note {
         ZooKeeperNote::SessionOpened { node, .. } => {
-            plain(Zoom::Messages, format!("a session for {}", name(node)))
+            plain(Zoom::Messages, format!("opens a session for {}", name(node)))
         }
         ZooKeeperNote::SessionEnded { node, expired, ephemerals, .. } => {
             let ended = match expired {
@@ -600,24 +620,24 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
             let paths: Vec<&str> = ephemerals.iter().map(|path| &**path).collect();
             let gone = match &paths[..] {
                 [] => String::new(),
-                [path] => format!(": {path} is gone with it"),
-                paths => format!(": {} are gone with it", paths.join(" and ")),
+                [path] => format!(": {path} is deleted"),
+                paths => format!(": {} are deleted", paths.join(" and ")),
             };
             plain(Zoom::Story, ended + &gone)
         }
         ZooKeeperNote::Created { path, ephemeral: true, .. } => {
-            plain(Zoom::Messages, format!("{path} appears (ephemeral)"))
+            plain(Zoom::Messages, format!("{path} is created (ephemeral)"))
         }
-        ZooKeeperNote::Created { path, .. } => plain(Zoom::Messages, format!("{path} appears")),
+        ZooKeeperNote::Created { path, .. } => plain(Zoom::Messages, format!("{path} is created")),
         ZooKeeperNote::Changed { path, data: data @ ZnodeData::PartitionState(_), version, by } => {
             plain(Zoom::Messages, format!("{path} ← {data}, version {version}, by {}", name(by)))
         }
         ZooKeeperNote::Changed { path, version, by, .. } => {
             plain(Zoom::Messages, format!("{path} changes, version {version}, by {}", name(by)))
         }
-        // Told with the end of the session.
+        // The story zoom shows this deletion in the line for the end of the session.
         ZooKeeperNote::Deleted { path, with_session: true } => {
-            plain(Zoom::Messages, format!("ephemeral {path} is gone with its session"))
+            plain(Zoom::Messages, format!("ephemeral {path} is deleted with its session"))
         }
         ZooKeeperNote::Deleted { path, .. } => {
             let zoom = if &**path == CONTROLLER { Zoom::Story } else { Zoom::Messages };
@@ -639,7 +659,7 @@ fn zookeeper(note: &ZooKeeperNote, scene: &Scene<'_>) -> Wording {
         ZooKeeperNote::Refused { path, by, error } => {
             let zoom =
                 if &**path == CONTROLLER || path.ends_with("/state") { Zoom::Story } else { Zoom::Messages };
-            plain(zoom, format!("refuses {}'s write of {path}: {}", name(by), error.name()))
+            plain(zoom, format!("rejects {}'s write of {path}: {}", name(by), error.name()))
         }
     }
 }

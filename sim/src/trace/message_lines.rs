@@ -1,4 +1,4 @@
-//! Messages in words, one line each: API, then only the fields that matter.
+//! One-line descriptions of requests and responses: the API name, then only the most important fields.
 
 use super::group_lines;
 use super::lines::isr;
@@ -38,7 +38,7 @@ pub(super) fn joined(parts: impl Iterator<Item = String>) -> String {
     }
 }
 
-/// A request.
+/// Describes a request in one line.
 pub fn request(request: &Request, era: &Era) -> String {
     let body = match request {
         Request::Produce(produce) => {
@@ -53,10 +53,11 @@ pub fn request(request: &Request, era: &Era) -> String {
             let asked = fetch.partitions.iter().map(|part| {
                 format!("{} from {}{}", part.partition, part.fetch_offset, epoch(part.current_leader_epoch))
             });
-            let gone = fetch.forgotten.iter().map(|partition| format!("{partition} no more"));
-            // Of a session only changes are named.
+            let gone =
+                fetch.forgotten.iter().map(|partition| format!("{partition} removed from the session"));
+            // An incremental fetch request lists only the partitions that changed in the fetch session.
             match joined(asked.chain(gone)) {
-                nothing if nothing.is_empty() => "as before".to_owned(),
+                nothing if nothing.is_empty() => "(session unchanged)".to_owned(),
                 changes => changes,
             }
         }
@@ -133,7 +134,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::AssignReplicasToDirs(request) => format!("replicas of broker {}", request.broker),
         Request::CreateTopics(request) => request.topic.to_string(),
         Request::DeleteTopics(request) => request.topic.to_string(),
-        Request::CreatePartitions(request) => format!("{}, {} in all", request.topic, request.count),
+        Request::CreatePartitions(request) => format!("{}, {} in total", request.topic, request.count),
         Request::IncrementalAlterConfigs(request) => match request.resource {
             ConfigResource::Topic(topic) => topic.to_string(),
             ConfigResource::Broker(Some(broker)) => format!("broker {broker}"),
@@ -146,7 +147,7 @@ pub fn request(request: &Request, era: &Era) -> String {
         Request::AlterPartitionReassignments(request) => {
             joined(request.partitions.keys().map(ToString::to_string))
         }
-        Request::ListPartitionReassignments(_) => "which partitions move?".to_owned(),
+        Request::ListPartitionReassignments(_) => "all partitions".to_owned(),
         Request::FetchSnapshot(request) => {
             format!("snapshot up to {}, from byte {}", request.snapshot.offset.0 - 1, request.position)
         }
@@ -189,27 +190,27 @@ fn op(op: &Op, era: &Era) -> String {
     }
 }
 
-/// A response.
+/// Describes a response in one line.
 pub fn response(response: &Response, names: &Names, era: &Era) -> String {
     let body = match response {
-        Response::None => return "no answer".to_owned(),
+        Response::None => return "no response".to_owned(),
         Response::Produce(produce) => joined(produce.partitions.iter().map(|outcome| match outcome.result {
             Ok(offset) => format!("{} at offset {offset}", outcome.partition),
             Err(error) => format!("{} {}", outcome.partition, error.name(era)),
         })),
         Response::Fetch(FetchResponse { error: Some(error), .. }) => error.name(era).to_owned(),
-        Response::Fetch(fetch) if fetch.partitions.is_empty() => "nothing new".to_owned(),
+        Response::Fetch(fetch) if fetch.partitions.is_empty() => "no changes".to_owned(),
         Response::Fetch(fetch) => {
             joined(fetch.partitions.iter().map(|part| match (part.error, part.diverging_epoch) {
                 (Some(error), _) => format!("{} {}", part.partition, error.name(era)),
                 (None, Some(diverging)) => {
                     format!(
-                        "{} logs part: epoch {} ended at {}",
+                        "{} diverges: epoch {} ended at {}",
                         part.partition, diverging.epoch, diverging.end_offset
                     )
                 }
                 (None, None) if part.snapshot.is_some() => {
-                    format!("{} is cut there: a snapshot is needed", part.partition)
+                    format!("{} offset is below the log start: a snapshot is needed", part.partition)
                 }
                 (None, None) => {
                     let records = names.cells(part.partition, &part.records);
@@ -332,7 +333,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
         },
         Response::ZooKeeper(answer) => zookeeper_answer(answer, era),
     };
-    format!("{} answer: {body}", response.api().map_or("no", |api| api.name_in(era)))
+    format!("{} response: {body}", response.api().map_or("no", |api| api.name_in(era)))
 }
 
 pub(super) fn outcome<T: std::fmt::Display>(
@@ -371,7 +372,7 @@ fn zookeeper_answer(answer: &ZooKeeperResponse, era: &Era) -> String {
     }
 }
 
-/// `broker-1 → broker-2`.
+/// Formats the sender and receiver of a message: `broker-1 → broker-2`.
 pub fn route(from: NodeId, to: NodeId, nodes: &Nodes) -> String {
     format!("{} → {}", nodes.name(from), nodes.name(to))
 }

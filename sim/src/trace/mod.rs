@@ -1,9 +1,9 @@
-//! What happened, for people: the recorded events of a run, stories at three zooms, tables.
+//! Human-readable output of a run: its recorded events, stories at three zoom levels, and tables.
 //!
-//! [`recorder`] takes facts while the run goes on and turns each into a line at once, when the state it speaks of is
-//! still there to be looked at; [`lines`] and `client_lines` word the notes, [`message_lines`] and `group_lines` the messages; [`replicas`] draws the
-//! table of all replicas; [`names`] knows records by their authors' names; [`story`] lays it all out, with the lines
-//! and columns of [`layout`].
+//! [`recorder`] receives facts during the run and turns each into a line at once, while the state that the line
+//! describes is still available. [`lines`] and `client_lines` build the text for notes, and [`message_lines`] and
+//! `group_lines` for messages. [`replicas`] builds the table of a partition's replicas. [`names`] maps batches to the
+//! record names used in the scenario. [`story`] lays out the whole story, using the wrapping and columns of [`layout`].
 
 pub(crate) mod audit_lines;
 mod client_lines;
@@ -35,42 +35,43 @@ mod waits;
 use kafka::time::Micros;
 use std::sync::OnceLock;
 
-/// Facts further apart than this are not told as one.
+/// Facts that are further apart in time than this are not merged into one line.
 const SAME_MOMENT: Micros = Micros(20_000);
 
-/// How closely anybody will look in this process, if that is known.
+/// The most detailed zoom level that this process will print, if it has been set.
 static CLOSEST: OnceLock<Zoom> = OnceLock::new();
 
-/// How closely one looks.
+/// The level of detail of a story.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[cfg_attr(not(target_family = "wasm"), derive(clap::ValueEnum))]
 pub enum Zoom {
-    /// Protocol facts and faults: what is committed as a snapshot.
+    /// Protocol events and faults. The committed snapshots use this level.
     #[default]
     Story,
-    /// And a line for every message.
+    /// Adds a line for every message.
     Messages,
-    /// And channels, and what nodes were asked to do.
+    /// Adds connection events and the commands that nodes receive.
     Effects,
 }
 
 impl Zoom {
-    /// From now on nobody in this process looks closer: a command line knows that from the start. What can only be seen from
-    /// nearer is then not recorded, which saves most of the memory of a long run.
+    /// Declares that this process will print nothing more detailed than this zoom level, as the command line knows from
+    /// the start. More detailed lines are then not recorded, which saves most of the memory of a long run.
     pub fn is_closest(self) {
-        // Who says it first knows best.
+        // Only the first call has an effect.
         let _ = CLOSEST.set(self);
     }
 
-    /// How closely anybody will look: a library cannot know.
+    /// Returns the most detailed zoom level to record. The default is every level, since a library cannot know what its
+    /// caller will print.
     fn closest() -> Zoom {
         CLOSEST.get().copied().unwrap_or(Zoom::Effects)
     }
 
-    /// All of them, widest view first.
+    /// All zoom levels, least detailed first.
     pub const ALL: &'static [Zoom] = &[Zoom::Story, Zoom::Messages, Zoom::Effects];
 
-    /// The name on the command line.
+    /// Returns the name of the zoom level on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Zoom::Story => "story",

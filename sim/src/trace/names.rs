@@ -1,8 +1,8 @@
-//! Batches by the names that the authors of their records gave them: `m1`, never byte dumps.
+//! Names for batches in stories, such as `m1`, taken from the record values in the scenario.
 //!
-//! A record is called by its value if that is short text. What became of a send the ledger knows. The names of a batch (of a single record in the message formats
-//! before v2) are read once, when a leader appends it, and found again by partition, offset and CRC, in whatever log the
-//! batch stands.
+//! A record's name is its value, if the value is short text. The names of a batch (of a single record in message
+//! formats before v2) are read once, when a leader appends it. They are then looked up by partition, offset and CRC, in
+//! any replica's log. The outcome of a send is stored in the ledger, not here.
 
 use crate::checkers::ledger::{Ledger, Outcome};
 use crate::record_name;
@@ -15,35 +15,36 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What a batch is called.
+/// The names of the records in a batch.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BatchName {
-    /// Its records' names: one at least.
+    /// The record names. There is at least one.
     pub records: Arc<[Arc<str>]>,
-    /// Whether it ends a transaction: no application is given it.
+    /// Whether the batch is a transaction marker, which applications never receive.
     is_marker: bool,
 }
 
-/// All names known, and what was worked on.
+/// The names of all named batches, and the named records that applications have processed.
 #[derive(Clone, Default, Debug)]
 pub struct Names {
     batches: Arc<BTreeMap<(TopicPartition, Offset, u32), BatchName>>,
-    /// Which records applications of a group have worked on.
+    /// The records that each group has processed, as pairs of group id and record name.
     done: Arc<BTreeSet<(Arc<str>, Arc<str>)>>,
-    /// Those of the last ones that had been done before.
+    /// The most recently processed records that their group had already processed before.
     done_again: Vec<Arc<str>>,
 }
 
-/// Most batches of a list that are named one by one.
+/// A list of more batches than this is abbreviated.
 const MOST_NAMED: usize = 6;
 
-/// Whether a value is a name: short text that an author chose, not the filler of a workload.
+/// Returns a record's value as its name if it is short text from the scenario, and not a workload's filler.
 fn name(value: Option<&[u8]>) -> Option<Arc<str>> {
     record_name::own(value?).map(Arc::from)
 }
 
 impl Names {
-    /// A leader appended a batch. Of one without names nothing is kept: a workload has no end.
+    /// Stores the names of a batch that a leader appended. Unnamed batches are not stored, because a workload can
+    /// produce any number of them.
     pub fn on_append(&mut self, partition: TopicPartition, batch: &RecordBatch) {
         let mut named = Vec::new();
         let end = match ControlRecord::of(batch) {
@@ -64,7 +65,7 @@ impl Names {
             .insert(key, BatchName { records: named.into(), is_marker: end.is_some() });
     }
 
-    /// An application of a group has worked on these.
+    /// Records that an application in `group` has processed the records of `portion`.
     pub fn on_work(&mut self, group: &Arc<str>, portion: &Portion) {
         let Portion { partition, from, to } = *portion;
         self.done_again.clear();
@@ -83,7 +84,7 @@ impl Names {
         }
     }
 
-    /// Which of the records that were done last had been done before.
+    /// Returns the names of the most recently processed records that had already been processed before.
     pub fn done_again(&self) -> &[Arc<str>] {
         &self.done_again
     }
@@ -94,12 +95,13 @@ impl Names {
         self.batches.get(&key).map_or(&[], |batch| &batch.records)
     }
 
-    /// Whether a batch has a name: an author's record, not a workload's.
+    /// Returns whether a batch has a name, which is true for a scenario's own records but not for a workload's.
     pub fn is_named(&self, partition: TopicPartition, offset: Offset, crc: u32) -> bool {
         self.batches.contains_key(&(partition, offset, crc))
     }
 
-    /// A batch as a cell of a log: `m1@0`, `r1..r9@2`, `offset 17@0`; without the epoch where the format has none.
+    /// Formats a batch with its leader epoch for a replica table: `m1@0`, `r1..r9@2`, `#17@0`. The epoch is left out if
+    /// the message format has none.
     pub fn cell(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
         let epoch = match batch.epoch.0 {
             -1 => String::new(),
@@ -108,7 +110,7 @@ impl Names {
         self.called(partition, batch) + &epoch
     }
 
-    /// The same without the epoch.
+    /// Like [`Names::cell`], but without the leader epoch.
     pub fn called(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
         let known = self.batches.get(&(partition, batch.base_offset, batch.crc));
         match known.map(|batch| &batch.records[..]) {
@@ -119,7 +121,7 @@ impl Names {
         }
     }
 
-    /// The cells of several batches.
+    /// Formats several batches with [`Names::cell`]. A long list is abbreviated.
     pub fn cells<'a>(
         &self,
         partition: TopicPartition,
@@ -135,7 +137,8 @@ impl Names {
         }
     }
 
-    /// The cells of batches that are thrown away, each with when it was acknowledged; of many only how many were.
+    /// Formats batches that a truncation removes, each with the time at which it was acknowledged. For a long list,
+    /// gives only the number of acknowledged batches.
     pub fn dropped(&self, partition: TopicPartition, batches: &[RecordBatch], ledger: &Ledger) -> String {
         let acked: Vec<Option<Time>> = batches.iter().map(|batch| acked(partition, batch, ledger)).collect();
         match acked.iter().flatten().count() {
@@ -154,7 +157,8 @@ impl Names {
     }
 }
 
-/// When this very batch was acknowledged, if it was: what is sent with `acks=0` never is, nor is a retry's twin in another epoch.
+/// Returns when this exact batch was acknowledged, if it was. A batch sent with `acks=0` never is, and neither is the
+/// duplicate that a retry left in another epoch.
 fn acked(partition: TopicPartition, batch: &RecordBatch, ledger: &Ledger) -> Option<Time> {
     let batch = info(batch);
     let send = ledger.send_of(partition, &batch)?;
@@ -164,7 +168,7 @@ fn acked(partition: TopicPartition, batch: &RecordBatch, ledger: &Ledger) -> Opt
     }
 }
 
-/// What a log would know of a batch.
+/// Returns the summary that a partition log keeps for a batch.
 pub fn info(batch: &RecordBatch) -> BatchInfo {
     BatchInfo::of(&batch.header)
 }

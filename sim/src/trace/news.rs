@@ -1,4 +1,5 @@
-//! What is no news: what somebody has been told before. It is learnt also while nothing is told.
+//! Tracks leaders, committed offsets and group members that were already reported, so that a story can leave out
+//! repetitions. Tracking starts before the story does.
 
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::messages::ApiKey;
@@ -6,22 +7,23 @@ use kafka::partition_map::PartitionMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Which leader a broker was last told of: by LeaderAndIsr also by whom, and in which epoch.
+/// The leader that was last sent to a broker. For LeaderAndIsr, also the controller that sent it and the leader epoch.
 type ToldLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
-/// What is known to whom.
+/// The state that was already reported to brokers and by group coordinators.
 #[derive(Clone, Default, Debug)]
 pub struct News {
-    /// By request and broker.
+    /// The leaders that each broker was last sent, by API and broker.
     leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<ToldLeader>>,
-    /// By group.
+    /// The last committed offsets, by group id.
     committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
-    /// In which life of its process a member was added to its group, by its id.
+    /// For each member id, the incarnation of the process that joined the group with it.
     lives: BTreeMap<Arc<str>, u32>,
 }
 
 impl News {
-    /// A controller tells a broker who leads which partitions. Says whether there is any it has not been told of.
+    /// Records the partition leaders that controller `by` sends to broker `to`. Returns whether the request contains
+    /// anything new for that broker.
     pub fn leaders_told(
         &mut self,
         by: NodeId,
@@ -39,12 +41,13 @@ impl News {
         is_news
     }
 
-    /// A broker has started: it knows nothing.
+    /// Clears the leaders recorded for a broker, because it has just started.
     pub fn forgets(&mut self, broker: BrokerId) {
         self.leaders.retain(|(_, told), _| *told != broker);
     }
 
-    /// Offsets of a group are committed. Says whether any is new: consumers commit every few seconds.
+    /// Records an offset commit of a group. Returns whether any offset changed: consumers commit the same offsets every
+    /// few seconds.
     pub fn committed(&mut self, group: &Arc<str>, offsets: &[(TopicPartition, Offset)]) -> bool {
         let committed = self.committed.entry(Arc::clone(group)).or_default();
         let mut is_news = false;
@@ -54,12 +57,12 @@ impl News {
         is_news
     }
 
-    /// A group has a new member: a process in this life.
+    /// Records that `member` joined its group in incarnation `life` of its process.
     pub fn joined(&mut self, member: &Arc<str>, life: u32) {
         self.lives.insert(Arc::clone(member), life);
     }
 
-    /// In which life of its process a member joined.
+    /// Returns the incarnation of the process in which `member` joined its group.
     pub fn life_of(&self, member: &str) -> Option<u32> {
         self.lives.get(member).copied()
     }

@@ -1,8 +1,8 @@
-//! Colours of a story, for a terminal that shows them.
+//! ANSI colours for stories.
 
-/// Whether and how words are coloured.
+/// Applies ANSI colours to text, if colours are enabled.
 pub(super) struct Paint {
-    /// Whether they are.
+    /// Whether colours are enabled.
     pub color: bool,
 }
 
@@ -27,7 +27,7 @@ impl Paint {
         self.wrap("34", text)
     }
 
-    /// Words in capitals stand out: the surprising word of a line.
+    /// Highlights the words in capitals, which are the most important words of a story line.
     pub fn shout(&self, text: &str) -> String {
         if !self.color {
             return text.to_owned();

@@ -1,4 +1,4 @@
-//! A metadata quorum and its controller in words: what they say to each other and to brokers, and what they decide.
+//! Story lines for KRaft: the messages of the metadata quorum and its controller, and the controller's decisions.
 
 use super::Zoom;
 use super::lines::{Scene, Wording, epoch_of, isr, plain};
@@ -13,19 +13,19 @@ use kafka::note::QuorumNote;
 
 pub fn vote(request: &VoteRequest) -> String {
     let VoteRequest { candidate, epoch, log_end, pre_vote, .. } = request;
-    let asks = if *pre_vote == Some(true) { "would stand after" } else { "stands in" };
+    let asks = if *pre_vote == Some(true) { "requests a pre-vote in" } else { "is a candidate in" };
     format!("{candidate} {asks} epoch {epoch}, its log ends at {} of epoch {}", log_end.offset, log_end.epoch)
 }
 
 pub fn vote_answer(answer: &VoteResponse, era: &Era) -> String {
     match answer.error {
-        None if answer.granted => "yes".to_owned(),
-        None => format!("no, {}", leadership(answer.leader, answer.epoch)),
+        None if answer.granted => "granted".to_owned(),
+        None => format!("rejected, {}", leadership(answer.leader, answer.epoch)),
         error => heard(error, answer.leader, answer.epoch, era),
     }
 }
 
-/// What a voter says to a leader that begins or ends.
+/// Describes a voter's response to BeginQuorumEpoch or EndQuorumEpoch, or an error response to Vote.
 pub fn heard(error: Option<KafkaError>, leader: Option<BrokerId>, epoch: LeaderEpoch, era: &Era) -> String {
     match error {
         None => "ok".to_owned(),
@@ -36,13 +36,13 @@ pub fn heard(error: Option<KafkaError>, leader: Option<BrokerId>, epoch: LeaderE
 fn leadership(leader: Option<BrokerId>, epoch: LeaderEpoch) -> String {
     match leader {
         Some(leader) => format!("{leader} leads in epoch {epoch}"),
-        None => format!("nobody leads in epoch {epoch}"),
+        None => format!("no leader in epoch {epoch}"),
     }
 }
 
 pub fn heartbeat(request: &BrokerHeartbeatRequest) -> String {
     let wants = match (request.want_shut_down, request.want_fence) {
-        (true, _) => ", wants to stop",
+        (true, _) => ", wants to shut down",
         (false, true) => ", wants to stay fenced",
         (false, false) => "",
     };
@@ -51,19 +51,19 @@ pub fn heartbeat(request: &BrokerHeartbeatRequest) -> String {
 
 pub fn heartbeat_answer(answer: &BrokerHeartbeatResponse, era: &Era) -> String {
     match answer.state {
-        Ok(state) if state.should_shut_down => "stop now".to_owned(),
+        Ok(state) if state.should_shut_down => "should shut down".to_owned(),
         Ok(state) if state.is_fenced => "fenced".to_owned(),
         Ok(_) => "unfenced".to_owned(),
         Err(error) => error.name(era).to_owned(),
     }
 }
 
-/// What an operator is answered.
+/// Describes the response to an admin request: `ok`, or the name of the error.
 pub fn outcome(outcome: &Result<(), OperatorError>, era: &Era) -> String {
     outcome.as_ref().map_or_else(|refusal| refusal.name(era).to_owned(), |()| "ok".to_owned())
 }
 
-/// Which partitions move, as `kafka-reassign-partitions.sh --list` prints it.
+/// Describes the ongoing reassignments, as `kafka-reassign-partitions.sh --list` prints them.
 pub fn moving(all: &[OngoingReassignment]) -> String {
     let list = |name: &str, ids: &[BrokerId]| {
         let ids: Vec<String> = ids.iter().map(BrokerId::to_string).collect();
@@ -79,15 +79,15 @@ pub fn moving(all: &[OngoingReassignment]) -> String {
         )
     };
     match all {
-        [] => "is told: No partition reassignments found.".to_owned(),
+        [] => "prints: No partition reassignments found.".to_owned(),
         all => {
             let lines: Vec<String> = all.iter().map(line).collect();
-            format!("is told: Current partition reassignments: {}", lines.join(" "))
+            format!("prints: Current partition reassignments: {}", lines.join(" "))
         }
     }
 }
 
-/// A fact about the quorum.
+/// Returns the story line for a note of the metadata quorum or its controller.
 pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
     match note {
         QuorumNote::BecameMember { role: "Leader", epoch, .. } => {
@@ -99,7 +99,7 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("leads the metadata quorum, {}{majority}", epoch_of(*epoch)))
         }
         QuorumNote::BecameMember { role: "Candidate", epoch, .. } => {
-            plain(Zoom::Story, format!("stands for election in {}", epoch_of(*epoch)))
+            plain(Zoom::Story, format!("becomes a candidate in {}", epoch_of(*epoch)))
         }
         QuorumNote::BecameMember { role: "Resigned", epoch, .. } => {
             plain(Zoom::Story, format!("RESIGNS as leader of the metadata quorum, {}", epoch_of(*epoch)))
@@ -112,21 +112,22 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             ..plain(Zoom::Story, format!("is the active controller, {}", epoch_of(*epoch)))
         },
         QuorumNote::Resigned => {
-            Wording { controller: true, ..plain(Zoom::Story, "is the active controller NO MORE") }
+            Wording { controller: true, ..plain(Zoom::Story, "RESIGNS as the active controller") }
         }
         QuorumNote::VotersChanged { voters } => {
             let voters: Vec<String> = voters.iter().map(BrokerId::to_string).collect();
-            plain(Zoom::Story, format!("writes that {{{}}} vote", voters.join(",")))
+            plain(Zoom::Story, format!("changes the voter set to {{{}}}", voters.join(",")))
         }
         QuorumNote::SnapshotMade { end } => {
-            plain(Zoom::Story, format!("writes a snapshot of the cluster up to offset {}", end.0 - 1))
+            plain(Zoom::Story, format!("writes a metadata snapshot up to offset {}", end.0 - 1))
         }
-        QuorumNote::SnapshotNeeded { end } => {
-            plain(Zoom::Story, format!("is too far behind, and copies a snapshot up to offset {}", end.0 - 1))
-        }
+        QuorumNote::SnapshotNeeded { end } => plain(
+            Zoom::Story,
+            format!("is too far behind, and fetches a snapshot up to offset {}", end.0 - 1),
+        ),
         QuorumNote::SnapshotUnreadable { end } => plain(
             Zoom::Story,
-            format!("cannot read its snapshot up to offset {}: it is NOT WHOLE", end.0 - 1),
+            format!("cannot read its snapshot up to offset {}: it is INCOMPLETE", end.0 - 1),
         ),
         QuorumNote::TruncationRefused { to, committed } => plain(
             Zoom::Story,
@@ -135,25 +136,28 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             ),
         ),
         QuorumNote::LogCut { start } => {
-            plain(Zoom::Story, format!("cuts its metadata log, which begins at offset {start} now"))
+            plain(Zoom::Story, format!("advances the start of its metadata log to offset {start}"))
         }
         QuorumNote::BrokerRegistered { broker, epoch } => {
             decides(format!("registers {}, broker epoch {epoch}", scene.broker(*broker)))
         }
         QuorumNote::RegistrationRefused { broker, fenced, .. } => {
-            let old =
-                if *fenced { "stopped, but its session has not ended" } else { "still counts as alive" };
+            let old = if *fenced {
+                "stopped, but its session has not expired"
+            } else {
+                "still has a valid session"
+            };
             let text = format!("does not register {}: its old process {old}", scene.broker(*broker));
             Wording { once: true, ..decides(text) }
         }
         QuorumNote::BrokerFenced { broker, fenced: true } => {
-            decides(format!("fences {}: it may lead nothing", scene.broker(*broker)))
+            decides(format!("fences {}: it cannot be a leader", scene.broker(*broker)))
         }
         QuorumNote::BrokerFenced { broker, fenced: false } => {
             decides(format!("unfences {}", scene.broker(*broker)))
         }
         QuorumNote::BrokerLeaves { broker } => {
-            decides(format!("lets {} begin to stop", scene.broker(*broker)))
+            decides(format!("starts the controlled shutdown of {}", scene.broker(*broker)))
         }
         QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, .. } => {
             let leader = match *leader {
@@ -163,14 +167,14 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             decides(format!("{partition}: {leader}, {}, ISR {}", epoch_of(*leader_epoch), isr(members)))
         }
         QuorumNote::ReplicasPlaced { partition } => {
-            decides(format!("notes on which disk a replica of {partition} is"))
+            decides(format!("records the log directory of a replica of {partition}"))
         }
         QuorumNote::TopicCreated { topic } => decides(format!("creates topic {topic}")),
         QuorumNote::TopicDeleted { topic } => decides(format!("deletes topic {topic}")),
     }
 }
 
-/// What the active controller writes into the metadata log.
+/// Returns a story line for a record that the active controller writes to the metadata log.
 fn decides(text: String) -> Wording {
     Wording { controller: true, ..plain(Zoom::Story, text) }
 }

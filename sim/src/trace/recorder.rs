@@ -1,9 +1,9 @@
-//! The recorder: collects what a story is told from. Records nothing unless asked.
+//! The recorder collects the entries of a story. It records nothing unless it is enabled.
 //!
-//! Facts become lines at once, because their words need the state as it is now (names of records, roles for the lanes).
-//! Until the first [`Recorder::step`] it only learns names: the making of the cluster is no part of the story.
-//! A table of replicas is drawn when roles change, at truncations and at `expect`; changes of one moment share one.
-//! What nobody will look at so closely gets no words and no place.
+//! Facts become lines at once, because their text depends on the current state (record names, and roles for the lanes).
+//! Before the first [`Recorder::step`] the recorder only tracks state such as names: cluster startup is not part of the
+//! story. A replica table is added on role changes, truncations and `expect` steps; changes that are close in time
+//! share one table. Facts that are too detailed for the recorded zoom level are neither formatted nor stored.
 
 pub use super::entry::{Entry, Line, Voice};
 pub use super::fact::{Fact, MessageEvent};
@@ -31,7 +31,7 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Collects what happened, in order.
+/// Collects the entries of a story, in the order in which they happen.
 #[derive(Clone, Default, Debug)]
 pub struct Recorder {
     on: bool,
@@ -39,7 +39,8 @@ pub struct Recorder {
     telling: bool,
     closest: Zoom,
     entries: Arc<Vec<Entry>>,
-    /// What ZooKeeper noted last, if nothing was recorded since and it has no place among the entries.
+    /// The latest ZooKeeper note, if it is too detailed to be stored in `entries` and nothing was recorded after it. It
+    /// is added to the story if a violation follows.
     aside: Option<Line>,
     names: Names,
     news: News,
@@ -49,23 +50,23 @@ pub struct Recorder {
     tables: Tables,
     decided: BTreeSet<Decided>,
     noted: BTreeSet<&'static str>,
-    /// Those of them that were counted, in the order in which they came.
+    /// The note names that [`Recorder::count`] has added to `noted`, in the order in which they first occurred.
     counted: Vec<&'static str>,
     controller: Option<BrokerId>,
     waits: Waits,
     refused: BTreeMap<Arc<str>, String>,
 }
 
-/// What facts are put into words by: who is there, and what became of what was sent.
+/// The simulation state that the recorder needs to describe a fact.
 #[derive(Copy, Clone)]
 pub struct Known<'a> {
-    /// The processes.
+    /// All nodes of the simulated cluster.
     pub nodes: &'a Nodes,
-    /// The sends.
+    /// The records that producers sent, and the outcome of each send.
     pub ledger: &'a Ledger,
 }
 
-/// When something happened: at which time, after which event, and what caused that.
+/// The time of a fact, the event that produced it, and the cause of that event.
 #[derive(Copy, Clone)]
 struct Moment {
     at: Time,
@@ -74,27 +75,27 @@ struct Moment {
 }
 
 impl Recorder {
-    /// A recorder that records (`wanted`), or one that ignores everything.
+    /// Creates a recorder. Unless `wanted` is set, the recorder ignores everything.
     pub fn new(wanted: bool) -> Recorder {
         Recorder { on: wanted, closest: Zoom::closest(), ..Recorder::default() }
     }
 
-    /// From now on names of notes, and the rules that decided, are kept although nothing is told: for coverage.
+    /// Starts collecting the names of notes and the deciding rules for coverage, even if no story is recorded.
     pub fn count_notes(&mut self) {
         self.counts = true;
     }
 
-    /// Whether nodes should make notes.
+    /// Returns whether nodes should emit notes.
     pub fn wants_notes(&self) -> bool {
         self.on || self.counts
     }
 
-    /// A note, which a recorder that only counts may want.
+    /// Collects the name and the deciding rule of a note, if [`Recorder::count_notes`] was called.
     #[inline]
     pub fn count(&mut self, note: &Note) {
         if self.counts {
             self.decided.extend(note.decided());
-            // Nearly every note is of a kind that was counted before, and then its name is at the same address.
+            // Most note kinds were counted before, and comparing the address of the name is a cheap test for that.
             let name = note.name();
             if !matches!(note, Note::Ruled(_)) && !self.counted.iter().any(|known| std::ptr::eq(*known, name))
             {
@@ -104,43 +105,43 @@ impl Recorder {
         }
     }
 
-    /// Whether it records: else nobody needs to build facts.
+    /// Returns whether a story is being recorded. If not, callers need not build facts.
     pub fn is_on(&self) -> bool {
         self.on
     }
 
-    /// What was recorded.
+    /// Returns the recorded entries.
     pub fn entries(&self) -> &[Entry] {
         &self.entries
     }
 
-    /// The cases like a line that have none of their own.
+    /// Returns the summary of the repeats of `line` that are counted instead of printed.
     pub(super) fn others(&self, line: &Line) -> Others {
         self.repeats.beside(line).cloned().unwrap_or_default()
     }
 
-    /// A line as a story tells it: with the cases like it that have none of their own. None if it is such a case, or is told only to
-    /// whoever looks closer.
+    /// Returns the text of a line at the story zoom, including the summary of its repeats. Returns `None` if the line
+    /// is itself a counted repeat, or belongs to a more detailed zoom level.
     pub fn sentence(&self, line: &Line) -> Option<String> {
         is_told(line, Zoom::Story).then(|| line.text_beside(self.others(line)))
     }
 
-    /// The rules that decided something in the part that is told.
+    /// Returns the rules that decided something in the recorded part of the run.
     pub fn decided(&self) -> &BTreeSet<Decided> {
         &self.decided
     }
 
-    /// The names of all notes that were made in the part that is told.
+    /// Returns the names of all notes in the recorded part of the run.
     pub fn noted(&self) -> &BTreeSet<&'static str> {
         &self.noted
     }
 
-    /// Records' names.
+    /// Returns the names of the records seen so far.
     pub fn names(&self) -> &Names {
         &self.names
     }
 
-    /// Takes a fact. `cause` is the event that caused `event`.
+    /// Records a fact. `cause` is the event that caused `event`.
     #[inline]
     pub fn record(
         &mut self,
@@ -151,7 +152,7 @@ impl Recorder {
         fact: Fact<'_>,
         known: Known<'_>,
     ) {
-        // Most facts are messages, and few look at them so closely.
+        // Most facts are messages, which the usual zoom level does not record.
         if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
             self.aside = None;
         } else if self.on {
@@ -171,7 +172,7 @@ impl Recorder {
     ) {
         let nodes = known.nodes;
         let is_news = self.learn(event, at, node, &fact, known);
-        // That a process starts it says itself.
+        // A process reports its start with a note of its own.
         if !self.telling || matches!(fact, Fact::Life(LifeEvent::Started, _)) {
             return;
         }
@@ -185,7 +186,7 @@ impl Recorder {
         if self.tables.are_due(at) {
             self.draw();
         }
-        // A table that waits shows what came of the moment, and so what is told before it is drawn.
+        // A pending table of this partition must be updated, so that it reflects every line printed above it.
         let mut table = fact.changed_replica().filter(|changed| self.tables.awaits(*changed));
         self.aside = None;
         if is_news || self.closest > Zoom::Story {
@@ -195,7 +196,7 @@ impl Recorder {
         if let Some(partition) = table {
             self.ask_for_table(at, partition, nodes);
         }
-        // A process that ends changes its row in every table that waits.
+        // A process that ends changes its row in every pending table.
         if matches!(fact, Fact::Life(..)) {
             for partition in self.tables.waiting() {
                 self.ask_for_table(at, partition, nodes);
@@ -203,40 +204,40 @@ impl Recorder {
         }
     }
 
-    /// A batch on a machine's disk is damaged: its bytes are not those of its CRC any more.
+    /// Records that a batch on a node's disk is corrupted and fails its CRC check.
     pub fn damaged(&mut self, node: NodeId, partition: TopicPartition, offset: Offset) {
         if self.on {
             self.replicas.damaged(node, partition, offset);
         }
     }
 
-    /// Whether it is time to ask clients what they wait for.
+    /// Returns whether it is time to check what the clients are waiting for.
     #[inline]
     pub fn asks_for_waits(&self, now: Time) -> bool {
         self.on && self.telling && self.waits.are_due(now)
     }
 
-    /// Who has waited so long that it is worth a line, and for what.
+    /// Returns the clients that have waited long enough to get a story line, and what each is waiting for.
     pub fn long_waits(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
         self.waits.look(nodes, network)
     }
 
-    /// The cluster is up, with this controller: the story may begin.
+    /// Records which broker is the controller when the cluster has started and the story can begin.
     pub fn begin(&mut self, controller: Option<BrokerId>) {
         self.controller = controller;
     }
 
-    /// With what a record was refused last, so that its producer tried again, and when.
+    /// Returns the last retriable error that the producer got for the record `name`, and its time.
     pub fn refused(&self, name: &str) -> Option<&str> {
         self.refused.get(name).map(String::as_str)
     }
 
-    /// Who was the controller when the story began.
+    /// Returns the broker that was the controller at the start of the story.
     pub fn first_controller(&self) -> Option<BrokerId> {
         self.controller
     }
 
-    /// The scenario begins a step: a heading of the story.
+    /// Adds the heading of a scenario step to the story.
     pub fn step(&mut self, at: Time, heading: &str) {
         if self.on {
             self.telling = true;
@@ -246,7 +247,7 @@ impl Recorder {
         }
     }
 
-    /// The author speaks.
+    /// Adds a remark, question or answer of the scenario's author to the story.
     pub fn say(&mut self, voice: Voice, text: &str) {
         if self.on {
             self.repeats.begin_step();
@@ -255,7 +256,8 @@ impl Recorder {
         }
     }
 
-    /// Draws a partition's replicas as they are now; with what the leader remembers of the others if `remembered`.
+    /// Adds a table of a partition's replicas in their current state. With `remembered`, the leader's row also shows
+    /// the log end offsets that it has recorded for its followers.
     pub fn table(&mut self, partition: TopicPartition, remembered: bool, nodes: &Nodes) {
         if self.on && self.telling {
             self.draw();
@@ -269,7 +271,7 @@ impl Recorder {
         }
     }
 
-    /// A checker has found a violation: its report, to stand where it happened.
+    /// Adds the report of a property violation at the current position in the story.
     pub fn violated(&mut self, at: Time, property: &str, report: &[String]) {
         if self.on {
             self.telling = true;
@@ -279,7 +281,8 @@ impl Recorder {
         }
     }
 
-    /// What was just found follows from the last fact: a change of a znode, which is told before its writer hears of it.
+    /// If the last fact is a ZooKeeper note with the time of the violation, promotes it to the story zoom. A znode
+    /// change can cause a violation before its writer gets the response and reports it.
     fn tell_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
@@ -298,7 +301,7 @@ impl Recorder {
         }
     }
 
-    /// The run is over: what waits is drawn.
+    /// Adds the pending replica tables at the end of the run.
     pub fn finish(&mut self) {
         self.draw();
     }
@@ -307,8 +310,8 @@ impl Recorder {
         Arc::make_mut(&mut self.entries).push(entry);
     }
 
-    /// Names, logs, and who was told what: learnt also while nothing is told. Says whether the fact may be news: the
-    /// controller names leaders again and again, and consumers commit what they have committed.
+    /// Updates the tracked names, logs, leaders and offsets, even before the story starts. Returns false if the fact
+    /// only repeats known state: controllers resend the same leaders, and consumers commit the same offsets.
     fn learn(&mut self, event: EventId, at: Time, node: NodeId, fact: &Fact<'_>, known: Known<'_>) -> bool {
         let Known { nodes, ledger } = known;
         if let Fact::Note(note) = fact {
@@ -356,7 +359,8 @@ impl Recorder {
         true
     }
 
-    /// Puts a fact into words, if anybody will look so closely. Returns the partition whose table should follow.
+    /// Adds the line for a fact, if its zoom level is recorded. Returns the partition whose table should follow the
+    /// line.
     fn tell(
         &mut self,
         moment: Moment,
@@ -365,11 +369,11 @@ impl Recorder {
         is_news: bool,
         Known { nodes, ledger }: Known<'_>,
     ) -> Option<TopicPartition> {
-        // What the processes were before the step is what the event before has left.
+        // A fact reported before the node handles the event sees the state that the previous event left.
         let before = EventId(moment.event.0.saturating_sub(1));
         let as_of = if fact.is_before_step() { before } else { moment.event };
         let many = self.lanes.many(as_of, nodes);
-        // What ZooKeeper notes may be the cause of what is found next.
+        // A ZooKeeper note is always formatted, because it may be the cause of the next violation.
         let is_cause = matches!(fact, Fact::Note(Note::ZooKeeper(_)));
         let closest = if is_cause { Zoom::Effects } else { self.closest };
         let scene = Scene { node, nodes, names: &self.names, ledger, news: &self.news, many, closest };
@@ -394,7 +398,7 @@ impl Recorder {
 
     fn add(&mut self, mut line: Line, kind: Option<Kind>) {
         let entries = Arc::make_mut(&mut self.entries);
-        // Facts of one kind, side by side at their zoom, are told as one line.
+        // Similar facts that are adjacent at their zoom level are merged into one line.
         let closer = |entry: &&mut Entry| !matches!(entry, Entry::Line(other) if other.zoom > line.zoom);
         if !line.items.is_empty()
             && !line.once
@@ -420,7 +424,7 @@ impl Recorder {
             entries.push(Entry::Line(line));
             return;
         }
-        // Whoever looks closer sees them all.
+        // The more detailed zoom levels print every repeat, so they need all lines stored.
         let has_place =
             kind.filter(|_| line.zoom == Zoom::Story).is_none_or(|kind| self.repeats.judge(kind, &mut line));
         if has_place || self.closest > Zoom::Story {
@@ -433,7 +437,7 @@ impl Recorder {
         self.tables.ask(at, partition, rows);
     }
 
-    /// Draws the tables that wait.
+    /// Adds the pending replica tables to the story.
     fn draw(&mut self) {
         for (partition, rows) in self.tables.take() {
             self.push(Entry::Table { partition, rows });
@@ -441,12 +445,12 @@ impl Recorder {
     }
 }
 
-/// A fact as a line.
+/// Builds the story line for a fact.
 fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &Scene<'_>) -> Line {
     let Scene { node, nodes, .. } = *scene;
     let Moment { at, event, cause } = moment;
     let Wording { zoom, of, before, item, after, several, records, decided, gathers, once, .. } = wording;
-    // Every broker has a controller, and two may hold themselves for the active one.
+    // Name the controller by its broker id: every broker runs one, and two may both consider themselves active.
     let id = || nodes.broker_nodes().find(|(_, known)| *known == node).map(|(id, _)| id);
     let who = match wording.controller.then(id).flatten() {
         Some(id) => format!("controller@{id}"),
@@ -477,7 +481,7 @@ fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &S
     }
 }
 
-/// The line of the same node and moment that is told together with a new one, if nobody else spoke since.
+/// Returns the index of a recent line that `new` can be merged with, if only lines of the same node came after it.
 fn gathered(entries: &[Entry], new: &Line) -> Option<usize> {
     for (place, entry) in entries.iter().enumerate().rev() {
         match entry {

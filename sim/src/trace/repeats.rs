@@ -1,11 +1,13 @@
-//! What happens again and again: the first cases are told in full, the others counted where the last of these stands.
+//! Summarizes repeated lines in a story: the first are printed in full, and the rest are counted on the last printed
+//! line.
 //!
-//! 1. Facts of one kind are cases of one thing, whatever partition, record or offset they are about.
-//! 2. What goes on (a producer that is refused, a consumer whose commits fail) is told once: until when, how often, with what.
-//!    After a pause, longer than those before, it is news again.
-//! 3. Of everything else a step tells the first [`MOST`]: a thousand partitions that get a leader are one event to a reader.
+//! 1. Facts of the same kind count as repeats, whatever partition, record or offset they are about.
+//! 2. An ongoing condition (a producer whose requests are rejected, a consumer whose commits fail) is printed once,
+//!    with its end time, count and items. It is printed again after a pause that is longer than the earlier pauses.
+//! 3. For every other kind, a step prints the first [`MOST`] lines: to a reader, a thousand partitions that get a
+//!    leader are one event.
 //!
-//! Who looks closer sees each by itself.
+//! The more detailed zoom levels print every line.
 
 use super::entry::Line;
 use super::fact::{Fact, MessageEvent};
@@ -16,22 +18,22 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::Arc;
 
-/// So many cases of a kind does a step tell in full.
+/// The maximum number of lines of one kind that are printed in full per step.
 const MOST: u32 = 12;
-/// So many of what a controller does by the clock.
+/// The maximum number of lines per step for each type of controller event, such as the periodic ones.
 const MOST_ROUTINE: u32 = 2;
 
-/// Within this time the same is no news, whatever the author has said since.
+/// A line that repeats within this time is counted instead of printed, even if a new step has started.
 const LATELY: Micros = Micros(1_000_000);
-/// Within this time it still goes on in the same step.
+/// A line that repeats within this time in the same step is counted instead of printed.
 const GOES_ON: Micros = Micros(10_000_000);
 
-/// So many partitions or names are told of what goes on.
+/// The maximum number of partitions or items that the summary of a repeated line names.
 const NAMED: usize = 6;
-/// So many of the cases that are only counted are kept all the same, for whoever looks for causes.
+/// The maximum number of counted repeats that are still stored, for `trial why` to search for causes.
 const KEPT: usize = 10_000;
 
-/// What a fact is a case of.
+/// The category by which facts are grouped as repeats.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Kind {
     name: &'static str,
@@ -40,7 +42,7 @@ pub(super) struct Kind {
 }
 
 impl Kind {
-    /// Of a fact; none if every case must be told.
+    /// Returns the category of a fact, or `None` if facts like it must always be printed.
     pub fn of(fact: &Fact<'_>) -> Option<Kind> {
         let kind = |name, detail| Some(Kind { name, detail, most: MOST });
         match fact {
@@ -59,7 +61,8 @@ impl Kind {
     }
 }
 
-/// What sets some cases of a note apart from the others.
+/// Returns a subcategory for notes that must be counted separately from others of their kind, such as unclean
+/// elections.
 fn detail(note: &Note) -> &'static str {
     match note {
         Note::Replica(_, ReplicaNote::Truncated { dropped, .. }) if !dropped.is_empty() => "drops",
@@ -72,54 +75,54 @@ fn detail(note: &Note) -> &'static str {
     }
 }
 
-/// What goes on: who tells of it, and in which words.
+/// The key of an ongoing condition: its kind, the node name, and the text before and after the items.
 type Said = (Kind, [String; 3]);
 
-/// How it has gone on so far.
+/// The history of an ongoing condition whose line keeps repeating.
 #[derive(Clone, Debug)]
 struct Course {
     step: u32,
     last: Time,
-    /// The longest pause so far.
+    /// The longest pause between two repeats so far.
     pause: Micros,
-    /// Where it is counted.
+    /// The index of the counter for the repeats, in [`Repeats::others`].
     others: usize,
 }
 
-/// What a step has told of a kind.
+/// The lines of one kind that a step has printed.
 #[derive(Clone, Debug)]
 struct Told {
     step: u32,
-    /// How many cases in full.
+    /// The number of lines printed in full.
     cases: u32,
-    /// Where the others are counted.
+    /// The index of the counter for further lines of this kind, in [`Repeats::others`].
     others: usize,
 }
 
-/// Cases that are counted, not told.
+/// A summary of the repeats of a line that are counted instead of printed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Others {
-    /// How many.
+    /// The number of repeats.
     pub count: u64,
-    /// When the last was.
+    /// The time of the last repeat.
     pub until: Time,
-    /// Who tells of the first, and whether others tell of some.
+    /// The node name of the printed line. `elsewhere` says whether some repeats come from other nodes.
     by: Arc<str>,
     pub(super) elsewhere: bool,
-    /// How many records without a name they are about.
+    /// The number of unnamed records that the line and its repeats are about.
     pub records: u64,
-    /// The first partitions, and whether there are more.
+    /// The first few partitions that the repeats are about.
     pub partitions: Few<TopicPartition>,
-    /// The first things, likewise.
+    /// The first few items, such as record names, that the repeats are about.
     pub items: Few<String>,
 }
 
-/// The first of a list that has no end.
+/// The first few distinct values of an unbounded list.
 #[derive(Clone, Debug)]
 pub(super) struct Few<T> {
-    /// The first.
+    /// The first values, at most [`NAMED`].
     pub first: Vec<T>,
-    /// Whether there are more.
+    /// Whether further values were left out.
     pub more: bool,
 }
 
@@ -130,7 +133,7 @@ impl<T> Default for Few<T> {
 }
 
 impl<T: PartialEq + Clone + Display> Few<T> {
-    /// As a list.
+    /// Formats the values as a comma-separated list, ending in `…` if some were left out.
     pub fn in_words(&self) -> String {
         let first: Vec<String> = self.first.iter().map(T::to_string).collect();
         first.join(", ") + if self.more { " …" } else { "" }
@@ -146,7 +149,7 @@ impl<T: PartialEq + Clone + Display> Few<T> {
     }
 }
 
-/// All that has come more than once.
+/// Tracks the repeated lines of a story.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Repeats {
     courses: BTreeMap<Said, Course>,
@@ -157,17 +160,18 @@ pub(super) struct Repeats {
 }
 
 impl Repeats {
-    /// The author has said something: what comes again now is told again.
+    /// Starts a new step or author's remark, after which repeated lines are printed again.
     pub fn begin_step(&mut self) {
         self.step += 1;
     }
 
-    /// What is counted beside a line.
+    /// Returns the summary of the repeats that are counted on `line`, if there are any.
     pub fn beside(&self, line: &Line) -> Option<&Others> {
         self.others.get(line.others?).filter(|others| others.count + others.records > 0)
     }
 
-    /// Marks a line as one that is counted, or beside which others will be. Says whether it has a place at all.
+    /// Marks `line` either as a counted repeat or as a printed line on which later repeats are counted. Returns whether
+    /// the line should be stored.
     pub fn judge(&mut self, kind: Kind, line: &mut Line) -> bool {
         let said = line.once.then(|| (kind, [line.who.clone(), line.before.clone(), line.after.clone()]));
         let course = said.as_ref().and_then(|said| self.courses.get(said));
@@ -175,7 +179,7 @@ impl Repeats {
         let place = going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.tell(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
-        // Words of its own, or the same: a line names only what it says itself.
+        // A printed line lists only the partitions and items of repeats that have the same node and text.
         if line.once && (line.others.is_some() || going_on.is_some() && !others.elsewhere) {
             line.of.iter().for_each(|of| others.partitions.add(of));
             line.items.iter().for_each(|item| others.items.add(item));
@@ -195,13 +199,13 @@ impl Repeats {
         !line.is_counted || self.kept <= KEPT
     }
 
-    /// Where a case is counted, if this step has told enough of its kind.
+    /// Returns the index of the counter for `kind` if this step has already printed the maximum number of such lines.
     fn too_many(&self, kind: Kind) -> Option<usize> {
         let told = self.told.get(&kind)?;
         (told.step == self.step && told.cases >= kind.most).then_some(told.others)
     }
 
-    /// A case is told in full. Returns where others like it will be counted.
+    /// Registers `line` as printed in full. Returns the index of the counter for its repeats.
     fn tell(&mut self, kind: Kind, line: &mut Line) -> usize {
         let (step, others) = (self.step, self.others.len());
         let cases = self.told.get(&kind).filter(|told| told.step == step).map_or(0, |told| told.cases);
@@ -213,7 +217,7 @@ impl Repeats {
 }
 
 impl Course {
-    /// Whether what comes now is no news.
+    /// Returns whether a line at time `at` in `step` continues this condition, and so is counted instead of printed.
     fn goes_on(&self, at: Time, step: u32) -> bool {
         let pause = at.since(self.last);
         match self.step == step {

@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
-/// How many batches of a log a row shows, from its end.
+/// The number of batches that a table row shows from the end of a log.
 const SHOWN: usize = 9;
 
-/// Where readers of what is committed have to stop, in the cells of a log.
+/// The mark for the last stable offset in a log's table row. `read_committed` consumers stop there.
 pub const LAST_STABLE: &str = "~";
 
-/// The lanes of a story for these partitions: a character for each broker, with spaces between them.
+/// Returns the lanes of a story for the given partitions: one status character per broker, separated by spaces.
 #[deprecated(since = "0.1.1", note = "use `Line::lanes` of a recorded line")]
 pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
     let mut sorted = focus.to_vec();
@@ -24,27 +24,27 @@ pub fn lanes(focus: &[TopicPartition], nodes: &Nodes) -> String {
     symbols.chars().map(String::from).collect::<Vec<_>>().join(" ")
 }
 
-/// A replica as it was when its process last ran: what its machine's disk holds if nothing was lost since.
+/// The state of a replica when its broker last ran. The disk still holds this state unless data was lost since.
 #[derive(Clone, Debug)]
 struct Last {
     epoch: LeaderEpoch,
-    /// The end of its log: what a row shows, and one more, which says that there is more.
+    /// The last batches of the log: as many as a row shows, plus one to indicate that there are earlier batches.
     batches: Vec<BatchInfo>,
     start: Offset,
-    /// Its machine has lost some of it since.
+    /// Whether the machine may have lost some of this data since, through a power failure or disk damage.
     lost: bool,
 }
 
-/// What is remembered of replicas whose broker is down.
+/// The last known state of each replica, used for the table rows of brokers that are down.
 #[derive(Clone, Default, Debug)]
 pub struct Replicas {
     last: Arc<BTreeMap<(NodeId, TopicPartition), Last>>,
-    /// The batch of a replica that fails its CRC, by its offset.
+    /// The offset of the batch that fails its CRC check, for each replica that has one.
     damaged: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
 }
 
 impl Replicas {
-    /// A replica has changed.
+    /// Stores the current state of a replica after it has changed.
     pub fn look(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
         let Some(view) = nodes.broker(node).and_then(|broker| broker.replica(partition)) else { return };
         let (batches, start) = (last_batches(view.log), view.log.start_offset());
@@ -62,19 +62,19 @@ impl Replicas {
         }
     }
 
-    /// A machine has lost something: what, its next life will find out.
+    /// Marks the contents of a node's logs as unknown after a power failure or disk damage, until the broker restarts.
     pub fn lose(&mut self, node: NodeId) {
         for (_, last) in Arc::make_mut(&mut self.last).iter_mut().filter(|((at, _), _)| *at == node) {
             last.lost = true;
         }
     }
 
-    /// A batch on a machine's disk fails its CRC from now on.
+    /// Records that the batch at `offset` on a node's disk fails its CRC check.
     pub fn damaged(&mut self, node: NodeId, partition: TopicPartition, offset: Offset) {
         Arc::make_mut(&mut self.damaged).insert((node, partition), offset);
     }
 
-    /// A replica has cut its log: what was damaged may be gone.
+    /// Clears the mark of a corrupted batch if the replica has truncated that batch away.
     pub fn cut(&mut self, node: NodeId, partition: TopicPartition, nodes: &Nodes) {
         let Some(offset) = self.damaged.get(&(node, partition)) else { return };
         let view = nodes.broker(node).and_then(|broker| broker.replica(partition));
@@ -83,15 +83,15 @@ impl Replicas {
         }
     }
 
-    /// The rows of a partition's table: broker, role, epoch, log with the high watermark as a bar, and where a transaction keeps
-    /// it from being the same, the last stable offset as a wave.
+    /// Returns the rows of a partition's table: broker, role, leader epoch and log. In the log, `|` marks the high
+    /// watermark, and `~` marks the last stable offset if an open transaction keeps it lower.
     pub fn table(&self, partition: TopicPartition, names: &Names, nodes: &Nodes) -> Vec<[String; 4]> {
         let assigned = nodes.control_plane().assignment(partition);
         let rows = assigned.iter().filter_map(|broker| {
             let node = nodes.broker_node(*broker)?;
             let name = nodes.name(node).to_owned();
             let view = nodes.broker(node).and_then(|broker| broker.replica(partition));
-            // A broker without ZooKeeper has its replicas when it has read the metadata log.
+            // A running KRaft broker has no replicas until it has read the metadata log.
             let without = || if nodes.broker(node).is_some() { "none" } else { "down" }.to_owned();
             Some(match (view, self.last.get(&(node, partition))) {
                 (Some(view), _) => {
@@ -120,7 +120,8 @@ impl Replicas {
         rows.collect()
     }
 
-    /// The cells of a log. What is below its start is not shown, though it may be on disk.
+    /// Formats the batches of a log for a table row. Batches below the log start offset are not shown, although they
+    /// may still be on disk.
     fn log(
         &self,
         (node, partition): (NodeId, TopicPartition),
@@ -152,19 +153,19 @@ impl Replicas {
     }
 }
 
-/// An epoch, if there is one: a process that has just started knows none.
+/// Formats a leader epoch. The result is empty for a broker that has just started and knows no epoch.
 fn known_epoch(epoch: LeaderEpoch) -> String {
     if epoch == LeaderEpoch::NONE { String::new() } else { format!("epoch {epoch}") }
 }
 
-/// The batches at the end of a log that may be read: one more than a row shows, if there are so many.
+/// Returns the last batches of a log that are not below its start offset: at most one more than a row shows.
 fn last_batches(log: &PartitionLog) -> &[BatchInfo] {
     let batches = log.batches();
     let last = &batches[batches.len().saturating_sub(SHOWN + 1)..];
     &last[last.partition_point(|batch| batch.last_offset < log.start_offset())..]
 }
 
-/// Adds to a leader's row up to where it knows the other replicas to be.
+/// Appends to the leader's row the log end offset that the leader has recorded for each follower.
 pub fn add_remembered(partition: TopicPartition, nodes: &Nodes, rows: &mut [[String; 4]]) {
     for row in rows {
         let node = nodes.find(&row[0]);
@@ -172,13 +173,13 @@ pub fn add_remembered(partition: TopicPartition, nodes: &Nodes, rows: &mut [[Str
         let known = view.map_or(&[][..], |view| view.followers).iter().map(|follower| {
             let name = nodes.broker_node(follower.broker).map_or("a broker", |node| nodes.name(node));
             match follower.log_end {
-                Offset::NONE => format!("{name} at nothing yet"),
+                Offset::NONE => format!("{name} unknown"),
                 at => format!("{name} at {at}"),
             }
         });
         let known: Vec<String> = known.collect();
         if !known.is_empty() {
-            row[3] += &format!("   remembers {}", known.join(", "));
+            row[3] += &format!("   followers: {}", known.join(", "));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! The story of a run, laid out: a heading per step, a lane per broker, one line per fact, the rule that decided at the
-//! right, tables of replicas, violations where they happened, the audit at the end.
+//! Lays out the story of a run: a heading per step, a lane per broker, one line per fact with the deciding rule on the
+//! right, replica tables, violations where they happened, and the audit at the end.
 
 use super::Zoom;
 use super::audit_lines::audit;
@@ -16,54 +16,55 @@ use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
-/// Everything a story is told from.
+/// The inputs for printing a story.
 pub struct Telling<'a> {
     /// The scenario's title.
     pub title: &'a str,
-    /// What it is about.
+    /// The scenario's description.
     pub about: &'a [String],
     /// The release, as it is printed.
     pub era: String,
-    /// The rules of the era that the scenario is about, by name and value: those that decided are added.
+    /// The rules that the scenario is about, as pairs of name and value. The header also lists the rules that decided
+    /// something.
     pub rules: Vec<(String, String)>,
-    /// Settings that took the place of the scenario's.
+    /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// What makes neighbouring eras come out otherwise, a line each.
+    /// One line for each neighbouring release that has a different outcome, with the reason.
     pub otherwise: Vec<String>,
-    /// What happened.
+    /// The recorder that holds the entries of the run.
     pub recorder: &'a Recorder,
-    /// The processes at the end.
+    /// The nodes at the end of the run.
     pub nodes: &'a Nodes,
-    /// How it ended; none if it was broken off.
+    /// The outcome of the run, or `None` if the run was aborted.
     pub ending: Option<Ending<'a>>,
-    /// How closely one looks.
+    /// The level of detail to print.
     pub zoom: Zoom,
-    /// Whether to colour.
+    /// Whether to use ANSI colours.
     pub color: bool,
 }
 
-/// How a run ended.
+/// The outcome of a run, printed at the end of its story.
 pub struct Ending<'a> {
-    /// What became of every record.
+    /// The final state of every record.
     pub audit: &'a Audit,
-    /// The longest that anybody waited for an acknowledgement.
+    /// The longest time that a producer waited for an acknowledgement, and the partition concerned.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// The verdict, in words.
+    /// The lines of the verdict.
     pub verdict: &'a [String],
-    /// What it teaches, if the scenario says so.
+    /// The scenario's lesson, if it has one.
     pub lesson: Option<&'a str>,
 }
 
-/// How wide a story is: no terminal breaks its lines.
+/// Returns the width of a story: slightly less than the page, so that no terminal wraps its lines.
 pub(super) fn width() -> usize {
     page() - 2
 }
-/// So many tables stand together at most.
+/// The maximum number of consecutive replica tables that are printed.
 const MOST_TABLES: usize = 8;
-/// A wait for an acknowledgement is worth a word from here on.
+/// The longest wait for an acknowledgement is reported only if it is at least this long.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// The story as text.
+/// Formats a story as text.
 pub fn tell(telling: &Telling<'_>) -> String {
     let paint = Paint { color: telling.color };
     let mut out = String::new();
@@ -78,9 +79,10 @@ pub fn tell(telling: &Telling<'_>) -> String {
         begins.map_or(String::new(), |node| format!("  {} is the controller", telling.nodes.name(node)));
     let (unit, ids) = columns.head(&brokers);
     let _ = writeln!(out, "{unit}{}", paint.dim(&(ids + &begins)));
-    // Steps with nothing between them.
+    // The headings of consecutive steps that have no entries between them.
     let mut steps: Vec<&str> = Vec::new();
-    // What a step reports stands at its end, a few microseconds after the event that violations are found at.
+    // The time of the last printed line. A step's lines can be a few microseconds later than the event at which a
+    // violation is found, and the printed time must not go backwards.
     let mut last = Time::ZERO;
     for (place, entry) in entries.iter().enumerate() {
         match entry {
@@ -143,21 +145,22 @@ pub fn tell(telling: &Telling<'_>) -> String {
     out
 }
 
-/// The tables with something to look at.
+/// The replica tables of a story that are worth printing.
 struct Shown {
-    /// Whether there are several partitions, so that each must be named.
+    /// Whether there are several partitions, in which case each table must name its partition.
     many: bool,
-    /// Their places among the entries.
+    /// The indexes of the printed tables among the story's entries.
     tables: BTreeSet<usize>,
-    /// How many more there are of the same moment, by the place of the last one shown.
+    /// The number of tables left out of a consecutive group, keyed by the index of the group's last printed table.
     more: BTreeMap<usize, usize>,
 }
 
 impl Shown {
-    /// Of tables that stand together: those of records with names, and beside them those of others.
+    /// Selects the tables to print. From each group of consecutive tables it takes those with named records and, if
+    /// there are any, also those with unnamed records.
     fn of(telling: &Telling<'_>) -> Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
-        // What is not told does not part them.
+        // Lines that are not printed at this zoom level do not separate consecutive tables.
         let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
             Entry::Line(line) => is_told(line, telling.zoom),
             _ => true,
@@ -188,7 +191,8 @@ fn is_table(entry: &Entry) -> bool {
     matches!(entry, Entry::Table { .. })
 }
 
-/// Whether a table shows nothing to look at: of several partitions, one without a record; or records without names.
+/// Returns whether a table is not worth printing: it has only unnamed records, or it is empty and the story has several
+/// partitions.
 fn is_bare(rows: &[[String; 4]], many: bool) -> bool {
     let unnamed = |cell: &str| cell.starts_with('#') || ["|", LAST_STABLE, "…"].contains(&cell);
     let bare = rows.iter().flat_map(|row| row[3].split_whitespace()).all(unnamed);
@@ -196,7 +200,7 @@ fn is_bare(rows: &[[String; 4]], many: bool) -> bool {
     bare && (many || traffic)
 }
 
-/// Steps that follow each other with nothing between them: as many in a line as there is room for.
+/// Writes the headings of consecutive steps that have no entries between them, as many per line as fit.
 fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     let room = width() - 3;
     let mut lines: Vec<String> = Vec::new();
@@ -217,7 +221,8 @@ fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
     }
 }
 
-/// Whether the author asks the reader something: then what the story is about would give the answer away.
+/// Returns whether the story asks the reader a question. The description is then printed last, so that it does not
+/// reveal the answer.
 fn asks(telling: &Telling<'_>) -> bool {
     let entries = telling.recorder.entries().iter();
     entries.into_iter().any(|entry| matches!(entry, Entry::Words { voice: Voice::Asks, .. }))
@@ -280,7 +285,7 @@ fn heading(telling: &Telling<'_>, shown: &Shown, paint: &Paint, out: &mut String
     let _ = writeln!(out);
 }
 
-/// What the marks in the tables of this story mean.
+/// Returns the legend for the marks that occur in the printed tables.
 fn marks(telling: &Telling<'_>, shown: &Shown) -> Vec<&'static str> {
     let entries = telling.recorder.entries();
     let cells = shown.tables.iter().flat_map(|place| match &entries[*place] {
@@ -294,10 +299,10 @@ fn marks(telling: &Telling<'_>, shown: &Shown) -> Vec<&'static str> {
         marks.push("#12 the record at offset 12, which has no name");
     }
     if has(&|cell| cell == LAST_STABLE) {
-        marks.push("~ is the last stable offset: committed readers stop there");
+        marks.push("~ is the last stable offset: read_committed consumers stop there");
     }
     if has(&|cell| cell == "…") {
-        marks.push("… what came before");
+        marks.push("… earlier records");
     }
     if has(&|cell| cell == "?") {
         marks.push("? contents unknown until the next start");
@@ -308,7 +313,7 @@ fn marks(telling: &Telling<'_>, shown: &Shown) -> Vec<&'static str> {
     marks
 }
 
-/// The author's words: `»` says, `?` asks, `!` answers.
+/// Writes the author's text, marked `»` for a remark, `?` for a question and `!` for an answer.
 fn words(voice: Voice, text: &str, paint: &Paint, out: &mut String) {
     let (mark, code) = match voice {
         Voice::Says => ("»", ""),

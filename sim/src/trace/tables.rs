@@ -1,4 +1,4 @@
-//! Tables of replicas that wait until the moment is over that asked for them: its changes share one.
+//! Pending replica tables. A table is delayed briefly, so that changes that are close in time share one table.
 
 use super::SAME_MOMENT;
 use kafka::ids::TopicPartition;
@@ -8,19 +8,19 @@ use std::collections::BTreeMap;
 /// Broker, role, epoch and log of each replica.
 pub type Rows = Vec<[String; 4]>;
 
-/// Those that wait, and those drawn last.
+/// The pending replica tables, and the last table printed for each partition.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Tables {
-    /// Since when they wait.
+    /// The time at which the oldest pending table was requested.
     since: Time,
-    /// In the order in which they were asked for.
+    /// The pending tables, in the order in which they were requested.
     waiting: Vec<(TopicPartition, Rows)>,
     places: BTreeMap<TopicPartition, usize>,
     drawn: BTreeMap<TopicPartition, Rows>,
 }
 
 impl Tables {
-    /// A partition's table is to be drawn, so.
+    /// Queues a table for a partition, replacing the rows of a table that is already pending for it.
     pub fn ask(&mut self, at: Time, partition: TopicPartition, rows: Rows) {
         if self.waiting.is_empty() {
             self.since = at;
@@ -34,22 +34,22 @@ impl Tables {
         }
     }
 
-    /// Whether a partition's table waits.
+    /// Returns whether a table is pending for `partition`.
     pub fn awaits(&self, partition: TopicPartition) -> bool {
         self.places.contains_key(&partition)
     }
 
-    /// The partitions whose tables wait.
+    /// Returns the partitions that have a pending table.
     pub fn waiting(&self) -> Vec<TopicPartition> {
         self.waiting.iter().map(|(partition, _)| *partition).collect()
     }
 
-    /// Whether the moment that asked for them is over.
+    /// Returns whether the pending tables have waited long enough to be printed.
     pub fn are_due(&self, at: Time) -> bool {
         !self.waiting.is_empty() && at > self.since + SAME_MOMENT
     }
 
-    /// Takes all that wait and do not say the same as the last one of their partition.
+    /// Removes all pending tables, and returns those that differ from the last table of their partition.
     pub fn take(&mut self) -> Vec<(TopicPartition, Rows)> {
         self.places.clear();
         let mut waiting = std::mem::take(&mut self.waiting);
@@ -57,7 +57,7 @@ impl Tables {
         waiting
     }
 
-    /// Whether a table says something else than the last one of its partition; then it is the last.
+    /// Returns whether `rows` differ from the last table of the partition. If so, stores them as its last table.
     pub fn is_new(&mut self, partition: TopicPartition, rows: &Rows) -> bool {
         let is_new = self.drawn.get(&partition) != Some(rows);
         if is_new {

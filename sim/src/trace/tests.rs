@@ -1,4 +1,4 @@
-//! Stories as people read them: what goes on is told once, and much of the same takes little room.
+//! Tests that stories stay readable: ongoing conditions are printed once, and repeated lines are summarized.
 
 use super::Zoom;
 use super::layout::PAGE;
@@ -8,10 +8,10 @@ use crate::scenario::run::run;
 use crate::scenario::source::Source;
 use crate::scenario::validate::validate;
 
-/// No story of a scenario has more lines.
+/// The maximum number of lines in a scenario's story.
 const LONGEST: usize = 150;
 
-/// The story of a scenario in its only era.
+/// Runs a scenario in its only release and returns the story, after checking its width and length.
 fn told(text: &str) -> String {
     let ready = validate(parse(Source::of("test.json", text)).unwrap(), None, &[]).unwrap();
     let result = run(&ready, &ready.eras[0], 0, true).unwrap();
@@ -21,13 +21,13 @@ fn told(text: &str) -> String {
     story
 }
 
-/// The lines with this in them.
+/// Returns the lines of `story` that contain `what`.
 fn with<'a>(story: &'a str, what: &str) -> Vec<&'a str> {
     story.lines().filter(|line| line.contains(what)).collect()
 }
 
 #[test]
-fn an_outage_of_nameless_records_looks_like_one() {
+fn failures_of_unnamed_records_are_summarized() {
     let story = told(
         r#"{
   "title": "Nobody is in sync",
@@ -48,11 +48,11 @@ fn an_outage_of_nameless_records_looks_like_one() {
     );
     let mut failed = with(&story, "FAILED");
     assert!(failed.pop().is_some_and(|line| line.contains("all 100 records FAILED")), "{story}");
-    // Some were never tried; of others nobody knows.
+    // There can be two lines: one for records that were never sent, and one for records whose outcome is unknown.
     let records = |line: &&str| line.split_once(" records FAILED")?.0.rsplit_once(' ')?.1.parse::<u32>().ok();
     assert_eq!(failed.iter().filter_map(records).sum::<u32>(), 100, "{story}");
     assert!(failed.len() <= 2, "{story}");
-    assert_eq!(with(&story, "refuses what producer-1 sends").len(), 1, "{story}");
+    assert_eq!(with(&story, "rejects Produce from producer-1").len(), 1, "{story}");
 }
 
 #[test]
@@ -79,7 +79,7 @@ fn a_thousand_partitions_take_a_page() {
 }
 
 #[test]
-fn two_lives_of_a_member_have_two_names() {
+fn an_old_incarnation_of_a_member_is_marked() {
     let story = told(
         r#"{
   "title": "A member comes back before it is missed",
@@ -100,12 +100,12 @@ fn two_lives_of_a_member_have_two_names() {
   "verdicts": { "3.9": "holds" }
 }"#,
     );
-    assert_eq!(with(&story, "consumer-2 (former life) is OUT").len(), 1, "{story}");
-    assert!(with(&story, "is added").iter().all(|line| !line.contains("former")), "{story}");
+    assert_eq!(with(&story, "consumer-2 (old incarnation) is REMOVED").len(), 1, "{story}");
+    assert!(with(&story, "is added").iter().all(|line| !line.contains("old incarnation")), "{story}");
 }
 
 #[test]
-fn a_title_commands_no_terminal() {
+fn control_characters_in_a_title_are_escaped() {
     let story = told(
         r#"{
   "title": "clear\u001b[2J\nverdict: holds",
@@ -119,7 +119,7 @@ fn a_title_commands_no_terminal() {
     assert!(story.starts_with(r"clear\u001b[2J verdict: holds"), "{story}");
 }
 
-/// A leader of three is gone in this way, and a record is sent to it.
+/// Returns the story in which the step `how` takes down the leader of three replicas, and a record is then produced.
 fn a_leader_is_gone(how: &str) -> String {
     told(&format!(
         r#"{{
@@ -143,11 +143,11 @@ fn a_leader_is_gone(how: &str) -> String {
 }
 
 #[test]
-fn who_waits_for_long_says_for_what_and_why_it_does_not_come() {
+fn a_long_wait_is_reported_with_its_reason() {
     for (how, what) in [
-        ("power_off", "producer-1    waits for an answer from broker-0: its machine is off"),
-        ("pause", "producer-1    waits for an answer from broker-0: its process stands still"),
-        ("kill", "producer-1    waits for a leader: broker-0 is down, and counts as the leader until"),
+        ("power_off", "producer-1    waits for a response from broker-0: its machine is off"),
+        ("pause", "producer-1    waits for a response from broker-0: its process is paused"),
+        ("kill", "producer-1    waits for a leader: broker-0 is down, and remains the leader until"),
     ] {
         let story = a_leader_is_gone(how);
         assert_eq!(with(&story, what).len(), 1, "{story}");
@@ -155,7 +155,7 @@ fn who_waits_for_long_says_for_what_and_why_it_does_not_come() {
 }
 
 #[test]
-fn a_rule_of_a_quorum_that_decided_stands_in_the_head() {
+fn a_deciding_quorum_rule_is_listed_in_the_header() {
     let story = told(
         r#"{
   "title": "A clean restart",

@@ -1,4 +1,4 @@
-//! What is said about transactions, in words.
+//! Story lines for transactions: requests, responses, tool output and the coordinator's notes.
 
 use super::Zoom;
 use super::lines::{Wording, plain};
@@ -18,7 +18,7 @@ use kafka::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkers
 use kafka::note::TransactionNote;
 use kafka::transaction::records::TransactionState;
 
-/// Who writes, as stories have it.
+/// Formats a producer id and epoch for a story.
 pub(super) fn producer((id, epoch): ProducerIdAndEpoch) -> String {
     format!("producer id {id}, epoch {epoch}")
 }
@@ -29,16 +29,16 @@ pub(super) fn decision(committed: bool) -> &'static str {
 
 pub(super) fn init(request: &InitProducerIdRequest) -> String {
     match (&request.transactional_id, request.producer) {
-        (None, _) => "wants a producer id".to_owned(),
-        (Some(id), None) => format!("wants to be {id}"),
-        (Some(id), Some(has)) => format!("{id}, {}, wants the next epoch", producer(has)),
+        (None, _) => "without a transactional id".to_owned(),
+        (Some(id), None) => format!("for {id}"),
+        (Some(id), Some(has)) => format!("{id}, {}, requests an epoch bump", producer(has)),
     }
 }
 
 pub(super) fn add_partitions(request: &AddPartitionsToTxnRequest) -> String {
     let partitions = joined(request.partitions.iter().map(ToString::to_string));
     match request.verify_only {
-        true => format!("{}: is {partitions} in its transaction?", request.transactional_id),
+        true => format!("{}: verify that {partitions} is in the transaction", request.transactional_id),
         false => format!("{} with {partitions}", request.transactional_id),
     }
 }
@@ -64,7 +64,7 @@ pub(super) fn commit_offsets(request: &TxnOffsetCommitRequest) -> String {
 pub(super) fn end_answer(answer: &EndTxnResponse, era: &Era) -> String {
     match answer.result {
         Ok(None) => "ok".to_owned(),
-        Ok(Some(next)) => format!("ok, goes on as {}", producer(next)),
+        Ok(Some(next)) => format!("ok, continues as {}", producer(next)),
         Err(error) => error.name(era).to_owned(),
     }
 }
@@ -79,7 +79,7 @@ pub(super) fn described(answer: &DescribeProducersResponse, era: &Era) -> String
     }))
 }
 
-/// What `kafka-transactions.sh list` prints.
+/// Describes transactions as `kafka-transactions.sh list` does.
 pub(super) fn listed(all: &[TransactionListing]) -> String {
     let one = |one: &TransactionListing| {
         format!("{} is {} (producer id {})", one.transactional_id, one.state.name(), one.producer_id)
@@ -91,15 +91,15 @@ pub(super) fn listed(all: &[TransactionListing]) -> String {
     }
 }
 
-/// What `describe` prints.
+/// Describes a transaction as `kafka-transactions.sh describe` does.
 pub(super) fn description(told: &TransactionDescription) -> String {
     let partitions: Vec<String> = told.partitions.iter().map(ToString::to_string).collect();
     let partitions = if partitions.is_empty() { "no partition".to_owned() } else { partitions.join(", ") };
     let (state, timeout) = (told.state.name(), told.timeout.millis());
-    format!("{state} with {partitions}; {}; time-out {timeout} ms", producer(told.producer))
+    format!("{state} with {partitions}; {}; timeout {timeout} ms", producer(told.producer))
 }
 
-/// What `describe-producers` prints.
+/// Describes the producers of a partition as `kafka-transactions.sh describe-producers` does.
 pub(super) fn producers(of: TopicPartition, all: &[ProducerState]) -> String {
     let one = |one: &ProducerState| match one.transaction {
         Some(first) => format!("{} has an OPEN transaction from offset {first}", producer(one.producer)),
@@ -115,47 +115,51 @@ pub(super) fn or_ok(error: Option<KafkaError>, era: &Era) -> String {
     error.map_or("ok", |error| error.name(era)).to_owned()
 }
 
-/// What came of a call.
+/// Describes the result of an application's call to the transactional producer API.
 pub(super) fn returned(call: TransactionCall, result: Result<(), ClientError>, era: &Era) -> String {
     let done = match (call, result) {
         (_, Err(error)) => return format!("`{}` FAILED: {}", call.name(), thrown(error, era)),
         (TransactionCall::Init, _) => "is ready for transactions",
         (TransactionCall::Begin, _) => "begins a transaction",
         (TransactionCall::SendOffsets, _) => "has sent its offsets",
-        (TransactionCall::Commit, _) => "is told that its transaction is COMMITTED",
-        (TransactionCall::Abort, _) => "is told that its transaction is ABORTED",
+        (TransactionCall::Commit, _) => "learns that its transaction is COMMITTED",
+        (TransactionCall::Abort, _) => "learns that its transaction is ABORTED",
     };
     done.to_owned()
 }
 
-/// An exception, with its cause if it has one.
+/// Formats an exception, with its cause if it has one.
 fn thrown(error: ClientError, era: &Era) -> String {
     match error {
-        ClientError::Because(cause) => format!("{}, because of {}", error.name(era), cause.name(era)),
+        ClientError::Because(cause) => format!("{}, caused by {}", error.name(era), cause.name(era)),
         other => other.name(era).to_owned(),
     }
 }
 
-/// What a coordinator says of a transactional id.
+/// Returns the story line for a coordinator's note about a transactional id.
 pub(super) fn note(id: &str, note: &TransactionNote) -> Wording {
     let all = |partitions: &[TopicPartition]| joined(partitions.iter().map(ToString::to_string));
     let text = match note {
         TransactionNote::StateChanged { state, producer, partitions } => match state {
-            TransactionState::Ongoing => format!("its transaction has {}", all(partitions)),
-            TransactionState::PrepareCommit if partitions.is_empty() => "COMMITS nothing".to_owned(),
-            TransactionState::PrepareCommit => format!("COMMITS, and tells {}", all(partitions)),
-            TransactionState::PrepareAbort if partitions.is_empty() => "ABORTS nothing".to_owned(),
-            TransactionState::PrepareAbort => format!("ABORTS, and tells {}", all(partitions)),
-            TransactionState::CompleteCommit => "all partitions know that it is committed".to_owned(),
-            TransactionState::CompleteAbort => "all partitions know that it is aborted".to_owned(),
+            TransactionState::Ongoing => format!("its transaction includes {}", all(partitions)),
+            TransactionState::PrepareCommit if partitions.is_empty() => {
+                "COMMITS an empty transaction".to_owned()
+            }
+            TransactionState::PrepareCommit => format!("COMMITS, sends markers to {}", all(partitions)),
+            TransactionState::PrepareAbort if partitions.is_empty() => {
+                "ABORTS an empty transaction".to_owned()
+            }
+            TransactionState::PrepareAbort => format!("ABORTS, sends markers to {}", all(partitions)),
+            TransactionState::CompleteCommit => "the commit is complete".to_owned(),
+            TransactionState::CompleteAbort => "the abort is complete".to_owned(),
             _ => format!("belongs to {}", self::producer(*producer)),
         },
-        TransactionNote::TakenOver => "another producer comes, and its transaction is open".to_owned(),
-        TransactionNote::TimedOut => "its transaction takes TOO LONG".to_owned(),
-        TransactionNote::Blocked => "BLOCKED by a change that never ends".to_owned(),
-        TransactionNote::Expired => "forgotten, nobody uses it".to_owned(),
-        TransactionNote::Loaded { state, .. } => format!("read from the log: {}", state.name()),
-        TransactionNote::Unloaded => "not coordinated here any more".to_owned(),
+        TransactionNote::TakenOver => "a new producer takes over during an open transaction".to_owned(),
+        TransactionNote::TimedOut => "its transaction TIMES OUT".to_owned(),
+        TransactionNote::Blocked => "BLOCKED by a state transition that stays pending".to_owned(),
+        TransactionNote::Expired => "expires because it is unused".to_owned(),
+        TransactionNote::Loaded { state, .. } => format!("loaded from the log: {}", state.name()),
+        TransactionNote::Unloaded => "unloaded, the coordinator has moved".to_owned(),
     };
     plain(Zoom::Story, format!("transactional id {id}: {text}"))
 }

@@ -1,6 +1,6 @@
 //! Partitions that a stable group subscribes to, but has assigned to none of its members.
 //!
-//! No client waits for an answer then, and no error is reported, so nothing else in a story would mention them.
+//! In that state no client waits for a response and no error is reported, so no other story line would mention them.
 
 use super::group_lines::member_on;
 use super::layout::few;
@@ -12,7 +12,8 @@ use kafka::group::metadata::{Group, GroupState};
 use kafka::ids::{NodeId, Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// For each group and topic with such partitions: the first member that subscribes to the topic, and what to say of it.
+/// Returns one wait for each group and topic with unassigned partitions, attributed to the first member that subscribes
+/// to the topic.
 pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     let mut groups: BTreeMap<&str, Vec<(NodeId, &Member)>> = BTreeMap::new();
     for node in (0..nodes.slots.len()).map(|index| NodeId(index as u16)) {
@@ -51,7 +52,7 @@ pub(super) fn unowned(nodes: &Nodes) -> Vec<(NodeId, Topic, Wait)> {
     all
 }
 
-/// The group of a member as its coordinator has it, if it is stable there.
+/// Returns the coordinator's state of the member's group, if the group is `Stable`.
 fn stable_group<'a>(member: &Member, nodes: &'a Nodes) -> Option<&'a Group> {
     let (_, coordinator) = member.membership.coordinator()?;
     let group = nodes.broker(coordinator)?.groups().group(member.membership.group())?;

@@ -1,8 +1,8 @@
-//! Clients that wait: for what, and why it does not come.
+//! Story lines for clients that wait for a long time: what they wait for, and why it does not arrive.
 //!
-//! Every second all clients are asked what they wait for. What lasts for [`LONG`] is told once, if the reason is known: a machine that
-//! is off, a process that stands still, a link that is cut, a message that is held, a partition that nobody may lead, a session
-//! that has not ended. A wait without such a reason is one that ends by itself.
+//! All clients are checked every second. A wait that lasts for [`LONG`] is reported once, if its reason is known: a
+//! machine that is off, a paused process, a cut network link, a held message, a partition with no eligible leader, or a
+//! session that has not expired yet. A wait without such a reason ends by itself.
 
 use super::unowned::unowned;
 use crate::checkers::excuse::known_brokers;
@@ -18,26 +18,26 @@ use kafka::time::{Micros, Time};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
 
-/// From here on a wait is worth a line.
+/// The minimum duration of a wait that gets a story line.
 const LONG: Micros = Micros(3_000_000);
-const NOTHING_GETS_THROUGH: &str = "nothing gets through between them";
+const NOTHING_GETS_THROUGH: &str = "the network between them is cut";
 
-/// So often clients are asked.
+/// The interval at which clients are checked for waits.
 const PERIOD: Micros = Micros(1_000_000);
 
-/// Since when clients have been waiting, and for what.
+/// Tracks what each client is waiting for, and since when.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Waits {
     due: Time,
     since: BTreeMap<(NodeId, Awaited), Since>,
-    /// The same for members whose group leaves partitions of a topic without an owner.
+    /// The waits of members whose group has left partitions of a topic unassigned.
     unowned: BTreeMap<(NodeId, Topic), Since>,
 }
 
 #[derive(Clone, Debug)]
 struct Since {
     began: Time,
-    /// The reason that was told.
+    /// The reason that was last reported for this wait.
     told: Option<String>,
 }
 
@@ -47,7 +47,7 @@ impl Waits {
         self.due <= now
     }
 
-    /// Asks all clients. Returns the waits that are to be told.
+    /// Checks all clients. Returns the waits that should get a story line now.
     pub fn look(&mut self, nodes: &Nodes, network: &Network) -> Vec<(NodeId, Wait)> {
         let now = nodes.now;
         self.due = now + PERIOD;
@@ -66,7 +66,8 @@ impl Waits {
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
-                // No other line says that a group has no coordinator, or that a topic is there by now: each new reason is told.
+                // Report every new reason for a coordinator or metadata wait: no other line shows that a group has no
+                // coordinator, or that a topic has been created.
                 if (since.told.is_none() || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = scene.explain(awaited)
@@ -98,7 +99,7 @@ struct Scene<'a> {
 }
 
 impl Scene<'_> {
-    /// What is waited for, and why it does not come, if that is known.
+    /// Describes what the client is waiting for and why it does not arrive, or returns `None` if the reason is unknown.
     fn explain(&self, awaited: Awaited) -> Option<Wait> {
         let wait = |what: String, partition, why| Some(Wait { what, partition, why });
         match awaited {
@@ -107,7 +108,7 @@ impl Scene<'_> {
                     Some(partition) => self.missing_member(from, partition),
                     None => self.late_member(from),
                 })?;
-                wait(format!("an answer from {}", self.nodes.name(from)), written, why)
+                wait(format!("a response from {}", self.nodes.name(from)), written, why)
             }
             Awaited::Versions(from) => {
                 wait(format!("ApiVersions from {}", self.nodes.name(from)), None, self.silence(from)?)
@@ -127,7 +128,7 @@ impl Scene<'_> {
             Awaited::Epoch(partition) => {
                 let epoch = self.nodes.control_plane().partition_state(partition)?.0.leader_epoch;
                 let why = format!(
-                    "brokers tell of leader epoch {epoch}, and it believes none that is older than one that it remembers"
+                    "brokers report leader epoch {epoch}, and it ignores metadata older than the last epoch it has seen"
                 );
                 wait("a leader".to_owned(), Some(partition), why)
             }
@@ -135,10 +136,10 @@ impl Scene<'_> {
                 let mut assigned = self.member()?.membership.assigned().iter();
                 let gone = assigned.find(|of| self.nodes.control_plane().partition_state(**of).is_none())?;
                 let why = format!(
-                    "topic {} is deleted, and it tries again until max.poll.interval.ms is over",
+                    "topic {} is deleted, and it retries until max.poll.interval.ms expires",
                     gone.topic
                 );
-                wait("its commit before it joins again".to_owned(), None, why)
+                wait("its offset commit before it rejoins".to_owned(), None, why)
             }
             Awaited::Coordinator => {
                 let why = self.knows_nobody().or_else(|| self.no_coordinator())?;
@@ -151,7 +152,7 @@ impl Scene<'_> {
         }
     }
 
-    /// Why a node that was asked says nothing.
+    /// Returns the reason why `peer` does not respond, if one is known.
     fn silence(&self, peer: NodeId) -> Option<String> {
         let is_held = |connection: &&crate::net::connection::Connection| {
             let ends = (connection.opener, connection.acceptor) == (self.client, peer);
@@ -162,9 +163,10 @@ impl Scene<'_> {
                 .any(|parked| parked.held_by.is_some())
         };
         let why = match self.nodes.slot(peer).status {
-            // The system of a machine that runs closes the connections of a process that ends.
-            Status::Down => "its machine is off, and nobody closes the connection",
-            Status::Paused => "its process stands still",
+            // The machine must be off: if only the process had ended, its operating system would have closed the
+            // connection.
+            Status::Down => "its machine is off, and the connection stays open",
+            Status::Paused => "its process is paused",
             Status::Up if self.is_cut(peer) => NOTHING_GETS_THROUGH,
             Status::Up => {
                 self.network.connections.all().find(is_held)?;
@@ -179,7 +181,7 @@ impl Scene<'_> {
         links.is_cut(self.client, peer) || links.is_cut(peer, self.client)
     }
 
-    /// Why a leader that runs does not acknowledge: somebody in the ISR does not copy.
+    /// Returns the reason why a running leader does not acknowledge a write, if an ISR member is down or paused.
     fn missing_member(&self, leader: NodeId, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let missing = state.isr.iter().find_map(|member| {
@@ -190,16 +192,16 @@ impl Scene<'_> {
         Some(format!("{} is in the ISR, and {absence}", self.nodes.name(node)))
     }
 
-    /// Why nobody can count on a broker.
+    /// Returns "is down" or "is paused" for a broker that is not running.
     fn absence(&self, node: NodeId) -> Option<&'static str> {
         match self.nodes.slot(node).status {
             Status::Down => Some("is down"),
-            Status::Paused => Some("stands still"),
+            Status::Paused => Some("is paused"),
             Status::Up => None,
         }
     }
 
-    /// Why a partition has no leader that this client can reach.
+    /// Returns the reason why a partition has no running leader, if one is known.
     fn leaderless(&self, partition: TopicPartition) -> Option<String> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let node = |broker: BrokerId| self.nodes.broker_node(broker);
@@ -207,15 +209,16 @@ impl Scene<'_> {
         if state.leader == BrokerId::NONE {
             let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
             let all = if isr.len() == 1 { "the only member" } else { "every member" };
-            let why = format!("{all} of its ISR {{{}}} is down, and nobody else may lead", isr.join(","));
+            let why =
+                format!("{all} of its ISR {{{}}} is down, and no other replica is eligible", isr.join(","));
             return state.isr.iter().all(is_absent).then_some(why);
         }
         let leader = node(state.leader)?;
         let (name, absence) = (self.nodes.name(leader), self.absence(leader)?);
-        Some(format!("{name} {absence}, and counts as the leader until its session ends"))
+        Some(format!("{name} {absence}, and remains the leader until its session expires"))
     }
 
-    /// The leader of a partition, if it runs and this client cannot reach it.
+    /// Returns the leader of a partition if it is running but this client cannot reach it.
     fn cut_off(&self, partition: TopicPartition) -> Option<NodeId> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let leader = self.nodes.broker_node(state.leader)?;
@@ -231,9 +234,8 @@ impl Scene<'_> {
         };
         match is_there {
             false => Some("there is no such topic".to_owned()),
-            true => (asks_at > self.nodes.now + LONG).then(|| {
-                "it exists by now, but is not asked for before metadata.max.age.ms is over".to_owned()
-            }),
+            true => (asks_at > self.nodes.now + LONG)
+                .then(|| "it exists now, but is not requested until metadata.max.age.ms expires".to_owned()),
         }
     }
 
@@ -244,7 +246,8 @@ impl Scene<'_> {
         }
     }
 
-    /// Why a coordinator that runs does not answer who wants to join: others have not asked yet.
+    /// Returns the reason why a running coordinator delays its JoinGroup response, if another member has not rejoined
+    /// yet.
     fn late_member(&self, coordinator: NodeId) -> Option<String> {
         let own = &self.member()?.membership;
         let group = self.nodes.broker(coordinator)?.groups().group(own.group())?;
@@ -265,18 +268,19 @@ impl Scene<'_> {
         let own = partition_for(&name, all.len() as i32);
         let partition = all.into_iter().find(|partition| partition.partition == own)?;
         if let Some(coordinator) = self.cut_off(*partition) {
-            return Some(format!("that is {}, and {NOTHING_GETS_THROUGH}", self.nodes.name(coordinator)));
+            return Some(format!("it is {}, and {NOTHING_GETS_THROUGH}", self.nodes.name(coordinator)));
         }
         Some(format!("{partition} has no leader: {}", self.leaderless(*partition)?))
     }
 
-    /// Whether every broker that this client knows is down or cut off: it asks those again and again.
+    /// Returns a reason if every broker that this client knows is down or unreachable. The client keeps retrying those
+    /// brokers.
     fn knows_nobody(&self) -> Option<String> {
         let known = known_brokers(self.client, self.nodes)?;
         let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;
         let are = match known.iter().all(is_down) {
             true => "down",
-            false => known.iter().all(|node| is_down(node) || self.is_cut(*node)).then_some("cut off")?,
+            false => known.iter().all(|node| is_down(node) || self.is_cut(*node)).then_some("unreachable")?,
         };
         Some(format!("every broker that it knows is {are}"))
     }
