@@ -1,4 +1,4 @@
-//! What can be asked.
+//! The commands and arguments of the command line. Doc comments in this file are the text of `--help`.
 
 use super::course::Course;
 use super::help::Help;
@@ -20,7 +20,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// A deterministic Kafka: a whole cluster in one process, from one seed, in any era.
+/// A deterministic Kafka simulator: runs a whole cluster in one process, from one seed, as any Kafka release.
 #[derive(Parser, Debug)]
 #[command(
     name = "trial",
@@ -29,41 +29,41 @@ use std::time::Duration;
     max_term_width = 110,
     disable_help_subcommand = true,
     after_help = "Examples:
-  trial course                                          the stories there are, and five to begin with
-  trial course \"rolling restart\"                        those that answer a question
-  trial run truncation/high-watermark                   a story, and every verdict checked
-  trial view truncation/high-watermark                  the same as a page to walk through
-  trial run scenarios                                   every story, every verdict
-  trial eras truncation/high-watermark                  a line for each era
-  trial eras scenarios                                  stories by eras: what breaks where
-  trial eras --list                                     what changed from release to release
+  trial course                                          list the built-in stories, and five to start with
+  trial course \"rolling restart\"                        find the stories that answer a question
+  trial run truncation/high-watermark                   print a story, and check all its verdicts
+  trial view truncation/high-watermark                  write the story as an interactive HTML page
+  trial run scenarios                                   check the verdicts of all stories
+  trial eras truncation/high-watermark                  show the result in each release
+  trial eras scenarios                                  show which story fails in which release
+  trial eras --list                                     list what changed from release to release
   trial sweep replication/min-isr --set min.insync.replicas=1,2
-                                                        what each value of a setting costs
-  trial shrink truncation/high-watermark -o small.json  the smallest scenario with the same failure
-  trial why small.json                                  what led to it, and what would have prevented it
-  trial new my-scenario --incident rolling-restart      a file of your own to begin with
-  trial help verbs                                      what steps it may have
-  trial explore --era 2.8.0 --profile elections         look for flaws of a release with random trials
-  trial museum                                          all flaws that random trials find, and how soon
+                                                        compare the values of a setting
+  trial shrink truncation/high-watermark -o small.json  find the smallest scenario with the same failure
+  trial why small.json                                  explain a failure, and what would have prevented it
+  trial new my-scenario --incident rolling-restart      create a scenario file from a template
+  trial help verbs                                      list the steps that a scenario can contain
+  trial explore --era 2.8.0 --profile elections         search for bugs in a release with random trials
+  trial museum                                          list the Kafka bugs that random trials find
 
-The stories are built in: wherever a command takes a FILE, it also takes the name of a story. A file on disk of that \
-name is taken first.
-Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad input, or output that cannot be written, \
+Every command that takes a FILE also takes the name of a built-in story. A file on disk with that name takes \
+precedence.
+Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad input or output cannot be written, \
 130 stopped by Ctrl-C before any failure."
 )]
 pub struct Arguments {
-    /// Print what the simulator does to standard error: `debug`, `trial::kernel=trace`. For debugging Trial itself.
+    /// Log the simulator's internals to standard error: `debug`, `trial::kernel=trace`. For debugging Trial itself.
     #[arg(long, global = true, value_name = "FILTER")]
     pub log: Option<String>,
     /// When to use colours.
     #[arg(long, global = true, value_name = "WHEN", default_value = "auto")]
     pub color: When,
-    /// What to do.
+    /// The command to run.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// When to colour.
+/// When to use colours in the output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum When {
     /// On a terminal, unless NO_COLOR is set.
@@ -74,50 +74,50 @@ pub enum When {
     Never,
 }
 
-/// What to do.
+/// The commands of `trial`.
 #[derive(Subcommand, Debug)]
 pub enum Command {
-    /// List the stories by chapter, or find those that answer a question.
+    /// List the built-in stories by chapter, or find the stories that answer a question.
     Course(Course),
-    /// Run scenarios: tell the story of one era, check every verdict.
+    /// Run scenarios: print the story of one release, and check all verdicts.
     Run(Run),
-    /// Show how a scenario ends in each era, or what changed from release to release.
+    /// Show how a scenario ends in each release, or what changed between releases.
     Eras(Eras),
-    /// Write a run as a page to walk through, or as data.
+    /// Write a run as an interactive HTML page, or as data.
     View(View),
     /// Run a scenario with several values of a setting, and compare the results.
     Sweep(Sweep),
-    /// Find the smallest scenario with the same failure, for the same reason.
+    /// Find the smallest scenario that has the same failure, with the same cause.
     Shrink(Shrink),
     /// Explain a failure: what led to it, which rule or step would have prevented it, and when it became likely.
     Why(Why),
-    /// Play recordings of real clusters, and compare every fact.
+    /// Replay recordings of real Kafka clusters in the simulator, and compare the results.
     Compare(Compare),
-    /// Look for flaws with random clusters, settings, workloads and faults.
+    /// Search for bugs with random clusters, settings, workloads and faults.
     Explore(Explore),
-    /// Add up the parts of a search that ran on several machines.
+    /// Combine the results of a search that ran in parts on several machines.
     Sum(Sum),
-    /// Run a trial again that `trial explore` found, and tell its last moments.
+    /// Rerun a failing trial that `trial explore` found, and print the events before the failure.
     Replay(Replay),
-    /// Show all flaws that exploring finds, and the trials that nothing explains.
+    /// Show the bug catalogue: the Kafka bugs that random trials find, and failures without a known cause.
     Museum(Museum),
-    /// Print the JSON Schema of scenario files: editors use it to complete and check them.
+    /// Print the JSON Schema of scenario files, which editors use for completion and validation.
     #[command(after_help = "Example:
   trial schema > scenario.schema.json
 
-A scenario names it in its first line, by a path from where it lies: `\"$schema\": \"./scenario.schema.json\"`. `trial new` \
-writes both.")]
+A scenario file refers to the schema by a relative path in its first line: `\"$schema\": \
+\"./scenario.schema.json\"`. `trial new` writes both files.")]
     Schema,
-    /// Write a scenario to begin with: a cluster of your size, and a common incident.
+    /// Create a scenario file from a template, with your number of brokers and a common incident.
     New(New),
-    /// Explain a command, or what a scenario file may contain: verbs, conditions, settings.
+    /// Show help for a command, or list the verbs, conditions or settings of scenario files.
     Help(Help),
     /// Print a completion script for a shell.
     #[command(
         after_help = "Example:\n  trial completions bash > ~/.local/share/bash-completion/completions/trial"
     )]
     Completions {
-        /// Which shell.
+        /// The shell to generate the script for.
         shell: Shell,
     },
 }
@@ -135,81 +135,82 @@ writes both.")]
   trial run truncation/high-watermark --seeds 0..1000 --format json
   trial run scenarios
 
-With one file it prints a story, and then checks every verdict. The story is that of --era; if left out, that of `told` in the file, else of the newest era in which something breaks, else of the newest. \
-A run must end as the verdict of its era says. In eras without a verdict, and with --rule or --set, the result is only \
-reported, and the exit code is 1 if a property is violated.")]
+With one file, `run` prints the story of one release and then checks all verdicts. The release is that of --era. \
+Without --era it is the file's `told` release, or else the newest release in which the scenario fails, or else the \
+newest release. Each run must match the verdict that the file gives for its release. For a release without a \
+verdict, and with --rule or --set, the result is only reported, and the exit code is 1 if a property is violated.")]
 pub struct Run {
-    /// Scenario files, directories of them, or names of stories (`trial course`).
+    /// Scenario files, directories of scenario files, or names of built-in stories (see `trial course`).
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// Which run.
+    /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Seeds from A up to, but not including, B: no story, a table.
+    /// Run every seed from A up to, but not including, B, and print a table instead of a story.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// Which rules are others.
+    /// Rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Which settings are others.
+    /// Settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Measure brokers and clients, and print their metrics at the end, by Kafka's names.
+    /// Collect broker and client metrics, and print them at the end under their Kafka names.
     #[arg(long, conflicts_with = "seeds")]
     pub metrics: bool,
-    /// Print where the real time of the run goes, in place of its story: by kind of node and message, checks, network.
+    /// Instead of the story, print where the run spends real time: by node type and message, checks, and network.
     #[arg(long, conflicts_with_all = ["seeds", "metrics", "disks", "zoom"])]
     pub timings: bool,
-    /// Write what is on every disk at the end into a folder, as Kafka's own tools read it: `kafka-dump-log.sh`. Of one file the disks
-    /// of the era that is told; of several runs a folder each.
+    /// Write the final contents of every disk into a directory, in the format that `kafka-dump-log.sh` reads. With one
+    /// file, only the run whose story is printed is written. With several runs, each gets a subdirectory.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
-    /// How closely to look: `story` if left out. With `--format json` it adds the story, as data.
+    /// The level of detail [default: story]. With `--format json`, this option adds the story to the JSON.
     #[arg(long, value_enum)]
     pub zoom: Option<Zoom>,
-    /// Text for people, or an object per run and line for programs.
+    /// The output format: text, or one JSON object per run.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
 
-/// Text or JSON.
+/// The output format of a command.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Format {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// For programs: one JSON object per run, a line each.
+    /// JSON, one object per line.
     Json,
 }
 
-/// The eras of scenarios.
+/// Compare releases.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial eras truncation/high-watermark    one scenario: a line for each era
-  trial eras truncation                   scenarios by eras: what breaks where
-  trial eras --list                       the ladder: what changed, release by release
-  trial eras --list broker-epoch          what changed of one rule
+  trial eras truncation/high-watermark    the result of one scenario in each release
+  trial eras truncation                   which scenario of a directory fails in which release
+  trial eras --list                       all rule changes, release by release
+  trial eras --list broker-epoch          the changes of one rule
   trial eras 2.8.0..3.9.2                 what an upgrade would fix, and what it would make worse
-  trial eras 2.5..3.9 rules/epoch-zero    what of it changes the end of a scenario")]
+  trial eras 2.5..3.9 rules/epoch-zero    how an upgrade changes the result of one scenario")]
 pub struct Eras {
-    /// Scenario files, directories of them, or names of stories (`trial course`); before them two releases, if an upgrade
-    /// is meant: `2.8.0..3.9.2`.
+    /// Scenario files, directories of scenario files, or names of built-in stories (see `trial course`). For an upgrade
+    /// report, start with a range of releases: `2.8.0..3.9.2`.
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// Every release that changed a rule, and how; with a word, only rules whose names have it.
+    /// List the rule changes of every release. With RULE, list only rules whose names contain that text.
     #[arg(long, conflicts_with = "files", value_name = "RULE", num_args = 0..=1, default_missing_value = "")]
     pub list: Option<String>,
-    /// Of an upgrade: also what is rarely met.
+    /// In an upgrade report, also list changes that rarely matter.
     #[arg(long)]
     pub all: bool,
-    /// Of an upgrade: text for people, or an object for each change and line for programs.
+    /// The output format of an upgrade report: text, or one JSON object per change.
     #[arg(long, default_value = "text")]
     pub format: Format,
-    /// Which settings are others.
+    /// Settings to override.
     #[command(flatten)]
     pub settings: Settings,
 }
 
-/// One scenario with every value of a setting.
+/// Run one scenario with each value of a setting.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial sweep replication/min-isr --set min.insync.replicas=1,2,3
@@ -218,43 +219,44 @@ pub struct Eras {
   trial sweep replication/min-isr --set producer-1.acks=1,all --era 2.8 --format json
   trial sweep replication/min-isr --set acks=1,all --format html    writes min-isr-sweep.html
 
-It prints a row for each value, and says below the table what the columns mean. First come the records that were lost, that failed, \
-or that had no answer. The verdict says which promises were broken. With several --set there is a row for each combination. \
-With --seeds each value has the median, the most and the least of every figure; the number in brackets is the seed that gave the worst.
-Exit codes: 0 the table is complete, whatever it says, 2 bad input.")]
+`sweep` prints a row for each value, and explains the columns below the table. The first columns count the records \
+that were lost, failed, or got no response. The verdict column names the violated properties. With several --set \
+options there is a row for each combination. With --seeds, each value gets the median, maximum and minimum of every \
+figure, and the seed of the worst value follows in brackets.
+Exit codes: 0 the table is complete (even if it shows violations), 2 bad input.")]
 pub struct Sweep {
-    /// A scenario file, or the name of a story.
+    /// A scenario file, or the name of a built-in story.
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// A setting by Kafka's name, and its values: for everybody who has it, or for one topic, broker or client named before
-    /// it.
-    #[arg(long, required = true, value_name = "[WHOSE.]SETTING=V1,V2,...", value_parser = settings)]
+    /// A Kafka setting and the values to compare. It applies to every topic, broker or client that has the setting, or
+    /// only to the one named in the prefix.
+    #[arg(long, required = true, value_name = "[TARGET.]SETTING=V1,V2,...", value_parser = settings)]
     pub set: Vec<(String, Vec<String>)>,
-    /// Which run.
+    /// The release and seed of the runs.
     #[command(flatten)]
     pub which: Which,
-    /// Run each value from all seeds from A up to, but not including, B.
+    /// Run each value with every seed from A up to, but not including, B.
     #[arg(long, value_name = "A..B", allow_hyphen_values = true, value_parser = seeds, conflicts_with = "seed")]
     pub seeds: Option<Range<u64>>,
-    /// Which rules are others.
+    /// Rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// A table for people, an object per value and line for programs, or a page with bars.
+    /// The output format: a table, one JSON object per value, or an HTML page with bar charts.
     #[arg(long, value_enum, default_value = "text")]
     pub format: SweepFormat,
-    /// Where the page goes; `-` is standard output. If left out, into a file named like the scenario.
+    /// The file for the HTML page, or `-` for standard output. By default the file is named after the scenario.
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
 }
 
-/// How a sweep is written.
+/// The output format of `trial sweep`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum SweepFormat {
-    /// For people.
+    /// A human-readable table.
     Text,
-    /// For programs: one JSON object per run, a line each.
+    /// JSON, one object per line.
     Json,
-    /// A page for a browser.
+    /// An HTML page with bar charts.
     Html,
 }
 
@@ -264,23 +266,24 @@ pub enum SweepFormat {
   trial shrink truncation/high-watermark -o what-it-shows.json
   trial shrink truncation/high-watermark --era 0.10.2 --property leader-completeness --budget 10s
 
-It takes what `trial explore` finds: a file (`trial shrink found/2.8.0-elections-4711.json`), or the words of a line that it \
-printed (`trial shrink era=2.8.0 profile=elections seed=4711`). The result breaks the same property, and holds with the same \
-rule of a later release. It has a verdict for every era, and contains the rules given by --rule. The same input gives the same \
-output, unless the budget ends the search; the output then says so.
-Exit codes: 0 it was shrunk, 2 bad input, such as a scenario that does not fail.")]
+`shrink` accepts the output of `trial explore`: a file (`trial shrink found/2.8.0-elections-4711.json`), or the \
+arguments of a replay line (`trial shrink era=2.8.0 profile=elections seed=4711`). The shrunk scenario violates the \
+same property, and the same rule of a later release fixes it. It has a verdict for every release, and contains the \
+rules given with --rule. The same input gives the same output, unless the search runs out of time, which the output \
+reports.
+Exit codes: 0 the scenario was shrunk, 2 bad input, such as a scenario that does not fail.")]
 pub struct Shrink {
-    /// What fails, and how.
+    /// The failing scenario, and the failure to preserve.
     #[command(flatten)]
     pub failing: Failing,
-    /// How long to search. After that the result is run in every era, and from 100 seeds (20 if the search was cut short), which
-    /// takes extra time.
+    /// The time limit of the search. Afterwards the result is run in every release and with 100 seeds (20 if the search
+    /// stopped early), which takes extra time.
     #[arg(long, default_value = "60s", value_name = "TIME", value_parser = time)]
     pub budget: Duration,
-    /// Candidates to try at most.
+    /// The maximum number of candidate scenarios to try.
     #[arg(long, default_value_t = 100_000, value_name = "TRIES", value_parser = clap::value_parser!(u64).range(1..))]
     pub tries: u64,
-    /// Where to write it; standard output if left out.
+    /// The file for the shrunk scenario. By default it goes to standard output.
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
 }
@@ -288,120 +291,122 @@ pub struct Shrink {
 /// A scenario that fails.
 #[derive(Args, Debug)]
 pub struct Failing {
-    /// A scenario that fails, or the words of a line that `trial explore` printed.
+    /// A scenario that fails, or the arguments of a replay line that `trial explore` printed.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
-    /// Which run.
+    /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Which rules are others.
+    /// Rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Which failure: a property, or what allows a loss (`acks=0`, `acks=1`, `unclean-election`, `power-loss`). The
-    /// strongest of its failures if left out.
+    /// The failure to work on: a property, or the reason for a permitted loss (`acks=0`, `acks=1`, `unclean-election`,
+    /// `power-loss`). By default, the most severe failure of the run.
     #[arg(long, value_name = "PROPERTY")]
     pub property: Option<String>,
 }
 
-/// Why a scenario fails.
+/// Explain why a scenario fails.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial why truncation/high-watermark --era 0.10.2
   trial why groups/double-ownership --moments 200 --futures 50 --format json
 
-It prints three things. First, the events that led to the failure. Second, whether the run holds with one rule of a later \
-release, or without one step; each is tried alone. Third, how many of the possible futures fail, from moment to moment: where \
-this number jumps, the failure was decided.
-Exit codes: 0 it is explained, 2 bad input, such as a scenario that does not fail.")]
+`why` prints three things. First, the events that led to the failure. Second, whether the run holds with one rule \
+of a later release, or with one step removed; each change is tried alone. Third, for a series of moments in the \
+run, how many random continuations (futures) fail. The failure was decided where that number jumps.
+Exit codes: 0 the failure is explained, 2 bad input, such as a scenario that does not fail.")]
 pub struct Why {
-    /// What fails, and how.
+    /// The failing scenario, and the failure to explain.
     #[command(flatten)]
     pub failing: Failing,
-    /// From how many moments of the run futures are tried.
+    /// The number of moments in the run from which random continuations are tried.
     #[arg(long, default_value_t = 72, value_name = "N", allow_negative_numbers = true, value_parser = moments)]
     pub moments: u64,
-    /// How many futures are tried from each moment; 0 for none.
+    /// The number of random continuations to try from each moment; 0 skips this analysis.
     #[arg(long, default_value_t = 12, value_name = "N", allow_negative_numbers = true, value_parser = futures)]
     pub futures: u32,
-    /// Text for people, or one object for programs.
+    /// The output format: text, or one JSON object.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
 
-/// Recordings of real clusters.
+/// Compare the simulator with recordings of real clusters.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial compare sim/vectors/clusters
   trial compare sim/vectors/clusters/2.8.2/leader-killed.json
 
-Each recording is played in a simulated cluster of its release. Both must show the same facts after every step.
-Where a real cluster leaves a race open, the recorded outcome is looked for, and the output says what was forced.
-A recording that needs a part that the simulated cluster does not have is counted, but not played.
-What a recording can say, and what is compared: docs/recordings.md.
-Exit codes: 0 all equal, 1 a difference or a missing part, 2 bad input.")]
+Each recording is replayed in a simulated cluster of the same release. Both clusters must show the same state after \
+every step.
+If a race in the real cluster can end in several ways, Trial forces the recorded outcome and reports that it did.
+A recording that needs a feature that is not simulated is counted, but not replayed.
+docs/recordings.md describes the format of recordings, and what is compared.
+Exit codes: 0 all are equal, 1 a recording differs or needs a missing feature, 2 bad input.")]
 pub struct Compare {
-    /// Recordings, or directories of them.
+    /// Recording files, or directories of recording files.
     #[arg(required = true, value_name = "RECORDING")]
     pub recordings: Vec<PathBuf>,
-    /// Print what the simulated cluster shows after each step, without comparing and without forcing any race.
+    /// Print the state of the simulated cluster after each step, without comparing it or forcing any race.
     #[arg(long)]
     pub show: bool,
 }
 
-/// Look for flaws.
+/// Search for bugs with random trials.
 #[derive(Args, Debug)]
 #[command(after_help = explore_help())]
 pub struct Explore {
-    /// A release: `2.8.1`, or a line such as `2.8`, which means its last. If left out that of the story in the file of --cluster,
-    /// else 3.9.
+    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is 3.9; with --cluster, it is the release
+    /// that `trial run` uses for that file.
     #[arg(long)]
     pub era: Option<String>,
-    /// Which kinds of faults to draw; the profiles are listed below.
+    /// The kinds of faults to inject. The profiles are listed below.
     #[arg(long, default_value = Profile::default().name())]
     pub profile: String,
-    /// How many trials; 1000 if neither this nor --for is given.
+    /// The number of trials. The default is 1000, unless --for is given.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
     /// How long to search: `90s`, `10m`, `2h`. With --trials, whichever is reached first ends the search.
     #[arg(long = "for", value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub during: Option<Duration>,
-    /// The seed of the first trial; the others follow.
+    /// The seed of the first trial. Later trials use the following seeds.
     #[arg(long, default_value_t = FIRST_SEED, allow_negative_numbers = true, value_parser = seed)]
     pub seed: u64,
-    /// Run only part K of N, and write its result into --found, for `trial sum`. With `auto/N` a Kubernetes Indexed Job, a Slurm
-    /// array or GNU parallel says which part. --trials counts the whole search, --for each part.
+    /// Run only part K of N, and write its result into the --found directory for `trial sum`. With `auto/N`, K comes
+    /// from a Kubernetes Indexed Job, a Slurm array or GNU parallel. --trials applies to the whole search, --for to
+    /// each part.
     #[arg(long, value_name = "K/N", allow_hyphen_values = true, value_parser = part, conflicts_with = "twice")]
     pub part: Option<Part>,
-    /// How many at the same time.
+    /// The number of parallel trials.
     #[command(flatten)]
     pub workers: Workers,
-    /// Which rules are others.
+    /// Rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Only a violation of this property makes a trial fail. May be given several times.
+    /// Count a trial as failing only if it violates this property. May be given several times.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
-    /// Take the cluster of this scenario file: brokers, topics, settings, clients. It is drawn if left out.
+    /// Use the brokers, topics, settings and clients of this scenario file. By default the cluster is random.
     #[arg(long, value_name = "FILE")]
     pub cluster: Option<String>,
-    /// Which settings are others.
+    /// Settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// Also print which rules, facts, faults and changes of partitions the trials have covered, and which never occurred.
+    /// Also print which rules, events, faults and partition changes the trials covered, and which never occurred.
     #[arg(long)]
     pub coverage: bool,
-    /// Where scenario files of failing trials go.
+    /// The directory for the scenario files of failing trials.
     #[arg(long, value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
     /// Run every trial twice and compare the hashes. This checks determinism only, and writes no files.
     #[arg(long, conflicts_with = "found")]
     pub twice: bool,
-    /// Text for people, or an object per failing trial, and one for all, for programs.
+    /// The output format: text, or one JSON object per failing trial and one for the summary.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
 
-/// Run a found trial again.
+/// Rerun a trial that `trial explore` found.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial replay era=2.8.0 profile=elections seed=4711
@@ -409,98 +414,99 @@ pub struct Explore {
   trial replay truncation/high-watermark --until 500 --last 100
   trial replay truncation/high-watermark --property leader-completeness
 
-It takes what `trial explore` finds: a line that it printed, or a file that it wrote \
-(`found/2.8.0-elections-4711.json`). A replay line recreates the plan: one version of Trial recreates the same plan on every machine; a file \
-lists what happened and does not \
-depend on how plans are drawn. Both come to the same hash.
+`replay` accepts the output of `trial explore`: a replay line, or a scenario file \
+(`found/2.8.0-elections-4711.json`). A replay line generates the plan again; one version of Trial generates the \
+same plan on every machine. A file lists the steps that ran, so it does not depend on the plan generator. Both give \
+the same hash.
 
-A line with `plan=`, and a file whose verdict is a violation, record a failure. If this version does not reproduce it, `replay` \
-says so, and runs the same plan with other seeds to find those that still fail.
-Exit codes: 0 it holds, 1 a property is violated or a recorded failure is not reproduced, 2 bad input, such as a line whose plan \
-this version draws otherwise.")]
+A line with `plan=`, and a file whose verdict is a violation, record a failure. If this version does not reproduce \
+the failure, `replay` reports that, and runs the same plan with other seeds to find those that still fail.
+Exit codes: 0 the run holds, 1 a property is violated or a recorded failure is not reproduced, 2 bad input, such as \
+a line for which this version generates a different plan.")]
 pub struct Replay {
-    /// The words of a line that `trial explore` printed, or a scenario file.
+    /// The arguments of a replay line that `trial explore` printed, or a scenario file.
     #[arg(required = true, value_name = "WORDS|FILE")]
     pub what: Vec<String>,
-    /// Run the same plan with this seed. (`seed=` in a line draws another plan.)
+    /// Run the same plan with this seed. (Changing `seed=` in a replay line generates a different plan.)
     #[arg(long, allow_negative_numbers = true, value_parser = super::options::seed)]
     pub seed: Option<u64>,
-    /// Tell the story up to this event; to the first violation if left out.
+    /// Print the story up to this event number. By default it ends at the first violation.
     #[arg(long, value_name = "EVENT", allow_negative_numbers = true, value_parser = event)]
     pub until: Option<u64>,
-    /// How many lines of the story, counted from its end.
+    /// Print only the last N lines of the story.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = lines)]
     pub last: Option<usize>,
-    /// End the story with a violation of this property. May be given several times; a replay line names it
-    /// itself.
+    /// End the story at the first violation of this property. May be given several times. A replay line already names
+    /// its property.
     #[arg(long, value_name = "NAME")]
     pub property: Vec<String>,
-    /// How closely to look.
+    /// The level of detail.
     #[arg(long, default_value = "story", value_enum)]
     pub zoom: Zoom,
-    /// Write what is on every disk where the story ends into a folder, as Kafka's own tools read it.
+    /// Write the contents of every disk at the end of the story into a directory, in Kafka's file format.
     #[arg(long, value_name = "DIR")]
     pub disks: Option<PathBuf>,
 }
 
-/// The table of all flaws.
+/// Show or update the bug catalogue.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial museum                                       the table
-  trial museum --format markdown                     the same, for a page
+  trial museum                                       print the bug catalogue
+  trial museum --format markdown                     print it as Markdown
   trial museum --trials 10000 --era 2.8.0 --era 2.8.1
-  trial museum --trials 500 --shrink 60s             more trials of every release, and one of each flaw shrunk
-  trial museum --planted --trials 2000               mutations of our own rules
-  trial museum --trials 100 --anew                   replace stale counts, even larger ones
+  trial museum --trials 500 --shrink 60s             run more trials of every release; shrink one per bug
+  trial museum --planted --trials 2000               check that trials find bugs planted in Trial's rules
+  trial museum --trials 100 --anew                   replace stale counts, even those from more trials
 
-The museum looks for each known flaw in the newest release that has it, with random trials of all profiles from nine base \
-seeds. Each failing trial counts for the flaws that make it fail. The counts are kept in a file, and a later run adds to \
-them. Counts of another version of Trial, with other plans, are stale: they are marked, and replaced by as many new trials \
-or more (by any number with --anew). Ctrl-C ends the search and keeps the counts.
-Exit codes: 0 every failing trial is attributed, 1 one is not, or with --planted no trial finds a mutation, 2 bad \
-input, 130 stopped by Ctrl-C before any failure.")]
+`museum` searches for each catalogued bug in the newest release that has it, with random trials of all profiles \
+from nine base seeds. A failing trial counts for each bug that causes its failure. The counts are stored in a file, \
+and later runs add to them. Counts from a version of Trial that generates different plans are marked as stale. They \
+are replaced by a run with at least as many trials, or by any run with --anew. Ctrl-C ends the search and saves the \
+counts.
+Exit codes: 0 every failing trial has a known cause, 1 a failure is unattributed or (with --planted) a planted bug \
+is not found, 2 bad input, 130 stopped by Ctrl-C before any failure.")]
 pub struct Museum {
-    /// The file with the counts. If left out: `museum.json`, or the counts that come with Trial if there is no such file.
+    /// The results file. The default is `museum.json`, or the built-in results if that file does not exist.
     #[arg(long, value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// Run this many more trials of each release, of all profiles and base seeds in turn.
+    /// Run this many more trials of each release, cycling through all profiles and base seeds.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = trials)]
     pub trials: Option<usize>,
-    /// Replace stale counts, even by those of fewer trials.
+    /// Replace stale counts even if the new run has fewer trials.
     #[arg(long, requires = "trials")]
     pub anew: bool,
-    /// Work only on this release, or on the newest one that has the same rules. May be given several times.
+    /// Run trials only for this release, or for the newest release with the same rules. May be given several times.
     #[arg(long, value_name = "RELEASE", conflicts_with = "planted")]
     pub era: Vec<String>,
-    /// Work only in this wing: on flaws that hit replicas, clients, or clusters without ZooKeeper.
+    /// Run trials only for this category of bugs.
     #[arg(long, value_name = "WING", value_enum)]
     pub wing: Option<Wing>,
-    /// Explore each planted mutation instead, in the newest release, until something finds it.
+    /// Search for the bugs planted in Trial's own rules instead, in the newest release, until each is found.
     #[arg(long)]
     pub planted: bool,
-    /// Shrink one trial of each flaw that has no small scenario yet, for at most this time each.
+    /// Shrink one trial of each bug that has no shrunk scenario yet, with this time limit for each.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, value_parser = wall_time)]
     pub shrink: Option<Duration>,
-    /// How many at the same time.
+    /// The number of parallel trials.
     #[command(flatten)]
     pub workers: Workers,
-    /// Text for people, a table for a page, or an object for programs.
+    /// The output format.
     #[arg(long, default_value = "text", value_enum)]
     pub format: MuseumFormat,
 }
 
-/// How the museum's tables are written.
+/// The output format of `trial museum`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum MuseumFormat {
-    /// For people.
+    /// Human-readable tables.
     Text,
-    /// For a page.
+    /// Markdown tables.
     Markdown,
-    /// For programs.
+    /// One JSON object.
     Json,
 }
 
-/// The profiles are listed from where they are.
+/// Returns the text after the options in `trial explore --help`, with the list of profiles appended.
 fn explore_help() -> String {
     let profiles = Profile::ALL.map(|profile| format!("  {profile:<12}  {}", profile.about()));
     format!("{EXPLORE_HELP}\n\nProfiles:\n{}", profiles.join("\n"))
@@ -515,15 +521,17 @@ const EXPLORE_HELP: &str = "Examples:
   trial explore --era 3.0.0 --trials 3000 --twice
   trial explore --trials 1000000 --part 3/100 --found million
 
-From each seed a random plan is drawn (cluster, settings, workload, faults), run, and checked. Then faults stop, and the \
-cluster must recover. For every trial that fails a line is printed that you can copy: `trial replay ...`. The first few \
-trials that break the same properties are also written as scenario files, and so is the shortest of each kind; no file is overwritten. Ctrl-C ends the search \
-and prints the summary.
-Each failure is attributed: to the rule of a later release with which the same run holds, or to a known flaw that no \
-release with ZooKeeper fixes. What is left is unattributed: a flaw that nobody has described, or a mistake in Trial.
-With --cluster the brokers, topics, settings and clients are those of a scenario file, whose steps do not count; with --set a \
-setting is the same in every plan. Faults and records are random all the same.
-Exit codes: 0 no trial fails, 1 some do, 2 bad input, or a file that cannot be written, 130 stopped by Ctrl-C before \
-any failure. With --twice it is 0 if every trial came to the same twice, \
-and 1 at the first one that did not: failures are counted, but not printed or saved. With --part it is 0 if the part has \
-finished, whatever it found, so that no scheduler runs it again.";
+For each seed, Trial generates a random plan (cluster, settings, workload, faults), runs it and checks all \
+properties. Then the faults stop, and the cluster must recover. Each failing trial prints a `trial replay ...` line \
+that you can copy. For each set of violated properties, the first few trials and the shortest one are also written \
+as scenario files; no file is overwritten. Ctrl-C ends the search and prints the summary.
+Each failure is attributed to a cause: a rule of a later release with which the same run holds, or a known flaw. A \
+known flaw is a Kafka bug that no rule of a later release prevents; some known flaws end with KRaft, and others are \
+still in the newest release. Any other failure is unattributed: it is a Kafka bug that Trial does not know, or a \
+bug in Trial.
+With --cluster, the brokers, topics, settings and clients come from a scenario file, whose steps are ignored. With \
+--set, a setting has the same value in every plan. Faults and records are still random.
+Exit codes: 0 no trial fails, 1 a trial fails, 2 bad input or a file cannot be written, 130 stopped by Ctrl-C \
+before any failure. With --twice, the exit code is 0 if both runs of every trial are identical, and 1 at the first \
+mismatch; failures are counted, but not printed or saved. With --part, it is 0 if the part finished, even with \
+failures, so that a scheduler does not run the part again.";

@@ -1,4 +1,4 @@
-//! `trial compare`: recordings of real clusters, held against ours.
+//! `trial compare`: compares recordings of real clusters with the simulated cluster.
 
 use super::args::Compare;
 use super::out::Out;
@@ -9,7 +9,7 @@ use crate::recording::file::Recording;
 use crate::recording::report;
 use crate::scenario::problem::Problem;
 
-/// Runs `trial compare`. Of several files, one that cannot be read does not keep the others from being played.
+/// Runs `trial compare`. If one of several files cannot be read, the others are still replayed.
 pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     let files = files_of(&arguments.recordings, "recording")?;
     let (mut all, mut bad) = (Vec::new(), Vec::new());
@@ -47,7 +47,7 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if count.differ + count.need == 0 { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Tells of all files that cannot be read but the last, which is returned.
+/// Prints the errors of all unreadable files except the last, and returns the last error.
 fn unread(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
     let last = bad.pop();
     for problem in bad {
@@ -56,7 +56,7 @@ fn unread(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
     last
 }
 
-/// What came of all.
+/// The number of recordings with each result.
 #[derive(Default)]
 struct Count {
     equal: usize,
@@ -79,10 +79,11 @@ impl Count {
     fn in_words(&self, unread: usize) -> String {
         let mut text = format!("{} equal", self.equal + self.by_race);
         if self.by_race > 0 {
-            text += &format!(" ({} by a race that was forced)", self.by_race);
+            text += &format!(" ({} after forcing a race)", self.by_race);
         }
         text += &format!(", {} differ", self.differ);
-        for (count, what) in [(self.need, "need a part that is missing"), (unread, "cannot be read")] {
+        for (count, what) in [(self.need, "need a feature that is not simulated"), (unread, "cannot be read")]
+        {
             if count > 0 {
                 text += &format!(", {count} {what}");
             }

@@ -1,4 +1,4 @@
-//! `trial course`: the stories that the binary carries, by chapter, or those that answer a question.
+//! `trial course`: lists the built-in stories by chapter, or finds the stories that answer a question.
 
 use super::Outcome;
 use super::args::Format;
@@ -9,23 +9,23 @@ use crate::scenario::problem::Problem;
 use crate::trace::layout::{PAGE, table, wrapped};
 use clap::Args;
 
-/// The stories there are.
+/// List or search the built-in stories.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial course                              every story, by chapter, and five to begin with
-  trial course groups                       one chapter
-  trial course \"rolling restart\"            the stories that answer a question
-  trial course acks=1
-  trial course my consumers do nothing
-  trial course KIP-101 --format json
+  trial course                              list all stories by chapter, and five to start with
+  trial course groups                       list one chapter
+  trial course \"rolling restart\"            find the stories that answer a question
+trial course acks=1
+trial course my consumers do nothing
+trial course KIP-101 --format json
 
-`trial run NAME` tells a story: its name goes wherever a command takes a FILE, with no file on disk.
-Exit codes: 0 some stories match, 2 none does.")]
+`trial run NAME` prints a story. Every command that takes a FILE also takes the name of a built-in story.
+Exit codes: 0 at least one story matches, 2 no story matches.")]
 pub struct Course {
     /// A question in plain words, a setting, a KIP, or the name of a chapter.
     #[arg(value_name = "QUESTION")]
     pub question: Vec<String>,
-    /// Text for people, or an object per story and line for programs.
+    /// The output format: text, or one JSON object per story.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
@@ -42,7 +42,7 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     let found = if chapter.is_empty() { find(&all, question) } else { Vec::new() };
     if chapter.is_empty() && found.is_empty() {
         return Err(Problem::new(format!("no story is about `{question}`")).help(
-            "other words may find one: a setting, an exception, a fault; `trial course` lists them all",
+            "try other words, such as a setting, an exception or a fault; `trial course` lists all stories",
         ));
     }
     if arguments.format == Format::Json {
@@ -51,30 +51,30 @@ pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     }
     if question.is_empty() {
         let first = FIRST.iter().filter_map(|name| all.iter().find(|story| story.name == *name));
-        out.text(&format!("To begin with:\n{}\n", rows(first)));
+        out.text(&format!("Start with these:\n{}\n", rows(first)));
     }
     out.text(&chapters(&chapter));
     out.text(&answers(&found));
     out.line(&match found.first() {
-        None => "`trial run NAME` tells a story, `trial course QUESTION` finds one.".to_owned(),
-        Some(best) => format!("`trial run {}` tells the first of them.", best.name),
+        None => "`trial run NAME` prints a story. `trial course QUESTION` searches the stories.".to_owned(),
+        Some(best) => format!("`trial run {}` prints the first of these stories.", best.name),
     });
     Ok(Outcome::AsExpected)
 }
 
-/// A line for each.
+/// Formats a table with the name and title of each story.
 fn rows<'a>(stories: impl Iterator<Item = &'a Story>) -> String {
     let rows: Vec<Vec<String>> =
         stories.map(|story| vec![format!("  {}", story.name), story.title.clone()]).collect();
     table(&rows, &[1])
 }
 
-/// Stories by chapter.
+/// Formats the stories grouped by chapter.
 fn chapters(stories: &[&Story]) -> String {
     let mut text = String::new();
     for chapter in stories.chunk_by(|one, next| one.chapter() == next.chapter()) {
         let head = match chapter[0].chapter() {
-            "" => "to measure".to_owned(),
+            "" => "benchmark".to_owned(),
             name => format!("{name}: {}", about(name)),
         };
         text += &format!("{head}\n{}\n", rows(chapter.iter().copied()));
@@ -82,7 +82,7 @@ fn chapters(stories: &[&Story]) -> String {
     text
 }
 
-/// Stories that answer a question: what each shows and teaches.
+/// Formats search results: the name, title and lesson of each story.
 fn answers(stories: &[&Story]) -> String {
     let mut text = String::new();
     for story in stories {

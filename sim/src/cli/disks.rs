@@ -1,7 +1,8 @@
-//! `--disks DIR`: the disks of runs as folders of files.
+//! `--disks DIR`: writes the simulated disks of runs to real directories.
 //!
-//! One run has DIR to itself, with a folder for each node. Several have a folder each: `NAME/ERA/seed-SEED`. Beside the nodes stands a
-//! list of all files ([`LIST`]): the next call replaces them, and nothing else. A folder with anything that is in no list is refused.
+//! A single run writes a directory for each node into DIR. With several runs, each run gets `NAME/ERA/seed-SEED`. Next
+//! to the node directories is a list of all written files ([`LIST`]). The next call replaces only the listed files, and
+//! refuses a directory that contains any other file.
 
 use super::out::Out;
 use crate::scenario::problem::Problem;
@@ -13,10 +14,10 @@ use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-/// The file that says which files a run has left.
+/// The name of the file that lists the files that a run wrote.
 const LIST: &str = ".trial-disks";
 
-/// Where the disks of runs go.
+/// The destination of `--disks`.
 pub struct Disks {
     folder: PathBuf,
     /// Whether each run has a folder of its own.
@@ -28,18 +29,18 @@ fn cannot(what: &str, path: &Path, error: &io::Error) -> Problem {
 }
 
 impl Disks {
-    /// Clears the folder of what an earlier call has left there.
+    /// Removes the files that an earlier call wrote into the directory.
     ///
     /// # Errors
-    /// If there is anything else in it.
+    /// If the directory contains any other file.
     pub fn prepare(folder: &Path, several: bool, out: &mut Out) -> Result<Disks, Problem> {
         let disks = Disks { folder: folder.to_owned(), several };
         if !folder.exists() {
             return Ok(disks);
         }
         if !folder.is_dir() {
-            return Err(Problem::new(format!("`--disks`: {} is no folder", folder.display()))
-                .help("expected a folder that does not exist yet, or is empty"));
+            return Err(Problem::new(format!("`--disks`: {} is not a directory", folder.display()))
+                .help("expected a directory that is empty or does not exist yet"));
         }
         let (mut files, mut folders) = (BTreeSet::new(), Vec::new());
         walk(folder, &mut files, &mut folders).map_err(|error| cannot("read", folder, &error))?;
@@ -52,21 +53,21 @@ impl Disks {
         }
         if let Some(other) = files.iter().find(|file| !listed.contains(*file)) {
             let what = format!(
-                "`--disks`: {} has files that no run has left there: {}",
+                "`--disks`: {} contains a file that Trial did not write: {}",
                 folder.display(),
                 other.display()
             );
             return Err(Problem::new(what).help(
-                "expected a folder that does not exist yet, is empty, or has only disks of earlier runs",
+                "expected a directory that is empty, does not exist yet, or contains only disks of earlier runs",
             ));
         }
         if !files.is_empty() {
-            out.error(&format!("note: the disks of earlier runs in {} are replaced\n", folder.display()));
+            out.error(&format!("note: replacing the disks of earlier runs in {}\n", folder.display()));
         }
         for file in &files {
             fs::remove_file(file).map_err(|error| cannot("removed", file, &error))?;
         }
-        // The innermost first.
+        // Remove inner directories first.
         for inner in folders.iter().rev() {
             fs::remove_dir(inner).map_err(|error| cannot("removed", inner, &error))?;
         }
@@ -76,7 +77,7 @@ impl Disks {
     /// Writes the disks at the end of a run.
     ///
     /// # Errors
-    /// If they cannot be written.
+    /// If a file cannot be written.
     pub fn write(&self, ready: &Ready, era: &Era, seed: u64, world: &World) -> Result<(), Problem> {
         let folder = match self.several {
             true => self.folder.join(name_of(ready)).join(era.to_string()).join(format!("seed-{seed}")),
@@ -94,14 +95,14 @@ impl Disks {
     }
 }
 
-/// A scenario's name as a path below any folder.
+/// Converts a scenario's name to a relative path that cannot leave its parent directory.
 fn name_of(ready: &Ready) -> PathBuf {
     let path = Path::new(&*ready.parsed.source.name).with_extension("");
     let normal = path.components().filter(|component| matches!(component, Component::Normal(_)));
     normal.collect()
 }
 
-/// All files below a folder, and the folders, outer ones first.
+/// Collects all files and directories below `folder`. Outer directories come before inner ones.
 fn walk(folder: &Path, files: &mut BTreeSet<PathBuf>, folders: &mut Vec<PathBuf>) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;

@@ -1,4 +1,5 @@
-//! `trial eras`: the table of a scenario's eras, the matrix of many scenarios, and the ladder of all releases.
+//! `trial eras`: the result of one scenario in each release, the matrix of many scenarios, and the list of rule
+//! changes.
 
 use super::args::{Eras, Format};
 use super::out::Out;
@@ -37,7 +38,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
         return Ok(Outcome::AsExpected);
     }
     if arguments.files.is_empty() {
-        return Err(Problem::new("`trial eras` needs a scenario file, or a directory of them")
+        return Err(Problem::new("`trial eras` needs a scenario file, or a directory of scenario files")
             .help("`trial eras --list` prints what changed from release to release"));
     }
     if let Some(releases) = upgrade::releases(&arguments.files) {
@@ -45,8 +46,10 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
         return upgrade::upgrade(from, to, arguments, out);
     }
     if arguments.format == Format::Json || arguments.all {
-        return Err(Problem::new("`--format json` and `--all` are for an upgrade")
-            .help("`trial eras 2.8.0..3.9.2 --format json`, or `trial run FILE --format json` for the runs of a scenario"));
+        return Err(Problem::new("`--format json` and `--all` apply only to an upgrade report").help(
+            "use `trial eras 2.8.0..3.9.2 --format json` for an upgrade, or `trial run FILE \
+                 --format json` for a scenario",
+        ));
     }
     let all = read_all(&arguments.files, None, &[], &arguments.settings.set)?;
     all.iter().for_each(|ready| out.warnings(&ready.warnings()));
@@ -56,7 +59,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
     }
 }
 
-/// One scenario: a line for each era.
+/// Runs one scenario in each of its releases, and prints a line for each release.
 fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     let mut results = Vec::new();
     let mut failed = None;
@@ -79,11 +82,11 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     }
     out.notes(ready);
     out.warnings(&results[0].warnings());
-    let table = jobs::meanwhile("which rules make the difference?", || era_table(ready, &results));
+    let table = jobs::meanwhile("finding the deciding rules", || era_table(ready, &results));
     out.text(&table);
     let mut total = Outcome::AsExpected;
     for result in &results {
-        // Of a run with other settings the file says nothing.
+        // The file's verdicts do not apply to a run with `--set`.
         let demanded = ready.verdict(&result.era).filter(|_| ready.set.is_empty());
         let is = outcome(demanded, result);
         total = total.max(is);
@@ -95,10 +98,10 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(total)
 }
 
-/// Many scenarios: for each its verdicts, and the releases that come to them.
+/// Runs many scenarios, and prints the verdicts of each scenario with the releases that produce them.
 fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Problem> {
     let directory = match &arguments.files[..] {
-        // One that holds many is a directory.
+        // A single argument that yields many scenarios is a directory.
         [one] => builtin::locate(one).display().to_string(),
         _ => String::new(),
     };
@@ -120,12 +123,12 @@ fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Pro
             let result = run_trial(ready, &ready.eras[era], seed_of(ready, None), record)?;
             let cell = match result.unmet {
                 Some(_) => Cell::NotReached,
-                // With other settings it went on where the file expected something else.
+                // With `--set`, the run continued past a step whose expectation was not met.
                 None if !result.missed.is_empty() => Cell::NotReached,
                 None => Cell::Came(result.verdict.clone()),
             };
             let demanded = ready.verdict(&result.era);
-            // Of a run with other settings the file says nothing.
+            // The file's verdicts do not apply to a run with `--set`.
             let is = if ready.set.is_empty() { outcome(demanded, &result) } else { Outcome::AsExpected };
             Ok((cell, is))
         },
@@ -155,12 +158,13 @@ fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Pro
     Ok(if differing.is_empty() { Outcome::AsExpected } else { Outcome::Differs })
 }
 
-/// Every release that changed a rule whose name contains `wanted`: which, from what to what, and the KIP or KAFKA number.
+/// Lists, by release, the changes of all rules whose names contain `wanted`: old value, new value, and KIP or KAFKA
+/// number.
 fn ladder(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(
-        "The ladder: every release that changed a rule, from what to what, and what that means. The first release\n\
-         says of each rule what it decides. One that is not listed decides as the one before it in its line.\n",
+        "Rule changes by release: the old value, the new value, and what it means. The first release lists every rule.\n\
+         A release that is not listed behaves like the release before it in its line.\n",
     );
     let mut before: Option<Vec<(&str, &str)>> = None;
     for release in RELEASES {
@@ -198,7 +202,7 @@ fn ladder(wanted: &str) -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_ladder_names_every_rung_once() {
+    fn the_list_of_rule_changes_names_each_release_once() {
         let ladder = super::ladder("");
         assert!(
             ladder.contains("\n0.11.0.0\n  truncation: to-high-watermark → to-epoch-end  (KIP-101)\n"),
@@ -213,11 +217,15 @@ mod tests {
         for rule in super::Rules::list() {
             assert!(
                 !rule.about.is_empty() && rule.about.ends_with('.'),
-                "{} says what it decides",
+                "the description of {} must be a sentence",
                 rule.name
             );
             let silent = rule.values.iter().find(|value| !value.about.trim().ends_with('.'));
-            assert!(silent.is_none(), "{}: a value says in a sentence what it means: {silent:?}", rule.name);
+            assert!(
+                silent.is_none(),
+                "{}: the description of each value must be a sentence: {silent:?}",
+                rule.name
+            );
         }
     }
 }

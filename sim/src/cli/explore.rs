@@ -1,4 +1,4 @@
-//! `trial explore`: trials side by side, one line for each that fails, and a summary.
+//! `trial explore`: runs trials in parallel, and prints a line for each failing trial and a summary.
 
 use super::args::{Explore, Format};
 use super::jobs::{Jobs, side_by_side};
@@ -19,16 +19,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// So many trials are run unless somebody says how many, or for how long.
+/// The number of trials if neither `--trials` nor `--for` is given.
 const TRIALS: u64 = 1000;
 
-/// So many files are kept of trials that fail in the same way.
+/// The maximum number of scenario files written for trials that fail in the same way.
 const FILES_OF_A_KIND: u64 = 10;
 
-/// What is asked.
+/// Builds the search parameters from the command-line arguments.
 fn question(arguments: &Explore) -> Result<Question, Problem> {
     let Explore { profile, property, .. } = arguments;
-    // A file is read once: it may be a pipe.
+    // Read the file only once, because it may be a pipe.
     let read = |file: &String| parse(Source::read(Path::new(file))?);
     let own = arguments.cluster.as_ref().map(read).transpose()?;
     let era = match (&arguments.era, &own) {
@@ -52,7 +52,9 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let seeds_left = (u64::MAX - seed).saturating_add(1);
     let trials = match arguments.trials.map(|trials| trials as u64) {
         Some(trials) if trials > seeds_left => {
-            return Err(Problem::new(format!("there are no {trials} seeds from {seed} on")));
+            return Err(Problem::new(format!(
+                "{trials} trials starting at seed {seed} would exceed the largest seed"
+            )));
         }
         None if during.is_none() => Some(TRIALS.min(seeds_left)),
         trials => trials,
@@ -61,7 +63,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     let own = part.unwrap_or(Part::WHOLE);
     let search = Search::of(&question, seed, trials, during, own.of);
     if part.is_some() && finished_before(found, &search, own)? {
-        out.error(&format!("note: {own} has finished before; its result in {} stays\n", found.display()));
+        out.error(&format!("note: {own} has already finished; its result in {} is kept\n", found.display()));
         return Ok(Outcome::AsExpected);
     }
     let stop = interrupt::flag()?;
@@ -88,11 +90,11 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         out.line(&all.to_string());
     }
     if let Some(mismatch) = differing {
-        out.line(&format!("\nNOT THE SAME TWICE  {mismatch}"));
+        out.line(&format!("\nNOT DETERMINISTIC  {mismatch}"));
         return Ok(Outcome::Differs);
     }
     if text && arguments.twice {
-        out.line(&format!("\n{} twice: no mismatch", report::trials(summary.trials)));
+        out.line(&format!("\n{} run twice: no mismatch", report::trials(summary.trials)));
     } else if text && summary.failing > 0 {
         out.line(&format!("\nscenario files are in {}", found.display()));
     }
@@ -111,14 +113,14 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
     if part.is_some() {
         Finished { search, number: own.number, millis, summary }.write(found)?;
         if text {
-            out.line(&format!("\n{own} has finished; `trial sum` adds up the parts in {}", found.display()));
+            out.line(&format!("\n{own} has finished; `trial sum` combines the parts in {}", found.display()));
         }
     }
     Ok(Outcome::AsExpected)
 }
 
-/// Runs the trials, and prints those that fail. Returns what they came to, in how many milliseconds, and the one that was not the
-/// same twice.
+/// Runs the trials, and prints those that fail. Returns the summary, the elapsed milliseconds, and (with `--twice`) the
+/// first trial whose two runs differed.
 fn run_trials(
     arguments: &Explore,
     question: &Question,
@@ -144,22 +146,22 @@ fn run_trials(
         if let Some(files) = &mut files
             && let Some(line) = failing(&outcome, arguments.format == Format::Text)
         {
-            // The line first: it is all that is needed, should the file not be written.
+            // Print the replay line first: it reproduces the trial even if the file cannot be written.
             bar.suspend(|| out.line(&line));
-            // Parts may be thousands: each writes its shortest plans only.
+            // A search may have thousands of parts, so each part writes only its shortest plans.
             if alike < FILES_OF_A_KIND && arguments.part.is_none() {
                 files.keep(&outcome);
             }
             files.shortest.push(outcome);
             files.shortest.retain(|kept| summary.shortest.values().any(|plan| plan.seed == kept.seed));
         }
-        // What nobody can read any more need not be found.
+        // Stop the search if standard output cannot be written.
         out.lost().is_none()
     });
     (summary, elapsed.as_millis() as u64, differing)
 }
 
-/// The line of a failing trial.
+/// Returns the output line of a failing trial, or `None` if the trial passed.
 fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
     match text {
         true => report::failing(outcome),
@@ -167,12 +169,12 @@ fn failing(outcome: &trial::Outcome, text: bool) -> Option<String> {
     }
 }
 
-/// Where failing trials go, and which could not be written: a search goes on without them.
+/// Writes the scenario files of failing trials. A write error is recorded and does not stop the search.
 struct Files {
     found: Found,
-    /// The trials with the shortest plans so far: they are written at the end.
+    /// The trials with the shortest plans so far. They are written when the search ends.
     shortest: Vec<trial::Outcome>,
-    /// By seed.
+    /// The errors of files that could not be written, by seed.
     refused: BTreeMap<u64, Problem>,
 }
 
@@ -192,7 +194,7 @@ impl Files {
         }
     }
 
-    /// Writes the shortest plans. Returns the first file of all that could not be written, and how many more.
+    /// Writes the shortest plans. Returns the first write error of the search, with the number of other write errors.
     fn close(mut self, summary: &mut Summary) -> Option<Problem> {
         let shortest = std::mem::take(&mut self.shortest);
         for plan in summary.shortest.values_mut() {
@@ -202,6 +204,6 @@ impl Files {
         let first = self.refused.into_values().next()?;
         let first =
             if others > 0 { first.help(format!("{others} more files could not be written")) } else { first };
-        Some(first.help("no trial is lost: the lines above replay them"))
+        Some(first.help("the replay lines above still reproduce these trials"))
     }
 }

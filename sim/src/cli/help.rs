@@ -1,4 +1,4 @@
-//! `trial help`: a command explained, or what a scenario file may say.
+//! `trial help`: shows help for a command, or the reference for scenario files.
 
 use super::Outcome;
 use super::args::Arguments;
@@ -7,19 +7,21 @@ use crate::scenario::problem::Problem;
 use crate::scenario::reference::{conditions, settings, verbs};
 use clap::{Args, CommandFactory, Parser};
 
-/// What to explain.
+/// Show help for a command or for scenario files.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial help run                 a command, as `trial run --help`
-  trial help verbs               what steps and conditions a scenario may have
-  trial help verbs power_off     one of them
-  trial help conditions          what `run_until`, `expect` and `when` can wait for
-  trial help settings            topics, clients, brokers and machines, with defaults
-  trial help settings linger     those with this in their names")]
+  trial help run                 help for a command, like `trial run --help`
+  trial help verbs               the steps and conditions that a scenario can contain
+  trial help verbs power_off     one verb
+  trial help conditions          the conditions for `run_until`, `expect` and `when`
+  trial help settings            the settings of topics, clients, brokers and machines
+  trial help settings linger     the settings whose names contain `linger`
+
+`trial help settings` shows the defaults of Kafka 3.9.2. A run uses the defaults of the release that it simulates.")]
 pub struct Help {
-    /// A command, `verbs`, `conditions` or `settings`; a summary if left out.
+    /// A command, `verbs`, `conditions` or `settings`. Without it, a summary is printed.
     pub what: Option<String>,
-    /// Only verbs, conditions or settings with this in their names.
+    /// Show only the verbs, conditions or settings whose names contain this text.
     #[arg(value_name = "NAME")]
     pub name: Option<String>,
 }
@@ -43,11 +45,12 @@ pub fn help(arguments: &Help, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// What `--help` of a command prints.
+/// Prints the `--help` text of a command.
 fn of_command(what: Option<&str>, more: Option<&str>) -> Result<Outcome, Problem> {
     if let (Some(what), Some(more)) = (what, more) {
-        return Err(Problem::new(format!("`{what}` has no part `{more}`"))
-            .help("expected one command; or `verbs`, `conditions` or `settings`, and a name"));
+        return Err(Problem::new(format!("unexpected argument `{more}` after `{what}`")).help(
+            "expected one command, or one of `verbs`, `conditions` and `settings` followed by a name",
+        ));
     }
     let command = Arguments::command();
     let known: Vec<&str> = command.get_subcommands().map(clap::Command::get_name).collect();
@@ -57,7 +60,7 @@ fn of_command(what: Option<&str>, more: Option<&str>) -> Result<Outcome, Problem
     }
     let words = ["trial"].into_iter().chain(what).chain(["--help"]);
     if let Err(help) = Arguments::try_parse_from(words) {
-        // There is nobody left to tell.
+        // If the help cannot be printed, an error message cannot be printed either.
         let _ = help.print();
     }
     Ok(Outcome::AsExpected)

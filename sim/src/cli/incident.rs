@@ -1,6 +1,6 @@
-//! What `trial new` writes: a cluster, and an incident that is common in any.
+//! The templates of `trial new`: a cluster and a common incident.
 //!
-//! Nothing is said of how it ends: it is run, and what comes out becomes the verdict.
+//! A template has no verdicts. The generated scenario is run, and the results become its verdicts.
 
 use crate::scenario::file::{Batches, Scenario, Verdict};
 use crate::scenario::parse::parse;
@@ -13,34 +13,34 @@ use crate::scenario::write::write;
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
-/// The releases of the verdicts.
+/// The releases for which a new scenario gets verdicts.
 const ERAS: [&str; 2] = ["4.4", "3.9"];
 
-/// What happens to a cluster.
+/// The incident that a new scenario simulates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Incident {
-    /// A leader dies, and what was acknowledged must be there.
+    /// A partition leader is killed, and acknowledged records must survive.
     BrokerKilled,
-    /// The controller dies, and another one takes over.
+    /// The controller is killed, and another node takes over.
     ControllerKilled,
     /// Brokers are stopped cleanly and started again, one after the other.
     RollingRestart,
-    /// All machines lose their power at once.
+    /// All machines lose power at once.
     PowerFailure,
-    /// One broker is cut off from the others for a while.
+    /// One broker is disconnected from the other brokers for a while.
     NetworkCut,
-    /// A broker stands still for a while, as in a long garbage collection.
+    /// A broker pauses for a while, as in a long garbage collection.
     BrokerFrozen,
-    /// A consumer needs more time for its records than max.poll.interval.ms.
+    /// A consumer takes longer than max.poll.interval.ms to process its records.
     SlowConsumer,
-    /// A consumer dies, and another one of its group takes over.
+    /// A consumer is killed, and another member of its group takes over.
     ConsumerKilled,
 }
 
-/// The text of a scenario file: it runs, and ends as its verdicts say.
+/// Returns the text of a new scenario file, with the verdicts that its runs produce.
 ///
 /// # Errors
-/// If it cannot be run.
+/// If the scenario cannot be run.
 pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Problem> {
     let mut value = match incident {
         Incident::BrokerKilled => leader_killed(brokers),
@@ -65,18 +65,18 @@ pub fn text(incident: Incident, brokers: u32, schema: &str) -> Result<String, Pr
     Ok(write(&scenario))
 }
 
-/// How many batches are lost hangs on the moment: that some are does not.
+/// Removes the number of lost batches from a verdict. That number depends on timing; the loss itself does not.
 fn counted(verdict: Verdict) -> Verdict {
     let some = |name: String| if Batches::parse(&name).is_some() { "batches".to_owned() } else { name };
     Verdict { loses: verdict.loses.into_iter().map(some).collect(), ..verdict }
 }
 
-/// One record, step by step.
+/// The template that follows one record through a leader failure.
 fn leader_killed(brokers: u32) -> Value {
     json!({
-        "title": "An acknowledged record outlives its leader",
-        "lesson": "What it teaches, in one sentence.",
-        "about": ["What the story shows, in a few lines."],
+        "title": "An acknowledged record survives the failure of its leader",
+        "lesson": "Describe the lesson of this scenario in one sentence.",
+        "about": ["Describe the set-up of this scenario in a few lines."],
         "read": ["KIP-101"],
         "cluster": {
             "controller_at": "broker-2",
@@ -87,12 +87,12 @@ fn leader_killed(brokers: u32) -> Value {
         "steps": [
             { "produce": { "to": "orders-0", "value": "m1", "acks": "all" } },
             { "run_until": { "acked": "m1" } },
-            { "say": "m1 is on all three replicas. Now the leader dies." },
-            { "ask": "What should the reader think about before he reads on? Is m1 lost?" },
+            { "say": "m1 is on all three replicas. Next, the leader is killed." },
+            { "ask": "Ask the reader a question here, for example: is m1 lost?" },
             { "kill": "leader of orders-0" },
             { "run_until": { "leader": { "of": "orders-0", "is": "broker-1" } } },
             { "expect": { "replica": { "at": "broker-1", "of": "orders-0", "log": ["m1@0"] } } },
-            { "answer": "No: the new leader was in the ISR, and so has all that was acknowledged." },
+            { "answer": "No. The new leader was in the ISR, so it has every acknowledged record." },
             { "restart": "broker-0" },
             { "run_until": { "isr": { "of": "orders-0", "is": ["broker-0", "broker-1", "broker-2"] } } }
         ],
@@ -100,13 +100,13 @@ fn leader_killed(brokers: u32) -> Value {
     })
 }
 
-/// Steady traffic, and something that happens to it.
+/// The template for an incident during steady traffic.
 fn with_traffic(incident: Incident, brokers: u32) -> Value {
     let all: Vec<String> = (0..brokers).map(|id| format!("broker-{id}")).collect();
     let (first, others) = all.split_first().expect("there are brokers");
     let (title, steps) = match incident {
         Incident::BrokerKilled | Incident::ControllerKilled => (
-            "The controller dies while records are written",
+            "The controller is killed while records are produced",
             json!([{ "kill": "controller" }, { "run_for": "30s" }, { "restart": first }, { "run_for": "20s" }]),
         ),
         Incident::RollingRestart => {
@@ -118,29 +118,29 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
                     json!({ "run_for": "15s" }),
                 ]
             };
-            ("A rolling restart while records are written", all.iter().flat_map(each).collect())
+            ("A rolling restart while records are produced", all.iter().flat_map(each).collect())
         }
         Incident::PowerFailure => {
             let off = all.iter().map(|broker| json!({ "power_off": broker }));
             let on = all.iter().map(|broker| json!({ "restart": broker }));
             let steps =
                 off.chain([json!({ "run_for": "30s" })]).chain(on).chain([json!({ "run_for": "30s" })]);
-            ("All brokers lose their power at once", steps.collect())
+            ("All brokers lose power at once", steps.collect())
         }
         Incident::NetworkCut => {
             let rest: Vec<&str> = others.iter().map(String::as_str).chain(["zookeeper"]).collect();
             let link = json!({ "from": first, "to": rest });
             (
-                "A broker is cut off from the others, and not from its clients",
+                "A broker is disconnected from the other brokers, but not from its clients",
                 json!([{ "cut": link }, { "run_for": "40s" }, { "heal": link }, { "run_for": "20s" }]),
             )
         }
         Incident::BrokerFrozen => (
-            "A broker stands still for half a minute",
+            "A broker pauses for 30 seconds",
             json!([{ "pause": first }, { "run_for": "30s" }, { "resume": first }, { "run_for": "20s" }]),
         ),
         Incident::SlowConsumer => (
-            "A consumer works longer on its records than its group waits",
+            "A consumer takes longer than max.poll.interval.ms to process its records",
             json!([
                 { "process": { "by": "consumer-1", "each": "5s" } },
                 { "run_for": "2m" },
@@ -149,7 +149,7 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
             ]),
         ),
         Incident::ConsumerKilled => (
-            "A consumer dies, and another one goes on with its partitions",
+            "A consumer is killed, and another group member takes over its partitions",
             json!([{ "kill": "consumer-1" }, { "run_for": "1m" }, { "restart": "consumer-1" }, { "run_for": "20s" }]),
         ),
     };
@@ -166,11 +166,11 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
         "topics": { "orders": { "partitions": brokers, "replication-factor": 3, "min.insync.replicas": 2 } },
         "clients": { "producer-1": { "acks": "all" } }
     });
-    // So that the controller is a broker, with ZooKeeper and without.
+    // Combined mode makes the controller a broker in KRaft, as it is with ZooKeeper.
     if is_of_controller {
         cluster["controllers"] = json!("combined");
     }
-    // What is lost is the cluster's affair: a group that had read it would complain as well.
+    // The power failure has no consumer group: a group that had read the lost records would add violations of its own.
     if !is_outage {
         cluster["settings"] = json!({ "offsets.topic.num.partitions": 1 });
         cluster["consumers"] = json!({
@@ -186,7 +186,7 @@ fn with_traffic(incident: Incident, brokers: u32) -> Value {
     }
     json!({
         "title": title,
-        "lesson": "What it teaches, in one sentence.",
+        "lesson": "Describe the lesson of this scenario in one sentence.",
         "cluster": cluster,
         "steps": before.into_iter().chain(incident).collect::<Vec<_>>()
     })
@@ -198,9 +198,9 @@ mod tests {
     use crate::scenario::compare::differences;
 
     #[test]
-    fn every_incident_ends_as_it_says() {
+    fn every_template_matches_its_verdicts() {
         for incident in Incident::value_variants() {
-            // In every release once; more brokers, and another seed, in the newest alone.
+            // Run every release once. Test more brokers and another seed only in the newest release.
             for (brokers, seed, is_newest) in [(3, 0, false), (3, 1, true), (5, 0, true)] {
                 let text = text(*incident, brokers, "./x")
                     .unwrap_or_else(|problem| panic!("{incident:?}: {}", problem.render(false)));

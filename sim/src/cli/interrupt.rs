@@ -1,17 +1,17 @@
-//! Ctrl-C: the first ends what is going on in order, with what is known so far; the second ends the process. Two that come
-//! together are one: some tools signal a process and its group.
+//! Ctrl-C handling. The first Ctrl-C stops the work cleanly and keeps the results so far; the second ends the process.
+//! Two signals in quick succession count as one, because some tools signal both a process and its group.
 
 use super::jobs::Watch;
 use crate::scenario::problem::Problem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// What comes within this time after the first is the same one.
+/// A signal within this time after the first one is ignored as a duplicate.
 const TOGETHER: Duration = Duration::from_secs(1);
 
 static STOP: AtomicBool = AtomicBool::new(false);
 
-/// Says that a run was ended before it was done.
+/// Returns the message for a search that Ctrl-C stopped early.
 pub fn said(done: u64, wanted: Option<u64>) -> String {
     match wanted {
         Some(wanted) => format!("stopped by Ctrl-C after {done} of {wanted} trials"),
@@ -19,10 +19,10 @@ pub fn said(done: u64, wanted: Option<u64>) -> String {
     }
 }
 
-/// What is set by the first Ctrl-C from now on.
+/// Installs the Ctrl-C handler, and returns the flag that the first Ctrl-C sets.
 ///
 /// # Errors
-/// If the system lets nobody listen.
+/// If the signal handler cannot be installed.
 pub fn flag() -> Result<&'static AtomicBool, Problem> {
     let mut first: Option<Watch> = None;
     let listen = move || match &first {
@@ -33,9 +33,9 @@ pub fn flag() -> Result<&'static AtomicBool, Problem> {
         Some(first) if first.elapsed() < TOGETHER => {}
         Some(_) => std::process::exit(130),
     };
-    // Also where the signal is ignored, as it is for what a shell has in the background.
+    // This also installs the handler if the signal is ignored, as it is for a shell's background jobs.
     match ctrlc::set_handler(listen) {
         Ok(()) | Err(ctrlc::Error::MultipleHandlers) => Ok(&STOP),
-        Err(error) => Err(Problem::new(format!("nobody can listen for Ctrl-C: {error}"))),
+        Err(error) => Err(Problem::new(format!("the Ctrl-C handler cannot be installed: {error}"))),
     }
 }

@@ -1,9 +1,9 @@
 //! The command line.
 //!
-//! Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad input or output that cannot be
-//! written, 130 ended by Ctrl-C with nothing to report. Everything for people goes
-//! through `out`, which colours only for a terminal and does not mind a reader who leaves early. Runs themselves happen
-//! in `jobs`: their own threads, each trial in its own host; clocks and progress bars stay out here.
+//! Exit codes: 0 as expected, 1 a verdict differs or a property is violated, 2 bad input or output cannot be written,
+//! 130 stopped by Ctrl-C before any failure. All output goes through `out`, which uses colours only on a terminal and
+//! tolerates a closed pipe. Runs execute in `jobs`, on worker threads, each trial in its own host. Real clocks and
+//! progress bars stay outside the simulation.
 
 mod args;
 mod compare;
@@ -43,20 +43,20 @@ use std::process::ExitCode;
 /// How a command ended.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Outcome {
-    /// As expected.
+    /// Every run ended as expected.
     AsExpected,
-    /// Ended by Ctrl-C before anything differed.
+    /// Ctrl-C stopped the command before any run failed.
     Interrupted,
     /// A verdict differs, or a property is violated.
     Differs,
 }
 
-/// A mistake in Trial itself ends the process at once, whichever thread made it, with the exit code that Rust has for that: other
-/// threads may be searching for hours.
+/// Makes a panic on any thread end the process at once, with Rust's exit code 101. Otherwise the other threads could
+/// keep searching for hours.
 fn end_with_a_panic() {
-    let tell = std::panic::take_hook();
+    let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
-        tell(panic);
+        default_hook(panic);
         std::process::exit(101);
     }));
 }
@@ -112,7 +112,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// How closely a command will look at what happened.
+/// Returns the most detailed zoom level that a command will print.
 fn closest_look(command: &Command) -> Zoom {
     match command {
         Command::Run(run) => run.zoom.unwrap_or(Zoom::Story),

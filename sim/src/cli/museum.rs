@@ -1,4 +1,4 @@
-//! `trial museum`: the table of all flaws that exploring finds, from a file that each run goes on with.
+//! `trial museum`: prints the bug catalogue from a results file, and adds new trials to that file.
 
 use super::args::{Museum as Arguments, MuseumFormat};
 use super::jobs::{Jobs, Meter, Processors, side_by_side, timed};
@@ -25,11 +25,11 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// The file is written at least as often.
+/// The results file is saved at least this often.
 const SAVE: Duration = Duration::from_secs(20);
-/// So many trials are shrunk, if the first comes to something else.
+/// The maximum number of trials of one bug to shrink. Another trial is tried if shrinking ends at a different cause.
 const ATTEMPTS: usize = 3;
-/// Candidates of the shrinker.
+/// The maximum number of candidates that the shrinker tries.
 const TRIES: u64 = 100_000;
 
 /// Runs `trial museum`.
@@ -39,10 +39,14 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     let wings: Vec<Wing> = arguments.wing.map_or(Wing::ALL.to_vec(), |wing| vec![wing]);
     let works = arguments.trials.is_some() || arguments.shrink.is_some();
     if arguments.planted && arguments.trials.is_none() {
-        return Err(Problem::new("--planted needs --trials N: so many of each mutation"));
+        return Err(Problem::new(
+            "--planted needs --trials N, the maximum number of trials for each planted bug",
+        ));
     }
     if !works && !asked.is_empty() {
-        return Err(Problem::new("--era needs --trials N or --shrink TIME: the table is of all releases"));
+        return Err(Problem::new(
+            "--era needs --trials N or --shrink TIME; the table always shows all releases",
+        ));
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
     let mut book = match file.exists() {
@@ -61,25 +65,23 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         let is_elsewhere = |release: &&Release| wings.iter().all(|wing| wing.rung_of(**release).is_none());
         if let (Some(release), [wing]) = (asked.iter().find(is_elsewhere), &wings[..]) {
             let all = wing.releases();
-            return Err(Problem::new(format!("the wing `{wing}` does not explore {release}")).help(format!(
-                "expected a release from {} to {}",
-                all[0],
-                wing.newest()
-            )));
+            return Err(Problem::new(format!("the category `{wing}` does not cover release {release}"))
+                .help(format!("expected a release from {} to {}", all[0], wing.newest())));
         }
-        // What this program carries is not lost when a new file has less.
+        // Only an existing file needs this check: a new file with fewer trials does not replace the built-in results.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
             hall.keep_more(&book, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
-            // A release that is no longer a rung cannot be counted again. Its counts are removed only if this call covers it.
+            // Trials cannot be rerun for a release that the category does not search. Remove such counts only if this
+            // call covers the release.
             book.rungs.retain(|rung| {
                 let Ok(Era { release, .. }) = Era::parse(&rung.era) else { return true };
                 let is_covered = wings.contains(&rung.wing) && (asked.is_empty() || asked.contains(&release));
                 !is_covered || rung.wing.rung_of(release) == Some(release)
             });
         }
-        // What cannot be written is known before the work.
+        // Save first, so that an unwritable file is reported before any trial runs.
         hall.save(&book)?;
         book.version = env!("CARGO_PKG_VERSION").to_owned();
         if let Some(trials) = arguments.trials {
@@ -102,11 +104,11 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         MuseumFormat::Markdown => out.text(&museum.markdown()),
         MuseumFormat::Json => out.line(&museum.json().to_string()),
     }
-    // To standard error, as everything that is no table: what is printed may be a page, or data.
+    // Use standard error, because standard output may be Markdown or JSON.
     if hall.stopped() {
         out.error(&format!("{}\n", interrupt::said(hall.done, None)));
     }
-    // Who does not ask for mutations is not told of those that nothing finds: the table has them.
+    // Planted bugs that were not found affect the exit code only with `--planted`. The table always lists them.
     let is_bad = book.rungs.iter().any(|rung| rung.unattributed > 0)
         || arguments.planted && book.planted.iter().any(|mutation| mutation.found.is_none());
     Ok(match hall.stopped() {
@@ -116,14 +118,14 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     })
 }
 
-/// What a run of the command needs.
+/// The state of one `trial museum` command.
 struct Hall<'a> {
     arguments: &'a Arguments,
-    /// The book's.
+    /// The path of the results file.
     file: &'a Path,
     stop: &'static AtomicBool,
     fingerprints: BTreeMap<(Wing, Release), String>,
-    /// Trials of this run.
+    /// The number of trials that this command has run.
     done: u64,
 }
 
@@ -141,11 +143,11 @@ impl Hall<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Whether what is stale is counted anew by as many trials at least: who goes on with a file does not expect that it
-    /// has fewer afterwards.
+    /// Checks that stale counts would be replaced by at least as many trials. A user who adds trials to a file does not
+    /// expect it to have fewer afterwards.
     ///
     /// # Errors
-    /// If it had more, and nobody said that it may.
+    /// If the stale counts have more trials, and `--anew` is not given.
     fn keep_more(&mut self, book: &Book, wanted: &[(Wing, Release)], trials: u64) -> Result<(), Problem> {
         let all: Vec<(&str, (Wing, Release), u64, &str)> = match self.arguments.planted {
             true => {
@@ -173,17 +175,18 @@ impl Hall<'_> {
         let most = fewer.iter().map(|(_, before)| before).max().unwrap_or(before);
         let others = match fewer.len() - 1 {
             0 => String::new(),
-            others => format!(", and so of {others} more"),
+            others => format!(" ({others} more entries are affected too)"),
         };
         Err(Problem::new(format!(
-            "the {before} trials of {name} are stale, and {trials} would take their place{others}"
+            "the {before} trials of {name} are stale, and would be replaced by only {trials}{others}"
         ))
         .help(format!(
-            "`--trials {most}` counts as many anew, `--anew` fewer; `--file FILE` begins another book"
+            "use `--trials {most}` to rerun as many, `--anew` to accept fewer, or `--file FILE` to \
+                 start a new results file"
         )))
     }
 
-    /// So many more trials of a release.
+    /// Runs `trials` more trials of a release, and adds them to the results.
     fn explore(
         &mut self,
         book: &mut Book,
@@ -197,7 +200,7 @@ impl Hall<'_> {
         let fingerprint = self.fingerprint(wing, release);
         let (rung, was_stale) = book.continued(wing, release, &fingerprint);
         if was_stale && self.arguments.format == MuseumFormat::Text {
-            out.line(&format!("{release}: what was counted is stale; it is counted anew"));
+            out.line(&format!("{release}: the stored counts are stale; counting restarts from zero"));
         }
         try_again(rung, release);
         let from = rung.trials;
@@ -228,7 +231,7 @@ impl Hall<'_> {
         self.save(book)
     }
 
-    /// Shrinks one trial of each flaw that was found and has none shrunk yet.
+    /// Shrinks one trial of each bug that was found and has no shrunk scenario yet.
     fn shrink(
         &mut self,
         book: &mut Book,
@@ -258,7 +261,10 @@ impl Hall<'_> {
 
     fn shrunk(&self, book: &Book, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
         let wing = flaw.wing();
-        let found = book.rung(wing, with).and_then(|rung| rung.find(&flaw.key())).expect("it was found");
+        let found = book
+            .rung(wing, with)
+            .and_then(|rung| rung.find(&flaw.key()))
+            .expect("the bug was found in this release");
         let mut places: Vec<Place> = Vec::new();
         for (profile, bases) in found.first.iter().enumerate() {
             let own = (0..BASES).filter_map(|base| Some(Place { profile, base, number: bases[base]? }));
@@ -270,7 +276,7 @@ impl Hall<'_> {
             let outcome = question.attributed_trial(place.seed());
             let failing = outcome.failure?;
             let attribution = failing.attribution?;
-            // One that fails because of this alone.
+            // Use a failure that this bug alone causes.
             let alone = attribution.0.iter().find(|explained| {
                 explained.causes.len() == 1 && explained.causes.iter().all(|cause| flaw.is(cause))
             })?;
@@ -292,7 +298,7 @@ impl Hall<'_> {
         })
     }
 
-    /// Explores each mutation until something finds it, for so many trials at most.
+    /// Runs trials of each planted bug until one trial finds it, up to `trials` trials each.
     fn plant(&mut self, book: &mut Book, trials: usize) -> Result<(), Problem> {
         let asked = self.arguments.wing;
         for planted in mutations().into_iter().filter(|planted| asked.is_none_or(|wing| wing == planted.wing))

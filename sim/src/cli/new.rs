@@ -1,4 +1,4 @@
-//! `trial new`: a scenario to begin with, and beside it, once, the schema by which editors know what may stand in it.
+//! `trial new`: writes a scenario file from a template, and the JSON Schema for editors if it does not exist yet.
 
 use super::Outcome;
 use super::incident::{Incident, text};
@@ -10,31 +10,32 @@ use clap::Args;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
 
-/// The file of the schema. Scenarios name it by a relative path, so that editors need no network.
+/// The file name of the schema. Scenarios refer to it by a relative path, so that editors need no network.
 pub const SCHEMA: &str = "scenario.schema.json";
 
-/// A scenario to begin with.
+/// Create a scenario file from a template.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial new my-failover && trial run my-failover
   trial new incidents/friday --brokers 5 --incident rolling-restart
   trial new outage --incident power-failure
 
-The file can be run at once. Change it until it describes your cluster and your incident. `trial help verbs`, \
-`trial help conditions` and `trial help settings` list what it may contain. Editors use \
-scenario.schema.json to complete and check it. That file is written once, into the current folder; `trial schema` prints it.")]
+The new file runs as it is, in Kafka 4.4 and 3.9, each with its own defaults. Edit it to describe your cluster and \
+your incident. `trial help verbs`, `trial help conditions` and `trial help settings` list what it can contain. \
+Editors use scenario.schema.json for completion and validation. That file is written once, into the current \
+directory; `trial schema` prints it.")]
 pub struct New {
-    /// The file, with or without `.json`; missing folders are created.
+    /// The file to create, with or without `.json`. Missing directories are created.
     pub name: PathBuf,
-    /// How many brokers.
+    /// The number of brokers.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(3..=50))]
     pub brokers: u32,
-    /// What happens to the cluster.
+    /// The incident to simulate.
     #[arg(long, value_enum, default_value = "broker-killed")]
     pub incident: Incident,
 }
 
-/// A name as a shell takes it.
+/// Quotes a name for a shell, if it needs quoting.
 pub fn quoted(name: &str) -> String {
     let plain =
         |c: char| c.is_alphanumeric() || matches!(c, '/' | '.' | '-' | '_' | '+' | ',' | '=' | ':' | '@');
@@ -44,7 +45,8 @@ pub fn quoted(name: &str) -> String {
     }
 }
 
-/// Where the schema is for a scenario: its file, and how the scenario names it. All that lie below the working directory share one.
+/// Returns the path of the schema file for a scenario, and the relative path by which the scenario refers to it. All
+/// scenarios below the working directory share one schema file.
 fn schema_for(scenario: &Path) -> (PathBuf, String) {
     let parts: Vec<Component> = scenario.components().filter(|part| *part != Component::CurDir).collect();
     match parts.iter().all(|part| matches!(part, Component::Normal(_))) {
@@ -61,30 +63,32 @@ pub fn new(arguments: &New, out: &mut Out) -> Result<Outcome, Problem> {
     }
     let shown = path.display();
     if path.exists() && !is_stream(&path) {
-        return Err(Problem::new(format!("{shown} exists already")));
+        return Err(Problem::new(format!("{shown} already exists")));
     }
     let (schema_file, schema_name) = schema_for(&path);
     let text = text(arguments.incident, arguments.brokers, &schema_name)?;
     if let Some(directory) = path.parent().filter(|directory| !directory.as_os_str().is_empty()) {
         std::fs::create_dir_all(directory).map_err(|error| {
             let why = match error.kind() {
-                ErrorKind::AlreadyExists | ErrorKind::NotADirectory => "a file is in its way".to_owned(),
+                ErrorKind::AlreadyExists | ErrorKind::NotADirectory => {
+                    "part of the path is a file".to_owned()
+                }
                 _ => error.to_string(),
             };
             Problem::new(format!(
-                "{shown} cannot be written: the folder {} cannot be made: {why}",
+                "{shown} cannot be written: the directory {} cannot be created: {why}",
                 directory.display()
             ))
         })?;
     }
     write_whole(&path, &text)?;
-    // One that is there may be of another version, and is somebody's file.
+    // Never overwrite an existing schema file, even if it is from another version: it belongs to the user.
     if !schema_file.exists() {
         write_whole(&schema_file, &schema())?;
     }
     let quoted = quoted(&shown.to_string());
     out.line(&format!(
-        "{shown} is written. Run it with `trial run {quoted}`; `trial help verbs` has every verb."
+        "Created {shown}. Run it with `trial run {quoted}`; `trial help verbs` lists the verbs."
     ));
     Ok(Outcome::AsExpected)
 }
@@ -104,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_finds_its_schema_from_where_it_lies() {
+    fn a_scenario_refers_to_its_schema_by_a_relative_path() {
         for (scenario, file, name) in [
             ("x.json", "scenario.schema.json", "./scenario.schema.json"),
             ("./a/b/x.json", "scenario.schema.json", "../../scenario.schema.json"),

@@ -1,4 +1,4 @@
-//! Options that several commands have, and how the values of all options are read.
+//! Options that several commands share, and the parsers of all option values.
 
 use crate::explore::line;
 use crate::explore::parts::Part;
@@ -13,22 +13,22 @@ use std::ops::{Range, RangeInclusive};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-/// Which run of a scenario: in which release, from which seed.
+/// The options that select the release and the seed of a run.
 #[derive(Args, Debug)]
 pub struct Which {
-    /// A release: `2.8.1`, or a line such as `2.8`, which means its last. If left out, `told` of the file, else the newest in
-    /// which something breaks, else the newest.
+    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `told` release, or else the
+    /// newest release in which the scenario fails, or else the newest release.
     #[arg(long, hide_possible_values = true, value_parser = Completed { parse: any, known: releases })]
     pub era: Option<String>,
-    /// The seed; that of the file, or 0, if left out. 0 is calm: no jitter.
+    /// The random seed. The default is the file's seed, or 0. Seed 0 runs without jitter.
     #[arg(long, allow_negative_numbers = true, value_parser = seed)]
     pub seed: Option<u64>,
 }
 
-/// Rules that are not the release's own.
+/// The option that overrides rules of the release.
 #[derive(Args, Debug)]
 pub struct Overrides {
-    /// Override one rule of the release. `trial eras --list` has them all. May be given several times.
+    /// Override one rule of the release. `trial eras --list` lists the rules. May be given several times.
     #[arg(
         long,
         value_name = "NAME=VALUE",
@@ -38,27 +38,27 @@ pub struct Overrides {
     pub rule: Vec<(String, String)>,
 }
 
-/// Settings that are not as the file, or the plan, has them.
+/// The option that overrides settings of the scenario file or plan.
 #[derive(Args, Debug)]
 pub struct Settings {
-    /// Change a setting, by Kafka's name: for everybody who has it, or for one topic, broker or client named before it. May be
-    /// given several times. A file's verdicts are then shown, but not checked.
-    #[arg(long, value_name = "[WHOSE.]SETTING=VALUE", value_parser = setting)]
+    /// Override a Kafka setting for every topic, broker or client that has it, or only for the one named in the prefix.
+    /// May be given several times. The file's verdicts are then shown, but not checked.
+    #[arg(long, value_name = "[TARGET.]SETTING=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
 }
 
-/// How much is done at the same time.
+/// The option that sets the number of worker threads.
 #[derive(Args, Debug)]
 pub struct Workers {
-    /// How many trials run at the same time; one for each processor if left out.
+    /// The number of trials to run in parallel. The default is one per processor.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = jobs)]
     pub jobs: Option<usize>,
 }
 
-/// Most seeds of one call.
+/// The maximum number of seeds in one command.
 pub const MOST_SEEDS: u64 = 100_000_000;
 
-/// Reads `A..B`.
+/// Parses a range of seeds, `A..B`.
 pub fn seeds(text: &str) -> Result<Range<u64>, String> {
     const EXPECTED: &str = "expected A..B with A below B, as in 0..1000";
     let (from, until) = text.split_once("..").ok_or(EXPECTED)?;
@@ -110,16 +110,16 @@ fn whole(text: &str, range: RangeInclusive<u64>) -> Result<u64, String> {
     number.ok_or_else(|| format!("expected a whole number from {} to {}", range.start(), range.end()))
 }
 
-/// Reads a span of real time.
+/// Parses a positive duration of real time.
 pub fn wall_time(text: &str) -> Result<Duration, String> {
     let span = Span::parse(text)?;
     match span.0.0 {
-        0 => Err("expected some time, as in 10m".to_owned()),
+        0 => Err("expected a duration above zero, as in 10m".to_owned()),
         micros => Ok(Duration::from_micros(micros)),
     }
 }
 
-/// Reads a value as it will, and names those that a shell may complete.
+/// A value parser that also offers known values for shell completion. It accepts whatever `parse` accepts.
 #[derive(Clone)]
 struct Completed<T> {
     parse: fn(&str) -> Result<T, String>,
@@ -143,18 +143,18 @@ impl<T: Clone + Send + Sync + 'static> TypedValueParser for Completed<T> {
     }
 }
 
-#[allow(clippy::unnecessary_wraps, reason = "as every parser")]
+#[allow(clippy::unnecessary_wraps, reason = "a value parser must return a `Result`")]
 fn any(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
-/// Releases that can run.
+/// Returns the releases that can be simulated.
 fn releases() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
 }
 
-/// Every value of every rule.
+/// Returns `NAME=VALUE` for every value of every rule.
 fn rules() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     let all = || {

@@ -1,4 +1,5 @@
-//! Where output goes: colour only for a terminal. A reader who leaves early is no error; output that is lost is one.
+//! Standard output and standard error, with colours only on a terminal. A closed pipe is not an error; any other write
+//! failure is.
 
 use super::args::When;
 use crate::explore::found::is_stream;
@@ -11,13 +12,13 @@ use std::path::Path;
 /// Standard output and error.
 pub struct Out {
     color: When,
-    /// Nothing more is written: the reader left, or it cannot be written.
+    /// Whether standard output is closed or has failed. Nothing more is written to it then.
     gone: bool,
     lost: Option<Error>,
 }
 
 impl Out {
-    /// Output that colours as asked.
+    /// Creates the output with the given `--color` choice.
     pub fn new(color: When) -> Out {
         Out { color, gone: false, lost: None }
     }
@@ -33,7 +34,7 @@ impl Out {
     }
 
     fn decide(&self, is_terminal: bool) -> bool {
-        // https://no-color.org: set to anything but nothing.
+        // https://no-color.org: any non-empty value turns colours off.
         let unwanted = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
         match self.color {
             When::Always => true,
@@ -42,13 +43,13 @@ impl Out {
         }
     }
 
-    /// Writes a text. Nothing in it but our colours commands the terminal, whoever wrote it.
+    /// Writes text to standard output. All control sequences except Trial's own colours are escaped.
     pub fn text(&mut self, text: &str) {
         let text = harmless_page(text, self.color());
         self.raw(&text);
     }
 
-    /// Writes a text for programs, as it is.
+    /// Writes machine-readable text to standard output, without escaping.
     pub fn raw(&mut self, text: &str) {
         if self.gone {
             return;
@@ -56,12 +57,12 @@ impl Out {
         let mut stdout = stdout().lock();
         if let Err(error) = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
             self.gone = true;
-            // Whoever reads a pipe may have seen enough (`| head`): the exit code stands.
+            // The reader of a pipe may exit early (`| head`). That does not change the exit code.
             self.lost = (error.kind() != ErrorKind::BrokenPipe).then_some(error);
         }
     }
 
-    /// What kept output from being written, if a reader would have wanted it.
+    /// Returns the error that prevented writing to standard output, unless it was a closed pipe.
     pub fn lost(&self) -> Option<Problem> {
         let error = self.lost.as_ref()?;
         Some(Problem::new(format!("standard output cannot be written: {error}")))
@@ -77,7 +78,8 @@ impl Out {
         lines.iter().for_each(|line| self.error(&format!("{line}\n")));
     }
 
-    /// Writes the notes of a scenario to standard error: what in it has no effect, and what Trial has chosen for its author.
+    /// Writes the notes of a scenario to standard error: what has no effect, and which values Trial chose for the
+    /// author.
     pub fn notes(&self, ready: &Ready) {
         ready
             .notes()
@@ -94,7 +96,7 @@ impl Out {
     pub fn error(&self, text: &str) {
         let text = harmless_page(text, self.color_errors());
         let mut stderr = stderr().lock();
-        // There is nobody left to tell.
+        // A failure to write to standard error cannot be reported anywhere.
         let _ = stderr.write_all(text.as_bytes());
     }
 }

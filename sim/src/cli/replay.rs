@@ -1,5 +1,5 @@
-//! `trial replay`: a found trial again, by its line or by its file: the same hash, the same violation, and the story of the
-//! last moments before it. If the failure is gone, `reproduce` says so and looks for it with other seeds.
+//! `trial replay`: reruns a trial from its replay line or file, with the same hash and the same violation, and prints
+//! the events before the violation. If the failure does not occur, `reproduce` reports that and tries other seeds.
 
 use super::Outcome;
 use super::args::Replay;
@@ -20,7 +20,7 @@ use crate::trace::Zoom;
 use crate::world::World;
 use std::path::Path;
 
-/// So many lines of the story are told, unless more are asked for.
+/// The number of story lines printed without `--last`.
 const LAST: usize = 60;
 
 /// Runs `trial replay`.
@@ -46,18 +46,21 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     };
     let (era, seed) = (first_era(&ready), seed_of(&ready, None));
     let run = |record: bool, until: Option<u64>| -> Result<RunResult, Problem> {
-        // With that event and what is found wrong behind it.
+        // Include event `until` itself, and the checks that run after it.
         let mut onlooker = |world: &World| until.is_none_or(|event| world.events() <= event);
         Ok(run_watched(&ready, era, seed, record, &mut onlooker)?)
     };
     let result = run(false, None)?;
     if let Some(hash) = expected {
-        assert_eq!(result.hash, hash, "a realised plan runs as the plan did");
+        assert_eq!(result.hash, hash, "a realised plan must have the same hash as the original plan");
     }
     if arguments.until.is_some_and(|event| event > result.events) {
-        return Err(Problem::new(format!("the run ends with event {}", result.events)));
+        return Err(Problem::new(format!(
+            "`--until` is past the end of the run, whose last event is {}",
+            result.events
+        )));
     }
-    // Others may have come before what was asked for.
+    // Violations of other properties may come before the requested one.
     let is_asked = |violation: &&Violation| {
         properties.is_empty() || properties.iter().any(|name| name == violation.property)
     };
@@ -72,7 +75,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     let story = if until.is_some() { report::story_until } else { report::story };
     tell(&story(&ready, &told, arguments.zoom, color), arguments, out);
     out.line("");
-    // Where the story ends by itself all is told that is wrong; where it is cut, nothing that comes later.
+    // Without `--until`, print all violations. With it, leave out those after that event.
     let is_told = |violation: &&Violation| arguments.until.is_none_or(|event| violation.event.0 <= event);
     for violation in result.violations.iter().filter(is_told) {
         let is_first =
@@ -102,18 +105,18 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(if is_lost || report::is_broken(&result) { Outcome::Differs } else { Outcome::AsExpected })
 }
 
-/// The realised plan of a line, and the hash that it must come to.
+/// Returns the realised plan of a replay line (the steps that actually ran), and the hash that running it must give.
 pub fn from_line(asked: &Asked) -> Result<(Ready, Option<u64>), Problem> {
     let (drawn, ready) = asked.plan_of_its_time();
     asked.check_plan(plan::hash(&drawn.scenario))?;
     let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
-    // A run that spends its budget would go on without one.
+    // A plan that exhausted its budget has no expected hash: the realised plan has no budget and runs longer.
     let expected = result.unmet.is_none().then_some(result.hash);
     let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
     Ok((Ready::of(realised, &name)?, expected))
 }
 
-/// The last lines of a story, or all of it.
+/// Prints the last lines of a story, or the whole story if it is short enough.
 fn tell(story: &str, arguments: &Replay, out: &mut Out) {
     let lines: Vec<&str> = story.lines().collect();
     let most = match arguments.zoom {
@@ -122,7 +125,7 @@ fn tell(story: &str, arguments: &Replay, out: &mut Out) {
     };
     let most = arguments.last.unwrap_or(most);
     if lines.len() > most {
-        out.line(&format!("… {} lines before (`--last N` tells more)", lines.len() - most));
+        out.line(&format!("… {} earlier lines are not shown (`--last N` shows more)", lines.len() - most));
     }
     lines[lines.len().saturating_sub(most)..].iter().for_each(|line| out.line(line));
 }

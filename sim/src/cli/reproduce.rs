@@ -42,7 +42,7 @@ impl Recorded {
         (!properties.is_empty()).then_some(Recorded { properties })
     }
 
-    /// Those of the recorded failures that a run has.
+    /// Returns the recorded failures that also occur in `result`.
     fn found_in(&self, result: &RunResult) -> Vec<String> {
         let mut found = result.verdict.violates.clone();
         if found.is_empty() && result.audit.lost().any(|(_, declared)| declared.is_none()) {
@@ -55,8 +55,8 @@ impl Recorded {
         found
     }
 
-    /// If the run has none of the recorded failures, says so, lists other seeds that have one, and returns true. `what` is the line or
-    /// the file as it was given.
+    /// If the run has none of the recorded failures, reports that, lists other seeds that have one, and returns true.
+    /// `what` is the replay line or file name from the command line.
     pub fn report_if_lost(&self, ready: &Ready, result: &RunResult, what: &[String], out: &mut Out) -> bool {
         if !self.found_in(result).is_empty() {
             return false;

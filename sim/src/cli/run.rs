@@ -1,4 +1,5 @@
-//! `trial run`: one file as a story with every verdict checked; many files, a line each.
+//! `trial run`: prints the story of one file and checks its verdicts, or checks many files and prints a summary of
+//! each.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -45,7 +46,7 @@ pub fn run(arguments: &Run, out: &mut Out) -> Result<Outcome, Problem> {
     }
 }
 
-/// Reads and checks all files; directories are walked.
+/// Reads and validates all files, including those in directories.
 pub fn read_all(
     files: &[PathBuf],
     asked: Option<&Era>,
@@ -56,7 +57,7 @@ pub fn read_all(
     paths.iter().map(|path| parse::read_with(path, asked, overrides, set)).collect()
 }
 
-/// Files given, and those in directories given, on disk or else of those that the binary carries; `kind` is what they should hold.
+/// Expands files and directories, on disk or built in, to a list of files. `kind` names the file type in errors.
 pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> {
     let mut paths = Vec::new();
     for file in given {
@@ -68,7 +69,7 @@ pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> 
             let before = paths.len();
             walk(file, &mut paths)?;
             if paths.len() == before {
-                return Err(Problem::new(format!("{} is a directory without {kind}s", file.display()))
+                return Err(Problem::new(format!("the directory {} contains no {kind}s", file.display()))
                     .help(format!("expected a {kind} file, or a directory with .json files")));
             }
         } else {
@@ -78,7 +79,7 @@ pub fn files_of(given: &[PathBuf], kind: &str) -> Result<Vec<PathBuf>, Problem> 
     Ok(paths)
 }
 
-/// Every `.json` file below a directory, in order of names.
+/// Collects every `.json` file below a directory, sorted by name.
 fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     let cannot =
         |error: std::io::Error| Problem::new(format!("{} cannot be read: {error}", directory.display()));
@@ -88,12 +89,12 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     }
     entries.sort();
     for path in entries {
-        // A link back up would never end.
+        // Do not follow links to directories: a link to a parent would cause endless recursion.
         let is_link = path.symlink_metadata().is_ok_and(|metadata| metadata.is_symlink());
         if path.is_dir() && !is_link {
             walk(&path, paths)?;
         } else if path.ends_with(SCHEMA) {
-            // It lies beside scenarios, and is none.
+            // The schema file is stored next to scenarios, but is not a scenario.
         } else if path.is_file() && path.extension().is_some_and(|extension| extension == "json") {
             paths.push(path);
         }
@@ -101,7 +102,7 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The eras that a call checks: the one asked for; with an overridden rule only the first; else all.
+/// Returns the releases to check: the one of `--era`; with `--rule`, only the story's release; otherwise all.
 pub fn eras_of<'a>(arguments: &Run, ready: &'a Ready) -> Vec<&'a Era> {
     match &ready.asked {
         Some(era) => vec![era],
@@ -110,7 +111,7 @@ pub fn eras_of<'a>(arguments: &Run, ready: &'a Ready) -> Vec<&'a Era> {
     }
 }
 
-/// The verdict that a run is held against; none if the asker has changed a rule or a setting.
+/// Returns the verdict that a run must match, or `None` if the user overrode a rule or a setting.
 pub fn demanded<'a>(arguments: &Run, ready: &'a Ready, era: &Era) -> Option<&'a Verdict> {
     if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
         ready.verdict(era)
@@ -119,7 +120,7 @@ pub fn demanded<'a>(arguments: &Run, ready: &'a Ready, era: &Era) -> Option<&'a 
     }
 }
 
-/// What a run came to, for the exit code.
+/// Returns the outcome of a run, which determines the exit code.
 pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
     let differs = match demanded {
         Some(_) => !differences(demanded, result).is_empty(),
@@ -128,22 +129,22 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
     if differs { Outcome::Differs } else { Outcome::AsExpected }
 }
 
-/// Why a moment was not reached, if the file says that it cannot be in this release.
+/// Returns the file's explanation of why the scenario cannot happen in this release, if the run did not complete.
 fn why_not<'a>(ready: &'a Ready, demanded: Option<&Verdict>, result: &RunResult) -> Option<&'a str> {
     let why = eras::why_not(ready.scenario(), &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
 }
 
-/// What identifies a run: its first and last line.
+/// Returns the header line that identifies a run: Trial version, scenario, release and seed.
 pub fn identity(ready: &Ready, era: &Era, seed: u64) -> String {
     let source = &ready.parsed.source;
     let version = env!("CARGO_PKG_VERSION");
-    // A plan that was drawn has no file.
+    // A generated plan has no source text to hash.
     let hash = if source.text.is_empty() { String::new() } else { format!(" {:016x}", source.hash()) };
     format!("trial {version}  {}{hash}  era {era}  seed {seed}", source.name)
 }
 
-/// One file: the story of one era, and a line for each verdict.
+/// Runs one file: prints the story of one release, and a line for each verdict.
 fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -> Result<Outcome, Problem> {
     let (era, seed) = (first_era(ready), seed_of(ready, arguments.which.seed));
     let run = if arguments.metrics { run_measured } else { run_trial };
@@ -161,7 +162,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     out.line(&identity(ready, era, seed));
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
-    // What was not reached has been said, as the verdict of the story.
+    // An unmet condition has already been printed, as the verdict of the story.
     let lines = if result.unmet.is_some() { Vec::new() } else { said(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
     let written = if wanted.is_some() { "as written" } else { "as the file has it" };
@@ -172,7 +173,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
                 out.line("");
                 out.text(&table(&rows, &[1]));
                 let Err(aborted) = run_trial(ready, era, seed, true) else {
-                    unreachable!("a run is the same whether it is recorded or not")
+                    unreachable!("recording a run does not change it")
                 };
                 out.line("");
                 return Err(broken_off(arguments, ready, *aborted, out));
@@ -186,7 +187,9 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     out.line("");
     out.text(&table(&rows, &[1, 2]));
     if let Some(why) = why_not(ready, wanted, &result) {
-        wrapped(&format!("In {era} it cannot happen. {why}"), PAGE).iter().for_each(|line| out.line(line));
+        wrapped(&format!("This scenario cannot happen in {era}. {why}"), PAGE)
+            .iter()
+            .for_each(|line| out.line(line));
     }
     for (other, lines) in differing.iter().filter(|(_, lines)| !lines.is_empty()) {
         out.line(&format!("\nera {other}, seed {seed}, is not {written}:"));
@@ -215,7 +218,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     Ok(outcome)
 }
 
-/// The call that tells one run.
+/// Returns the `trial run` command that prints the story of one run.
 pub fn again(arguments: &Run, ready: &Ready, era: &Era, seed: u64) -> String {
     let mut call = format!("trial run {} --era {era}", ready.parsed.source.name);
     if seed != seed_of(ready, None) {
@@ -227,14 +230,14 @@ pub fn again(arguments: &Run, ready: &Ready, era: &Era, seed: u64) -> String {
     call
 }
 
-/// A run that was broken off: its story up to there, and what was wrong.
+/// Prints the story of an aborted run up to the abort, and returns the error.
 fn broken_off(arguments: &Run, ready: &Ready, aborted: Aborted, out: &mut Out) -> Problem {
     out.line(&identity(ready, &aborted.era, aborted.seed));
     out.text(&report::story_so_far(ready, &aborted, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     Problem::from(Box::new(aborted))
 }
 
-/// What differs from a verdict, or stood in the way of one.
+/// Returns lines that describe how a run differs from its verdict, or why it did not reach one.
 pub fn said(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     match demanded.is_some() || result.unmet.is_some() {
         true => differences(demanded, result),
@@ -242,7 +245,7 @@ pub fn said(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     }
 }
 
-/// What is said of a verdict that came out as the file says.
+/// The label of a run that matches the file's verdict.
 const AS_WRITTEN: &str = "as written";
 
 fn verdict_row(ready: &Ready, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
@@ -254,18 +257,18 @@ fn verdict_row(ready: &Ready, demanded: Option<&Verdict>, result: &RunResult) ->
         (None, _, Some(written)) if result.unmet.is_none() && fits(written, &result.verdict) => {
             "same verdict as in the file".to_owned()
         }
-        (None, _, Some(written)) => format!("written: {written}"),
+        (None, _, Some(written)) => format!("the file says: {written}"),
     };
     vec![result.era.to_string(), report::in_full(result), as_written + &idle_here(result)]
 }
 
-/// What of the file came to nothing in this era, and to something in another: the verdict is not about that.
+/// Lists the steps that had no effect in this release but have one in another release. The verdict does not cover them.
 fn idle_here(result: &RunResult) -> String {
     let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
     if what.is_empty() { String::new() } else { format!(", but {}", what.join(", ")) }
 }
 
-/// Many files, or objects for programs: every verdict.
+/// Checks every verdict without printing stories. Used for many files, and for JSON output.
 fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) -> Result<Outcome, Problem> {
     let jobs: Vec<(&Ready, &Era)> = all
         .iter()
@@ -334,7 +337,7 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
             end.push(format!("{elsewhere} NOT AS THE FILE HAS IT"));
         }
         if broken_off > 0 {
-            end.push(format!("{broken_off} BROKEN OFF, since they ask for what cannot be"));
+            end.push(format!("{broken_off} ABORTED because a step is impossible"));
         }
         out.line(&format!("\n{} scenarios, {runs} runs, {}", all.len(), end.join(", ")));
     }
@@ -344,17 +347,17 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
     Ok(listing.outcome.unwrap_or(Outcome::AsExpected))
 }
 
-/// What is told of one run of many.
+/// The report of one run in a listing.
 struct Told {
     outcome: Outcome,
-    /// Whether it went on where the file expected something else.
+    /// Whether the run continued past a step whose expectation was not met.
     is_elsewhere: bool,
     row: Vec<String>,
     text: String,
 }
 
 impl Told {
-    /// A run that was broken off, by what was wrong.
+    /// Creates the report of an aborted run from its error message.
     fn broken_off(arguments: &Run, ready: &Ready, era: &Era, said: &str) -> Told {
         let text = match arguments.format {
             Format::Json => serde_json::json!({
@@ -367,12 +370,12 @@ impl Told {
             .to_string(),
             Format::Text => format!("    {said}\n"),
         };
-        let row = vec![era.to_string(), "broken off".to_owned(), String::new()];
+        let row = vec![era.to_string(), "aborted".to_owned(), String::new()];
         Told { outcome: Outcome::Differs, is_elsewhere: false, row, text }
     }
 }
 
-/// Many runs, told scenario by scenario: eras that came to the same stand together.
+/// Prints many runs, scenario by scenario. Releases with the same result are grouped.
 #[derive(Default)]
 struct Listing {
     runs: usize,

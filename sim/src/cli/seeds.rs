@@ -1,5 +1,5 @@
-//! `trial run --seeds A..B`: every era from every seed. A line for each run that differs, a table of all verdicts, and one
-//! of what clients went through: the least, the median and the most of every figure, and which seed gave the worst.
+//! `trial run --seeds A..B`: runs every release with every seed. Prints a line for each run that differs, a table of
+//! all verdicts, and a table of client figures with their minimum, median and maximum and the seed of the worst value.
 
 use super::args::{Format, Run};
 use super::disks::Disks;
@@ -16,10 +16,10 @@ use crate::trace::layout::{PAGE, table, wrapped};
 use kafka::era::Era;
 use std::collections::BTreeSet;
 
-/// From the first up to, but not including, the second.
+/// A range of seeds, without its end.
 type Seeds = std::ops::Range<u64>;
 
-/// One run, as far as the table is concerned.
+/// The data that the tables need from one run.
 struct Summary {
     outcome: Outcome,
     verdict: String,
@@ -30,19 +30,19 @@ struct Summary {
     text: Option<String>,
 }
 
-/// What is known of one era of one scenario.
+/// The accumulated results of one scenario in one release.
 #[derive(Default)]
 struct Count {
     verdicts: Vec<(String, u64, u64)>,
     hashes: BTreeSet<u64>,
     events: u64,
     differing: u64,
-    /// Of every run its seed, and what its clients went through.
+    /// The seed and the client figures of each run.
     figures: Vec<(u64, Vec<(&'static str, u64)>)>,
     has_readers: bool,
 }
 
-/// Runs every era of every scenario from every seed.
+/// Runs every release of every scenario with every seed.
 pub fn run(
     arguments: &Run,
     all: &[Ready],
@@ -56,7 +56,7 @@ pub fn run(
     if arguments.format == Format::Text {
         out.line(&format!("seeds {}..{}", seeds.start, seeds.end));
     }
-    let mut ranges = vec![["  era", "figure", "least", "median", "most"].map(str::to_owned).to_vec()];
+    let mut ranges = vec![["  era", "figure", "min", "median", "max"].map(str::to_owned).to_vec()];
     for ready in all {
         rows.truncate(1);
         ranges.truncate(1);
@@ -88,7 +88,7 @@ pub fn run(
                 out.line("");
                 out.text(&table(&ranges, &[]));
                 if ranges.iter().any(|row| row[2..].iter().any(|cell| cell.ends_with(')'))) {
-                    out.line("A number in brackets is the seed that gave the worst: run it with --seed.");
+                    out.line("The seed of the worst value follows in brackets. Rerun it with --seed.");
                 }
             }
         }
@@ -154,7 +154,7 @@ fn one_era(
 }
 
 impl Count {
-    /// The least, the median and the most of every figure that is not always nothing.
+    /// Returns a row with the minimum, median and maximum of each figure that is not always zero.
     fn ranges(&self, era: &Era) -> Vec<Vec<String>> {
         let names =
             self.figures.first().map_or(Vec::new(), |(_, run)| run.iter().map(|(name, _)| *name).collect());

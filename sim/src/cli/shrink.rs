@@ -1,4 +1,4 @@
-//! `trial shrink`: the smallest scenario that fails in the same way, for the same reason.
+//! `trial shrink`: finds the smallest scenario that has the same failure, with the same cause.
 
 use super::args::{Failing, Shrink};
 use super::jobs::{Meter, Processors};
@@ -21,9 +21,9 @@ use std::fs::OpenOptions;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// Said after the first Ctrl-C.
-const STOPPED: &str = "stopped: what there is so far is now run in every era and from some seeds, and then written. \
-                       Ctrl-C again ends at once, without it.\n";
+/// The message printed after the first Ctrl-C.
+const STOPPED: &str = "stopped: the smallest scenario so far is run in every era and with several seeds, then written. \
+                       Press Ctrl-C again to exit without it.\n";
 
 /// Runs `trial shrink`.
 pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
@@ -46,9 +46,9 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     let text = write(&shrunk.scenario);
     let mut lines = shrunk.in_words(steps);
     let spent = match shrunk.cut_short {
-        true if stop.load(Ordering::Relaxed) => "; stopped by Ctrl-C: it may go on",
-        true if meter.is_over() => "; the budget is spent: it may go on",
-        true => "; no tries are left: it may go on",
+        true if stop.load(Ordering::Relaxed) => "; stopped by Ctrl-C: a smaller scenario may exist",
+        true if meter.is_over() => "; --budget reached: a smaller scenario may exist",
+        true => "; --tries reached: a smaller scenario may exist",
         false => "",
     };
     let (saved, run) = shrunk.saved;
@@ -74,20 +74,20 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
 }
 
 impl Failing {
-    /// Where it stands, for whoever reads an error.
+    /// Names the failing scenario, for error messages.
     pub fn place(&self) -> String {
         format!("in {}", self.what.join(" "))
     }
 }
 
-/// The case that is asked about: of a file, or of a line that `trial explore` printed; how it must fail, if that was
-/// said; and how many steps it has.
+/// Reads the failing case from a file or a replay line. Returns the case, the failure that the user selected (if any),
+/// and the number of steps.
 pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, usize), Problem> {
     let Failing { what, which: Which { era, seed }, overrides: Overrides { rule }, property } = failing;
     let mut failure = property.as_deref().map(Failure::named).transpose()?;
     let ready = if line::is_line(what) {
         if era.is_some() || seed.is_some() || !rule.is_empty() {
-            return Err(Problem::new("a replay line says its era, seed and rules itself")
+            return Err(Problem::new("--era, --seed and --rule cannot be combined with a replay line")
                 .help("write them into the line: era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let asked = line::read(what)?;
@@ -107,19 +107,19 @@ pub fn subject(failing: &Failing, out: &Out) -> Result<(Case, Option<Failure>, u
     Ok((case, failure, ready.scenario().steps.len()))
 }
 
-/// Makes the file that will be written, and takes it away again: one that cannot be is known before the work.
+/// Creates and removes the output file, so that an unwritable path is reported before the search starts.
 fn probe(path: &Path) -> Result<&Path, Problem> {
     if is_stream(path) {
         return Ok(path);
     }
     if path.exists() {
-        return Err(Problem::new(format!("{} is there already", path.display()))
-            .help("nothing is overwritten; choose another name"));
+        return Err(Problem::new(format!("{} already exists", path.display()))
+            .help("`trial shrink` does not overwrite files; choose another name"));
     }
     let target = link_target(path);
     let made = OpenOptions::new().write(true).create_new(true).open(&target);
     made.and_then(|_| std::fs::remove_file(&target)).map(|()| path).map_err(|error| {
         Problem::new(format!("{} cannot be written: {error}", path.display()))
-            .help("the directory must be there, and may be written to")
+            .help("the directory must exist and be writable")
     })
 }

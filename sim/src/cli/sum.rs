@@ -1,4 +1,4 @@
-//! `trial sum`: what the parts of a search have found between them.
+//! `trial sum`: combines the results of a search that ran in parts.
 
 use super::Outcome;
 use super::args::Format;
@@ -9,24 +9,25 @@ use clap::Args;
 use serde_json::json;
 use std::path::PathBuf;
 
-/// Add up the parts of a search.
+/// Combine the results of a search that ran in parts.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial explore --part 1/2 --found night
   trial explore --part 2/2 --found night
   trial sum night
 
-It prints the summary that the uncut search would have printed: each kind of failure once, with its shortest plan. Parts that \
-have not finished are named, and the others are added up. Parts of another search, or of another version of Trial, are refused.
-Exit codes: 0 no trial fails, 1 some do, 2 a part is missing, or bad input.")]
+`sum` prints the summary that the search would have printed in one piece: each kind of failure once, with its \
+shortest plan. Unfinished parts are listed, and the other parts are combined. Parts of another search, or of \
+another version of Trial, are rejected.
+Exit codes: 0 no trial fails, 1 a trial fails, 2 a part is missing, or bad input.")]
 pub struct Sum {
-    /// Where the parts have written: their --found.
+    /// The directory that the parts wrote to (their --found).
     #[arg(value_name = "DIRECTORY", default_value = "found")]
     pub found: PathBuf,
-    /// Also print what the trials have covered, and what never occurred.
+    /// Also print what the trials covered, and what never occurred.
     #[arg(long)]
     pub coverage: bool,
-    /// Text for people, or one object for programs.
+    /// The output format: text, or one JSON object.
     #[arg(long, default_value = "text")]
     pub format: Format,
 }
@@ -48,7 +49,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
             out.text(&report::head(&question, search.seed, ""));
             let seconds = |millis: &u64| format!("{}.{} s", millis / 1000, millis % 1000 / 100);
             out.line(&format!(
-                "{}{} of {parts} parts: {} in all, {} the longest; rates are those of one part\n",
+                "{}{} of {parts} parts: {} in total, {} for the longest part; rates are per part\n",
                 if missing.is_empty() { "" } else { "ONLY " },
                 parts - missing.len() as u64,
                 seconds(millis),
@@ -66,7 +67,7 @@ pub fn sum(arguments: &Sum, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(first) = missing.first() {
         let (which, are) = if missing.len() == 1 { ("part", "is") } else { ("parts", "are") };
         return Err(Problem::new(format!("{which} {} of {parts} {are} missing", sum.missing_in_words())).help(format!(
-            "run the same search with `--part {first}/{parts}`, or start all parts again: those that have finished do nothing"
+            "run the same search with `--part {first}/{parts}`, or start all parts again: finished parts are skipped"
         )));
     }
     Ok(if summary.failing > 0 { Outcome::Differs } else { Outcome::AsExpected })

@@ -1,4 +1,4 @@
-//! `trial sweep`: what if? One file with every value of a setting, a row for each.
+//! `trial sweep`: runs one scenario with each value of a setting, and prints a row for each value.
 
 use super::args::{Sweep, SweepFormat as Format};
 use super::options::MOST_SEEDS;
@@ -23,11 +23,11 @@ use std::path::PathBuf;
 pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     let asked = arguments.which.era.as_deref().map(eras::read).transpose()?;
     let points = grid(&arguments.set)?;
-    // What no other era of the file knows can be asked of this one.
+    // Validate `--set` only against the selected release: the file's other releases may lack the setting.
     let as_written = read_with(&arguments.file, asked.as_ref(), &arguments.overrides.rule, &[])?;
     out.warnings(&as_written.warnings());
     let era = Some(eras::read(&first_era(&as_written).to_string())?);
-    // All are read before one is run: a value that cannot be is said at once.
+    // Validate all values before the first run, so that an invalid value is reported at once.
     let read = |point: &Vec<given::Given>| {
         validate_with(as_written.parsed.clone(), era.as_ref(), &arguments.overrides.rule, point)
     };
@@ -63,7 +63,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     if arguments.format == Format::Text {
         out.text(&text(&rows));
         out.line(&format!(
-            "\nEach row is one run, from seed {seed}. Other seeds may differ: try --seeds 0..20."
+            "\nEach row is one run, with seed {seed}. Other seeds may differ: try --seeds 0..20."
         ));
     }
     if arguments.format == Format::Html {
@@ -74,7 +74,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// What a table is about.
+/// Prints the notes, header line and title above the table.
 fn heading(first: &Ready, identity: &str, out: &mut Out) {
     out.notes(first);
     out.line(identity);
@@ -82,7 +82,7 @@ fn heading(first: &Ready, identity: &str, out: &mut Out) {
     out.line("");
 }
 
-/// Every value from every seed: what it came to between them.
+/// Runs each value with every seed, and prints the range of the results.
 fn from_seeds(
     arguments: &Sweep,
     all: &[Ready],
@@ -91,13 +91,13 @@ fn from_seeds(
     out: &mut Out,
 ) -> Result<Outcome, Problem> {
     if arguments.format == Format::Html {
-        return Err(Problem::new("a page shows one run of each value")
-            .help("leave out `--seeds`, or choose one with `--seed`"));
+        return Err(Problem::new("`--format html` shows only one run of each value")
+            .help("remove `--seeds`, or choose one seed with `--seed`"));
     }
     let many = (seeds.end - seeds.start) as usize;
     let runs = many.saturating_mul(all.len());
     if runs as u64 > MOST_SEEDS {
-        return Err(Problem::new(format!("these are {runs} runs; expected at most {MOST_SEEDS}")));
+        return Err(Problem::new(format!("this sweep needs {runs} runs; the limit is {MOST_SEEDS}")));
     }
     let (first, era) = (&all[0], first_era(&all[0]));
     if arguments.format == Format::Text {
@@ -132,11 +132,11 @@ fn from_seeds(
     );
     if arguments.format == Format::Text {
         out.text(&text_of_seeds(&spreads));
-        let mut note = format!("Each value was run from seeds {}..{}.", seeds.start, seeds.end);
+        let mut note = format!("Each value was run with seeds {}..{}.", seeds.start, seeds.end);
         if let Some((given, seed)) = example(&spreads) {
             let set = given.iter().map(|(name, value)| format!(" --set {name}={value}"));
             let file = &first.parsed.source.name;
-            note += " A number in brackets is the seed that gave the worst. To see that run:";
+            note += " The seed of the worst value follows in brackets. To see such a run:";
             out.line("");
             wrapped(&note, PAGE).iter().for_each(|line| out.line(line));
             out.line(&format!("trial run {file} --era {era}{} --seed {seed}", set.collect::<String>()));
@@ -147,7 +147,7 @@ fn from_seeds(
     Ok(Outcome::AsExpected)
 }
 
-/// Where a page goes; nothing for standard output.
+/// Returns the file for the HTML page, or `None` for standard output.
 fn place(arguments: &Sweep) -> Result<Option<PathBuf>, Problem> {
     let Sweep { file, format, output, .. } = arguments;
     match (format, output) {
@@ -159,8 +159,7 @@ fn place(arguments: &Sweep) -> Result<Option<PathBuf>, Problem> {
             Ok(place)
         }
         (_, None) => Ok(None),
-        (_, Some(_)) => {
-            Err(Problem::new("`--output` is for a page").help("add `--format html`, or redirect the output"))
-        }
+        (_, Some(_)) => Err(Problem::new("`--output` applies only to an HTML page")
+            .help("add `--format html`, or redirect the output")),
     }
 }

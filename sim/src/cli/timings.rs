@@ -1,7 +1,7 @@
-//! `trial run --timings`: where the real time of a run goes.
+//! `trial run --timings`: shows where a run spends real time.
 //!
-//! Another thread looks several thousand times a second at what the run is doing ([`Probe`]). A short run is repeated until there
-//! are enough looks. Events are counted exactly.
+//! Another thread samples the run's current activity several thousand times a second ([`Probe`]). A short run is
+//! repeated until there are enough samples. Events are counted exactly.
 
 use super::Outcome;
 use super::args::{Format, Run};
@@ -20,18 +20,18 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A run is repeated until so much time has passed.
+/// A run is repeated until this much real time has passed.
 const AT_LEAST: Duration = Duration::from_secs(1);
-/// The time between two looks.
+/// The sampling interval.
 const EVERY: Duration = Duration::from_micros(200);
-/// The table has so many rows, and one for all the rest.
+/// The number of rows in the table. One more row sums up the remaining activities.
 const ROWS: usize = 16;
 
 struct Timings {
     runs: u32,
-    /// Of one run.
+    /// The average real time of one run.
     time: Duration,
-    /// The longest first; events are those of one run.
+    /// The activities, most time-consuming first. Event counts are per run.
     activities: Vec<Activity>,
 }
 
@@ -93,7 +93,7 @@ impl Timings {
             events: rest.iter().map(|activity| activity.events).sum(),
             looks: rest.iter().map(|activity| activity.looks).sum(),
         });
-        let mut rows = vec![["share", "ms", "events", "who", "what"].map(str::to_owned).to_vec()];
+        let mut rows = vec![["share", "ms", "events", "component", "activity"].map(str::to_owned).to_vec()];
         rows.extend(first.iter().chain(&rest).map(|activity| {
             let (share, Activity { who, what, events, .. }) = (self.share(activity), activity);
             let events = if *events > 0 { number(*events) } else { String::new() };

@@ -1,4 +1,4 @@
-//! `trial eras 2.8.0..3.9.2`: what an upgrade would fix, and what it would make worse, for everybody or for one scenario.
+//! `trial eras 2.8.0..3.9.2`: what an upgrade would fix and what it would make worse, in general or for one scenario.
 
 use super::args::{Eras, Format};
 use super::out::Out;
@@ -17,7 +17,7 @@ use crate::upgrade::{Upgrade, effect, json, stories, text};
 use kafka::era::{Era, RELEASES, Release};
 use std::path::{Path, PathBuf};
 
-/// The releases that a first argument such as `2.8.0..3.9.2` names; nothing if it is the name of a file.
+/// Parses a first argument such as `2.8.0..3.9.2` as two releases. Returns `None` if the argument is a file name.
 pub fn releases(arguments: &[PathBuf]) -> Option<Result<(Release, Release), Problem>> {
     let given = arguments.first()?.to_str()?;
     let located = builtin::locate(Path::new(given));
@@ -58,7 +58,7 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
     let upgrade = Upgrade::between(from, to);
     let files = &arguments.files[1..];
     if files.is_empty() {
-        let stories = jobs::meanwhile("which stories show it?", || stories(&upgrade));
+        let stories = jobs::meanwhile("finding stories that show the changes", || stories(&upgrade));
         match arguments.format {
             Format::Json => json(&upgrade, &stories).iter().for_each(|one| out.line(&one.to_string())),
             Format::Text => out.text(&text(&upgrade, &stories, arguments.all)),
@@ -71,9 +71,9 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
     Ok(Outcome::AsExpected)
 }
 
-/// What of an upgrade changes the end of a scenario.
+/// Prints how an upgrade changes the result of one scenario.
 fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) -> Result<(), Problem> {
-    // Once: it may be a pipe.
+    // Read the file only once, because it may be a pipe.
     let parsed = parse::to_run(Source::read(file)?)?;
     let in_release = |release: Release| -> Result<_, Problem> {
         let ready = validate_with(parsed.clone(), Some(&Era::of(release)), &[], &arguments.settings.set)?;
@@ -84,11 +84,12 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
-    let found = jobs::meanwhile("which rules make the difference?", || decisive::differences(&ready, &both));
-    // Where verdicts are alike, clients may still fare otherwise.
+    let found = jobs::meanwhile("finding the deciding rules", || decisive::differences(&ready, &both));
+    // Even if the verdicts are equal, the client figures may differ.
     let events = both[0].events.max(both[1].events);
-    let of_clients =
-        || jobs::meanwhile("which rules do clients notice?", || effect(upgrade, [&old, &ready], events));
+    let of_clients = || {
+        jobs::meanwhile("finding the rules that affect clients", || effect(upgrade, [&old, &ready], events))
+    };
     let effect = found.is_empty().then(of_clients).flatten();
     let deciding =
         found.iter().map(|(.., deciding)| &deciding.rules).chain(effect.iter().map(|effect| &effect.rules));
@@ -117,13 +118,17 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
         (None, Some(effect)) => {
             let fare = if effect.is_worse { "WORSE" } else { "better" };
             let why = match &effect.rules[..] {
-                [] => "No single rule makes that: settings or messages have changed, too".to_owned(),
-                rules => format!("From this seed, {} makes the difference", rules.join(" or ")),
+                [] => "No single rule causes this: settings or messages also changed".to_owned(),
+                rules => format!("With this seed, the deciding rule is {}", rules.join(" or ")),
             };
-            say(2, &format!("Clients fare {fare} in {}. {why}.", upgrade.to));
+            say(2, &format!("The result for clients is {fare} in {}. {why}.", upgrade.to));
         }
-        (None, None) if came(&both[0]) == came(&both[1]) => say(2, "It ends as before."),
-        (None, None) => say(2, "Nothing else is broken, lost, failed or unread than before."),
+        (None, None) if came(&both[0]) == came(&both[1]) => {
+            say(2, "The result is the same in both releases.")
+        }
+        (None, None) => {
+            say(2, "Both releases have the same violations, and the same lost, failed and unread records.")
+        }
     }
     deciding.iter().flat_map(|rule| upgrade.because_of(rule)).for_each(|why| say(4, &why));
     Ok(())

@@ -1,4 +1,4 @@
-//! `trial view`: a run as one page, or as data.
+//! `trial view`: writes a run as a single HTML page, or as data.
 
 use super::Outcome;
 use super::options::{Overrides, Settings, Which};
@@ -21,7 +21,7 @@ use clap::{Args, ValueEnum};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// A run, to be looked at.
+/// Write a run as an HTML page, or as data.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial view truncation/high-watermark                       writes high-watermark.html: open it in a browser
@@ -31,49 +31,51 @@ use std::sync::Arc;
   trial view sim/vectors/clusters/2.8.2/leader-killed.json -o recorded.html
   trial view truncation/high-watermark --format trace        the data that the page reads, see docs/trace.md
 
-The page is one file. It works from disk and loads nothing. Its address changes with the moment that it shows, so a moment can be \
-sent to somebody who has the page.
-Exit codes: 0 it is written, whatever the run came to, 2 bad input, or a file that cannot be written.")]
+The page is a single file that opens from disk and loads nothing else. Its URL includes the selected moment, so you \
+can send a link to that moment to a colleague who has the file.
+Exit codes: 0 the output is written (even if the run has violations), 2 bad input or a file cannot be written.")]
 pub struct View {
-    /// A scenario file, the name of a story, a recording, or the words of a line that `trial explore` printed.
+    /// A scenario file, the name of a built-in story, a recording, or the arguments of a replay line from `trial
+    /// explore`.
     #[arg(required = true, value_name = "FILE|WORDS")]
     pub what: Vec<String>,
-    /// Which run.
+    /// The release and seed of the run.
     #[command(flatten)]
     pub which: Which,
-    /// Which rules are others.
+    /// Rules to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Which settings are others.
+    /// Settings to override.
     #[command(flatten)]
     pub settings: Settings,
-    /// A second run beside the first: in another release, as in `2.8.1`, or with another setting, as in `min.insync.replicas=1`.
+    /// Show a second run next to the first, with another release (`2.8.1`) or another setting
+    /// (`min.insync.replicas=1`).
     #[arg(long, value_name = "RELEASE|SETTING=VALUE")]
     pub beside: Option<String>,
-    /// Where to write it; `-` is standard output. If left out, a page goes into a file named like the scenario, and data to standard
-    /// output.
+    /// The output file, or `-` for standard output. By default a page goes into a file named after the scenario, and
+    /// other formats go to standard output.
     #[arg(short, long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// As what.
+    /// The output format.
     #[arg(long, value_enum, default_value = "html")]
     pub format: Format,
 }
 
-/// How a run is written.
+/// The output format of `trial view`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Format {
-    /// A page for a browser.
+    /// An interactive HTML page.
     Html,
-    /// The data that the page reads.
+    /// The JSON data that the page reads.
     Trace,
-    /// For <https://ui.perfetto.dev>.
+    /// A trace for <https://ui.perfetto.dev>.
     Perfetto,
     /// A Mermaid sequence diagram.
     Mermaid,
 }
 
 impl Format {
-    /// How every such file begins.
+    /// Returns the prefix with which every file in this format starts.
     fn begins(self) -> &'static str {
         match self {
             Format::Html => page::MARK,
@@ -83,7 +85,7 @@ impl Format {
         }
     }
 
-    /// A run in this format, and another one beside it.
+    /// Renders a run in this format, optionally with a second run for comparison.
     fn write(self, picture: &Picture<'_>, beside: Option<&Picture<'_>>) -> String {
         let data = || {
             let mut data = trace::trace(picture);
@@ -116,23 +118,25 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         (None, Format::Html) => Some(Path::new(&name(what)).with_extension("html")),
         (None, _) => None,
     };
-    // What is there and is not ours is known before the work.
+    // Check before the run that the output would not overwrite a file that Trial did not write.
     place.as_deref().map_or(Ok(()), |place| may_write(place, format.begins()))?;
     if beside.is_some() && !matches!(format, Format::Html | Format::Trace) {
-        return Err(Problem::new("`--beside` is for a page, or its data")
-            .help("leave out `--format`, or write one file for each run"));
+        return Err(Problem::new("`--beside` works only with the formats `html` and `trace`")
+            .help("remove `--format`, or write one file for each run"));
     }
     let is_plain = beside.is_none() && era.is_none() && seed.is_none() && rule.is_empty() && set.is_empty();
     let text = if line::is_line(what) {
         if !is_plain {
-            return Err(Problem::new("a replay line says its era, seed, rules and settings itself")
-                .help("write them into the line: era=2.8.0 seed=7 rule=NAME=VALUE"));
+            return Err(Problem::new(
+                "--era, --seed, --rule, --set and --beside cannot be combined with a replay line",
+            )
+            .help("write them into the line: era=2.8.0 seed=7 rule=NAME=VALUE"));
         }
         let (ready, _) = from_line(&line::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;
         format.write(&Picture::of_run(&ready, &result), None)
     } else {
-        // Once: it may be a pipe.
+        // Read the file only once, because it may be a pipe.
         let source = Source::read(Path::new(&what[0]))?;
         match recording(&source)? {
             Some(recording) => of_recording(arguments, &recording, is_plain)?,
@@ -147,7 +151,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
     Ok(Outcome::AsExpected)
 }
 
-/// Writes a text into a file, and says so; or to standard output.
+/// Writes `text` to a file and prints the file's name, or writes it to standard output if there is no file.
 pub fn written(text: &str, place: Option<&Path>, how: &str, out: &mut Out) -> Result<(), Problem> {
     match place {
         None => out.raw(text),
@@ -162,7 +166,7 @@ pub fn written(text: &str, place: Option<&Path>, how: &str, out: &mut Out) -> Re
 fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Result<String, Problem> {
     if !is_plain {
         return Err(Problem::new(format!(
-            "{} is a recording: it says its release and settings itself",
+            "{} is a recording: --era, --seed, --rule, --set and --beside do not apply to it",
             arguments.what[0]
         )));
     }
@@ -186,27 +190,27 @@ fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<Strin
     Ok(format.write(&Picture::of_run(&ready, &result), beside.as_ref()))
 }
 
-/// What a page is called if nobody says: as its scenario.
+/// Returns the default file name of a page, derived from the scenario's name.
 fn name(what: &[String]) -> String {
     let words: Vec<&str> =
         what.iter().filter_map(|word| word.split_once('=')).map(|(_, value)| value).collect();
     let stem = Path::new(&what[0]).file_stem().map(|stem| stem.to_string_lossy().into_owned());
     let name = if line::is_line(what) { words.join("-") } else { stem.unwrap_or_default() };
-    // An ending that only looks like one: `2.8.0-elections-7`.
+    // Append `.html` explicitly: a name such as `2.8.0-elections-7` looks as if it already had an extension.
     let name: String = name.chars().map(|c| if c == '/' { '-' } else { c }).collect();
     if name.is_empty() { "run.html".to_owned() } else { name + ".html" }
 }
 
-/// Whether a path may be written: it is new, a pipe or a device, an empty file, or a file that begins as ours do.
+/// Checks that a path may be written: it is new, a pipe, a device, an empty file, or a file that starts with `begins`.
 pub fn may_write(place: &Path, begins: &str) -> Result<(), Problem> {
     if is_stream(place) {
         return Ok(());
     }
     let is_ours = |known: &[u8]| known.is_empty() || known.starts_with(begins.as_bytes());
     match std::fs::read(place) {
-        Ok(known) if !is_ours(&known) => Err(Problem::new(format!("{} is there already", place.display()))
+        Ok(known) if !is_ours(&known) => Err(Problem::new(format!("{} already exists", place.display()))
             .help(
-                "only pages and data that Trial has written are overwritten; choose another name with `-o`",
+                "Trial overwrites only pages and data that it wrote itself; choose another name with `-o`",
             )),
         _ if place.is_dir() => Err(Problem::new(format!("{} is a directory", place.display()))
             .help("expected a file, as in `-o page.html`")),
@@ -214,7 +218,7 @@ pub fn may_write(place: &Path, begins: &str) -> Result<(), Problem> {
     }
 }
 
-/// The recording in a text; none if it is something else.
+/// Parses the source as a recording. Returns `None` if it is not a recording.
 fn recording(source: &Arc<Source>) -> Result<Option<Recording>, Problem> {
     let value: serde_json::Value = serde_json::from_str(&source.text).unwrap_or_default();
     match value.get("kafka").is_some() && value.get("cluster").is_none() {

@@ -1,4 +1,4 @@
-//! `trial why`: what led to a failure, what would have kept it away, and when it was decided.
+//! `trial why`: explains what led to a failure, what would have prevented it, and when it was decided.
 
 use super::Outcome;
 use super::args::{Format, Why as Arguments};
