@@ -1,16 +1,18 @@
-//! Rules: the decision points at which Kafka's releases differ, one file each, in folders by who decides.
+//! Rules: the decisions on which Kafka's releases differ. Each rule has its own file, in the folder of the component
+//! that makes the decision.
 //!
-//! A rule is a closed enum with one value per way Kafka has decided it; each value names the release ranges it is true
-//! for and the KIP or KAFKA number that brought it. Beside the enum stands the decision itself: a pure function that
-//! returns *what to do* and never does it. Only these files match on a rule, and only `era.rs` compares releases.
+//! A rule is a closed enum with one value for each behaviour that Kafka has had. Each value lists the release ranges
+//! that it applies to, and the KIP or KAFKA number that introduced it. The decision is a pure function next to the
+//! enum: it returns *what to do* and never does it. Only these files match on a rule, and only `era.rs` compares
+//! releases.
 //!
 //! A scenario may override a single rule (`"rules": {"truncation": "to-epoch-end"}`).
 //!
-//! [`crate::fixes`] lists every known fix of brokers and clients, each with the rules that have it.
+//! [`crate::fixes`] lists every known broker and client fix, each with the rules that model it.
 
 use crate::era::{Release, ReleaseRange};
 
-/// Declares a rule: what it is about, its values, their names, where they come from and which releases they are true for.
+/// Declares a rule: its description and subject, and the name, source and release ranges of each value.
 macro_rules! rule {
     ($(#[doc = $doc:literal])* $rule:ident($rule_name:literal, $subject:ident) {
         $($(#[doc = $value_doc:literal])* $value:ident($name:literal, $source:literal, [$($range:expr),* $(,)?])),* $(,)?
@@ -52,41 +54,42 @@ pub mod quorum;
 pub mod replica;
 pub mod transaction;
 
-// A rule is known by its own name, whoever decides it.
+// Re-exports the rules, so that the path of a rule does not depend on the component that decides it.
 pub use {broker::*, client::*, controller::*, group::*, leader::*, replica::*, transaction::*};
 
 /// One value of a rule, as data.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RuleValue {
-    /// Its name in scenario files and stories.
+    /// The name of the value in scenario files and stories.
     pub name: &'static str,
-    /// The KIP or KAFKA number that brought it, or ended it ("before KIP-101").
+    /// The KIP or KAFKA number that introduced this behaviour, or that ended it ("before KIP-101").
     pub source: &'static str,
-    /// What it decides, in a sentence.
+    /// A sentence that describes the behaviour.
     pub about: &'static str,
-    /// The releases it is true for; none for a design that was never released.
+    /// The releases that have this behaviour. Empty for a design that was never released.
     pub ranges: &'static [ReleaseRange],
 }
 
 impl RuleValue {
-    /// The KIP or KAFKA number that brought it; none of what was there before one, or was never released.
+    /// Returns the KIP or KAFKA number that introduced this value. Returns `None` if the source does not start with
+    /// such a number, as for an original behaviour or an unreleased design.
     pub fn brought_by(&self) -> Option<&'static str> {
         ["KIP-", "KAFKA-"].iter().any(|kind| self.source.starts_with(kind)).then_some(self.source)
     }
 }
 
-/// Declares what rules may be about, each with its heading.
+/// Declares the subjects that rules are grouped by, each with its heading.
 macro_rules! subjects {
     ($($subject:ident: $heading:literal,)*) => {
-        /// What rules are about, in reading order.
+        /// The subjects that rules are grouped by, in reading order.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum Subject { $(#[doc = $heading] $subject,)* }
 
         impl Subject {
-            /// All of them.
+            /// All subjects, in reading order.
             pub const ALL: &'static [Subject] = &[$(Subject::$subject,)*];
 
-            /// As a heading.
+            /// Returns the heading of this subject in the list of rules.
             pub fn heading(self) -> &'static str {
                 match self { $(Subject::$subject => $heading,)* }
             }
@@ -95,28 +98,28 @@ macro_rules! subjects {
 }
 
 subjects! {
-    Copying: "How a follower copies and cuts its log",
-    Committing: "What a leader commits, and who is in sync",
-    Answering: "What a leader answers",
-    Storing: "How a broker starts, stops and stores",
-    Controlling: "What the controller does",
-    Electing: "How a quorum of controllers elects and decides",
-    Clients: "What producers and consumers know of the cluster",
-    Producing: "What a producer sends, and how often it is written",
-    Compacting: "What a compacted topic takes",
+    Copying: "Follower replication and log truncation",
+    Committing: "The high watermark and the ISR",
+    Answering: "How a leader responds to requests",
+    Storing: "Broker startup, shutdown and storage",
+    Controlling: "The controller",
+    Electing: "The KRaft quorum: elections and replication",
+    Clients: "Client metadata and connections",
+    Producing: "Producers: batching, retries and idempotence",
+    Compacting: "Compacted topics",
     Members: "Consumer groups: members",
     Coordinators: "Consumer groups: the coordinator",
     Transactions: "Transactions",
-    Planted: "Mistakes that are planted, so that a property must notice",
+    Planted: "Planted bugs that a property must detect",
 }
 
-/// What every rule can say of itself.
+/// The name, description and values that every rule provides.
 pub trait Rule: Copy + Eq + 'static {
     /// The rule's name in scenario files and stories.
     const NAME: &'static str;
-    /// What it decides.
+    /// A sentence that says what the rule decides.
     const ABOUT: &'static str;
-    /// What it is about.
+    /// The subject that the rule is listed under.
     const SUBJECT: Subject;
     /// All values, oldest first.
     const VALUES: &'static [(Self, RuleValue)];
@@ -126,19 +129,19 @@ pub trait Rule: Copy + Eq + 'static {
         self.value().name
     }
 
-    /// What is known of this value.
+    /// Returns the name, source, description and release ranges of this value.
     fn value(self) -> &'static RuleValue {
         let found = Self::VALUES.iter().find(|(value, _)| *value == self);
         &found.expect("every value of a rule is listed").1
     }
 
-    /// The value that is true for a release.
+    /// Returns the value that applies to `release`.
     fn of(release: Release) -> Self {
         let found = Self::VALUES.iter().find(|(_, value)| release.is_in(value.ranges));
         found.expect("the ranges of a rule cover every release").0
     }
 
-    /// The value of this name.
+    /// Returns the value called `name`, if the rule has one.
     fn parse(name: &str) -> Option<Self> {
         Self::VALUES.iter().find(|(_, value)| value.name == name).map(|(rule, _)| *rule)
     }
@@ -147,18 +150,18 @@ pub trait Rule: Copy + Eq + 'static {
 /// A rule as data: for `trial eras --list`, for error messages and for the schema.
 #[derive(Clone, Debug)]
 pub struct RuleInfo {
-    /// Its name.
+    /// The name of the rule.
     pub name: &'static str,
-    /// What it decides.
+    /// A sentence that says what the rule decides.
     pub about: &'static str,
-    /// What it is about.
+    /// The subject that the rule is listed under.
     pub subject: Subject,
-    /// Its values, oldest first.
+    /// The values of the rule, oldest first.
     pub values: Vec<RuleValue>,
 }
 
 impl RuleInfo {
-    /// What is known of a rule.
+    /// Returns the description of rule `R`.
     pub fn of<R: Rule>() -> RuleInfo {
         RuleInfo {
             name: R::NAME,
@@ -169,16 +172,16 @@ impl RuleInfo {
     }
 }
 
-/// Why an override cannot be.
+/// The reason why an override of a rule is invalid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum UnknownRule {
-    /// No rule of this name.
+    /// No rule has this name.
     Rule(String),
-    /// The rule exists, this value of it does not.
+    /// The rule exists, but has no value with the given name.
     Value {
-        /// The rule.
+        /// The name of the rule.
         rule: &'static str,
-        /// What was given.
+        /// The unknown value name.
         given: String,
     },
 }
@@ -499,7 +502,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_can_be_swapped_by_name_and_by_nothing_else() {
+    fn an_override_needs_a_known_rule_name_and_value_name() {
         let mut rules = Rules::of(RELEASES[0]);
         assert_eq!(rules.set("truncation", "to-epoch-end"), Ok(()));
         assert_eq!(rules.truncation, truncation::Truncation::ToEpochEnd);

@@ -1,255 +1,259 @@
-//! Mistakes that nobody has made: the rules of the newest release with one check left out or bent.
+//! Planted bugs: the behaviour of the newest release, with one check removed or made wrong.
 //!
-//! No release decides any of them so. They are there to be found: a checker that does not notice when a check is missing is
-//! a checker with a hole. `trial museum` plants each and looks for it; `--rule planted=acked-at-once` plants one by hand.
+//! No release has any of these bugs. They test the checkers: a checker that does not detect a missing check is
+//! incomplete. `trial museum` plants each bug and searches for a failure; `--rule planted=acked-at-once` plants one by
+//! hand.
 //!
-//! Whoever makes a check asks here whether it is left out, one question a check; what is asked stands beside the value.
+//! The code that makes a check calls a method of [`Planted`] to find out whether to skip it. Each value has one method.
 //!
-//! Where two checks guard the same thing, they are left out together: alone, neither is missed, and nothing goes wrong.
-//! Left out for that reason: metadata of an old epoch (brokers refuse who believes it), answers to a fetch from elsewhere
-//! (nothing else moves a position while a fetch is under way). And what only damage within a record shows, such as a
-//! recovery that is skipped: no plan draws that.
+//! Where two checks guard against the same failure, one value removes both, because removing only one has no effect.
+//! For that reason there is no value for metadata with an old leader epoch (brokers reject a client that uses it), or
+//! for a fetch response for another position (nothing else moves the position while a fetch is in flight). There is
+//! also no value for bugs that only corruption inside a record reveals, such as skipped log recovery: no plan generates
+//! such corruption.
 
 use crate::ids::Offset;
 
 rule! {
-    /// Which check is left out, so that somebody notices. None, in every release.
+    /// Which bug is planted in the brokers, the controller or the clients, to test that a property detects it. No
+    /// release has one.
     Planted("planted", Planted) {
-        /// None.
+        /// No bug is planted.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
-        /// A broker carries out what a deposed controller asks for.
+        /// A broker accepts requests from a controller with a stale controller epoch.
         OldControllerAccepted("old-controller-accepted", "no release", []),
-        /// A broker carries out what was meant for its former life.
+        /// A broker accepts control requests that were meant for its previous incarnation.
         FormerLifeAccepted("former-life-accepted", "no release", []),
-        /// A replica takes a LeaderAndIsr of an epoch that is over.
+        /// A replica accepts a LeaderAndIsr request with a stale leader epoch.
         OldLeaderEpochAccepted("old-leader-epoch-accepted", "no release", []),
-        /// A replica is stopped by a StopReplica of an epoch that is over.
+        /// A replica accepts a StopReplica request with a stale leader epoch.
         LateStopAccepted("late-stop-accepted", "no release", []),
-        /// A replica answers whoever asks, in whatever epoch, leader or not.
+        /// A replica serves every request, whatever its leader epoch, even if the replica is not the leader.
         ServesAnybody("serves-anybody", "no release", []),
-        /// The high watermark follows the member that has most.
+        /// A leader advances its high watermark to the highest log end offset in the ISR, not the lowest.
         HighWatermarkOfTheFastest("high-watermark-of-the-fastest", "no release", []),
         /// A new leader's high watermark does not wait for members that have not fetched from it.
         SilentFollowerIgnored("silent-follower-ignored", "no release", []),
-        /// The high watermark waits for the ISR as committed, not for who is about to enter.
+        /// A leader's high watermark waits only for the committed ISR, not for replicas that are being added to it.
         CommittedIsrAlone("committed-isr-alone", "no release", []),
-        /// A leader's high watermark goes back where its followers have less.
+        /// A leader lowers its high watermark when its followers have fewer records.
         HighWatermarkFalls("high-watermark-falls", "no release", []),
-        /// A follower enters the ISR with its first fetch.
+        /// A leader adds a follower to the ISR on its first fetch, even if the follower has not caught up.
         AdmitsAnybody("admits-anybody", "no release", []),
-        /// A follower enters the ISR below the start of its leader's epoch.
+        /// A leader adds a follower to the ISR before the follower has reached the start offset of the leader's epoch.
         EpochStartIgnored("epoch-start-ignored", "no release", []),
-        /// A follower enters the ISR though the controller knows it to be gone.
+        /// A follower is added to the ISR although the controller knows that its broker is offline.
         DeadFollowerAdmitted("dead-follower-admitted", "no release", []),
-        /// Nobody leaves the ISR for lagging.
+        /// A leader never removes a lagging follower from the ISR.
         LaggardStays("laggard-stays", "no release", []),
-        /// The controller writes a leader's ISR over whatever stands there.
+        /// The controller writes a leader's ISR change without checking the version of the partition state.
         IsrOverAnyVersion("isr-over-any-version", "no release", []),
-        /// acks=all is answered when the leader has appended.
+        /// A leader acknowledges an `acks=all` request as soon as it has appended the batch.
         AckedAtOnce("acked-at-once", "no release", []),
-        /// acks=all waits for the high watermark to reach the batch, not to pass it.
+        /// A leader acknowledges an `acks=all` request when the high watermark reaches the batch, before it passes the
+        /// batch.
         AckedOneShort("acked-one-short", "no release", []),
-        /// What waits for the ISR is acknowledged when its leader is deposed.
+        /// A leader that loses leadership acknowledges the produce requests that still wait for the ISR.
         DeposedAcknowledges("deposed-acknowledges", "no release", []),
-        /// acks=all does not ask for min.insync.replicas.
+        /// A leader ignores `min.insync.replicas` for `acks=all` requests.
         MinimumIgnored("minimum-ignored", "no release", []),
-        /// min.insync.replicas is counted over all replicas.
+        /// A leader compares `min.insync.replicas` with the number of assigned replicas, not with the size of the ISR.
         MinimumOverReplicas("minimum-over-replicas", "no release", []),
-        /// min.insync.replicas is asked for once the batch is in the log.
+        /// A leader checks `min.insync.replicas` only after it has appended the batch.
         MinimumAfterAppend("minimum-after-append", "no release", []),
-        /// A consumer reads up to the log end.
+        /// A leader lets consumers read up to the log end offset, beyond the high watermark.
         ConsumerReadsAhead("consumer-reads-ahead", "no release", []),
-        /// A consumer that asks for the end is told the log end.
+        /// A leader returns the log end offset, not the high watermark, to a consumer that requests the latest offset.
         ListsLogEnd("lists-log-end", "no release", []),
         /// A leader does not compare the epoch of a follower's last record with its own.
         DivergenceUnnoticed("divergence-unnoticed", "no release", []),
-        /// Every epoch that is asked about ends at the log end.
+        /// A leader returns its log end offset as the end offset of every leader epoch.
         EpochEndsAtLogEnd("epoch-ends-at-log-end", "no release", []),
-        /// A leader takes for replicated what it is sending.
+        /// A leader counts records as replicated as soon as it sends them to a follower.
         SentCountsAsFetched("sent-counts-as-fetched", "no release", []),
-        /// A leader does not take in that a follower has less than before.
+        /// A leader ignores that a follower fetches from a lower offset than before.
         PositionNeverFalls("position-never-falls", "no release", []),
-        /// A follower does not cut its log.
+        /// A follower does not truncate its log.
         CutLeftOut("cut-left-out", "no release", []),
-        /// A follower cuts its log at its high watermark.
+        /// A follower truncates its log to its high watermark.
         CutAtHighWatermark("cut-at-high-watermark", "no release", []),
-        /// A follower keeps one record too many when it cuts.
+        /// A follower keeps one record too many when it truncates its log.
         CutOneShort("cut-one-short", "no release", []),
-        /// A cut leaves the leader epoch cache as it is.
+        /// A replica truncates its log but not its leader epoch cache.
         CutLeavesEpochs("cut-leaves-epochs", "no release", []),
-        /// A leader does not enter its epoch into its cache when it is elected.
+        /// A newly elected leader does not add its epoch to its leader epoch cache.
         LeaderNotesNoEpoch("leader-notes-no-epoch", "no release", []),
-        /// A follower takes its leader's high watermark though its log is shorter.
+        /// A follower adopts its leader's high watermark even if that is beyond its own log end offset.
         HighWatermarkUnbounded("high-watermark-unbounded", "no release", []),
-        /// A follower does not take its leader's high watermark.
+        /// A follower never updates its high watermark from its leader's responses.
         HighWatermarkNotLearnt("high-watermark-not-learnt", "no release", []),
-        /// A read from the start of the newest segment begins with its second batch.
+        /// A read from the start of the newest segment skips the segment's first batch.
         SegmentBeginsLate("segment-begins-late", "no release", []),
-        /// A flush moves the recovery point and flushes nothing.
+        /// A log flush advances the recovery point without flushing any file.
         RollsUnflushed("rolls-unflushed", "no release", []),
-        /// The first live replica is elected, in the ISR or not.
+        /// The controller elects the first live replica, even if it is not in the ISR.
         OutsiderElected("outsider-elected", "no release", []),
-        /// A replica from outside the ISR is elected though the topic forbids it.
+        /// The controller elects a replica from outside the ISR although the topic disables unclean leader election.
         UncleanAlthoughOff("unclean-although-off", "no release", []),
-        /// An election keeps the leader epoch.
+        /// The controller does not bump the leader epoch when it elects a leader.
         EpochNotRaised("epoch-not-raised", "no release", []),
-        /// A controller writes elections that nothing guards: no version, no controller epoch.
+        /// A controller writes election results without checking the znode version or the controller epoch.
         DeposedWrites("deposed-writes", "no release", []),
-        /// A reassignment is complete before the new replicas are in the ISR.
+        /// The controller completes a reassignment before the new replicas are in the ISR.
         ReassignedAtOnce("reassigned-at-once", "no release", []),
-        /// A producer takes a lost connection for an acknowledgement.
+        /// A producer treats a lost connection as an acknowledgement.
         LostTakenForAcked("lost-taken-for-acked", "no release", []),
-        /// A producer sends a batch again after those that came later.
+        /// A producer queues a retried batch after batches that were created later.
         RetryGoesLast("retry-goes-last", "no release", []),
-        /// A producer says of every refusal that nothing was written.
+        /// A producer reports every error response as proof that the batch was not written.
         OpenCalledDefinite("open-called-definite", "no release", []),
-        /// A consumer moves its position past a record that it was not given.
+        /// A consumer advances its position past a record that it did not receive.
         PositionAhead("position-ahead", "no release", []),
-        /// A consumer that is refused begins at the start.
+        /// A consumer resets its position to the earliest offset after any fetch error.
         ResetToStart("reset-to-start", "no release", []),
-        /// A leader appends twice what it is sent once.
+        /// A leader appends each produced batch twice.
         AppendedTwice("appended-twice", "no release", []),
-        /// Recovery drops the last good batch of a segment.
+        /// Log recovery drops the last valid batch of a segment.
         RecoveryCutsOneMore("recovery-cuts-one-more", "no release", []),
-        /// A follower does not take its leader's log start offset.
+        /// A follower never updates its log start offset from its leader's responses.
         LogStartNotLearnt("log-start-not-learnt", "no release", []),
         /// DeleteRecords deletes one record too many.
         DeletesOneMore("deletes-one-more", "no release", []),
-        /// The oldest segment goes though the log begins in it.
+        /// A replica deletes its oldest segment although that segment contains the log start offset.
         SegmentGoesEarly("segment-goes-early", "no release", []),
-        /// Nobody looks at the produces that wait when the high watermark rises.
+        /// A leader does not complete delayed produce requests when the high watermark advances.
         ProducesNotLookedAt("produces-not-looked-at", "no release", []),
-        /// A produce is answered with the offset behind its own.
+        /// A leader returns an offset that is one too high in its produce response.
         AnswersNextOffset("answers-next-offset", "no release", []),
-        /// A cut leaves the epoch that began where the log now ends one further.
+        /// After a truncation, a replica keeps the leader epoch cache entry that starts at the new log end offset.
         EpochsTrimmedOneShort("epochs-trimmed-one-short", "no release", []),
-        /// A leader tells its followers its log end for the high watermark.
+        /// A leader sends its log end offset to its followers as the high watermark.
         HighWatermarkToldEarly("high-watermark-told-early", "no release", []),
-        /// A leader takes its ISR for changed before it is written.
+        /// A leader applies an ISR change before the change is written.
         IsrBeforeWritten("isr-before-written", "no release", []),
-        /// A member of the ISR is elected that is not online.
+        /// The controller elects an ISR member whose broker is offline.
         DeadElected("dead-elected", "no release", []),
-        /// The preferred replica is elected though it is not in the ISR.
+        /// The controller elects the preferred replica although it is not in the ISR.
         PreferredOutsider("preferred-outsider", "no release", []),
-        /// A consumer reads the record at the high watermark.
+        /// A leader lets consumers read the record at the high watermark.
         ReadsOneBeyond("reads-one-beyond", "no release", []),
-        /// A consumer that asks for the start is told one more.
+        /// A leader returns an offset that is one too high to a consumer that requests the earliest offset.
         ListsLateStart("lists-late-start", "no release", []),
-        /// The checkpoint of high watermarks holds log ends.
+        /// A broker writes log end offsets to its high watermark checkpoint file.
         CheckpointAhead("checkpoint-ahead", "no release", []),
-        /// A broker keeps the leader of a partition that it was told first.
+        /// A broker's metadata cache keeps the first leader of a partition and ignores later updates.
         MetadataStandsStill("metadata-stands-still", "no release", []),
-        /// A producer takes a batch whose time is over for acknowledged.
+        /// A producer treats an expired batch as acknowledged.
         ExpiredTakenForAcked("expired-taken-for-acked", "no release", []),
-        /// A producer says of a batch that expires in flight that nothing was written.
+        /// A producer reports a batch that expires in flight as definitely not written.
         ExpiredCalledDefinite("expired-called-definite", "no release", []),
-        /// A producer that keeps order sends on while a batch is in flight.
+        /// A producer that must preserve order sends more batches for a partition while one is in flight.
         MuteLeftOut("mute-left-out", "no release", []),
     }
 }
 
 impl Planted {
-    /// Whether any check is left out.
+    /// Returns whether a bug is planted.
     pub fn leaves_something_out(self) -> bool {
         self != Planted::None
     }
 
-    /// Whether a control request counts though a newer controller has been heard.
+    /// Returns whether a broker accepts a control request although it has seen a newer controller epoch.
     pub fn accepts_old_controllers(self) -> bool {
         self == Planted::OldControllerAccepted
     }
 
-    /// Whether a control request counts though it names an earlier life of this broker.
+    /// Returns whether a broker accepts a control request that is meant for its previous incarnation.
     pub fn accepts_for_a_former_life(self) -> bool {
         self == Planted::FormerLifeAccepted
     }
 
-    /// Whether a LeaderAndIsr counts though the replica is in a newer epoch.
+    /// Returns whether a replica accepts a LeaderAndIsr request although it has a newer leader epoch.
     pub fn accepts_old_leader_epochs(self) -> bool {
         self == Planted::OldLeaderEpochAccepted
     }
 
-    /// Whether a StopReplica counts though the replica is in a newer epoch.
+    /// Returns whether a replica accepts a StopReplica request although it has a newer leader epoch.
     pub fn accepts_late_stops(self) -> bool {
         self == Planted::LateStopAccepted
     }
 
-    /// Whether neither the asker's leader epoch nor the own role is looked at.
+    /// Returns whether a replica checks neither the leader epoch of a request nor its own role.
     pub fn serves_anybody(self) -> bool {
         self == Planted::ServesAnybody
     }
 
-    /// Whether one member of the ISR is enough for the high watermark.
+    /// Returns whether a single ISR member is enough to advance the high watermark.
     pub fn takes_the_highest_end(self) -> bool {
         self == Planted::HighWatermarkOfTheFastest
     }
 
-    /// Whether a member that has not fetched yet does not hold the high watermark back.
+    /// Returns whether the high watermark ignores ISR members that have not fetched yet.
     pub fn ignores_the_silent(self) -> bool {
         self == Planted::SilentFollowerIgnored
     }
 
-    /// Whether a proposed member of the ISR does not hold the high watermark back.
+    /// Returns whether the high watermark ignores replicas that a pending change adds to the ISR.
     pub fn waits_for_the_committed_alone(self) -> bool {
         self == Planted::CommittedIsrAlone
     }
 
-    /// Whether a leader takes a lower high watermark.
+    /// Returns whether a leader may lower its high watermark.
     pub fn lets_high_watermark_fall(self) -> bool {
         self == Planted::HighWatermarkFalls
     }
 
-    /// Whether a follower enters the ISR whatever it has.
+    /// Returns whether a follower joins the ISR regardless of its log end offset.
     pub fn admits_anybody(self) -> bool {
         self == Planted::AdmitsAnybody
     }
 
-    /// Whether a follower need not have reached the start of the epoch.
+    /// Returns whether a follower may join the ISR before it reaches the start offset of the leader's epoch.
     pub fn ignores_the_epoch_start(self) -> bool {
         self == Planted::EpochStartIgnored
     }
 
-    /// Whether a follower enters the ISR without being live.
+    /// Returns whether a follower may join the ISR although its broker is offline.
     pub fn admits_the_dead(self) -> bool {
         self == Planted::DeadFollowerAdmitted
     }
 
-    /// Whether lagging members stay in the ISR.
+    /// Returns whether lagging followers stay in the ISR.
     pub fn keeps_laggards(self) -> bool {
         self == Planted::LaggardStays
     }
 
-    /// Whether a leader's ISR is judged and written without a look at versions and epochs.
+    /// Returns whether the controller accepts and writes an ISR change without checking versions and epochs.
     pub fn writes_isr_over_any_version(self) -> bool {
         self == Planted::IsrOverAnyVersion
     }
 
-    /// Whether acks=all does not wait.
+    /// Returns whether a leader acknowledges `acks=all` without waiting for replication.
     pub fn acknowledges_at_once(self) -> bool {
         self == Planted::AckedAtOnce
     }
 
-    /// Whether acks=all waits for the first offset of a batch only.
+    /// Returns whether `acks=all` waits only until the high watermark reaches the base offset of the batch.
     pub fn acknowledges_one_short(self) -> bool {
         self == Planted::AckedOneShort
     }
 
-    /// Whether the end of leadership is taken for success.
+    /// Returns whether delayed produce requests succeed when the leader loses leadership.
     pub fn acknowledges_when_deposed(self) -> bool {
         self == Planted::DeposedAcknowledges
     }
 
-    /// Whether min.insync.replicas counts as 1.
+    /// Returns whether a leader treats `min.insync.replicas` as 1.
     pub fn ignores_the_minimum(self) -> bool {
         self == Planted::MinimumIgnored
     }
 
-    /// Whether every assigned replica counts as in sync where the minimum is asked for.
+    /// Returns whether the `min.insync.replicas` check counts every assigned replica as in sync.
     pub fn counts_all_replicas(self) -> bool {
         self == Planted::MinimumOverReplicas
     }
 
-    /// Whether a refusal for min.insync.replicas comes after the append.
+    /// Returns whether a leader appends a batch before it rejects it for `min.insync.replicas`.
     pub fn refuses_after_the_append(self) -> bool {
         self == Planted::MinimumAfterAppend
     }
@@ -259,77 +263,77 @@ impl Planted {
         self == Planted::ConsumerReadsAhead
     }
 
-    /// Whether ListOffsets answers clients as it does followers.
+    /// Returns whether ListOffsets gives clients the log end offset, as it does followers.
     pub fn lists_the_log_end(self) -> bool {
         self == Planted::ListsLogEnd
     }
 
-    /// Whether a leader does not look where a follower's log leaves its own.
+    /// Returns whether a leader skips the check for a diverging follower log.
     pub fn misses_divergence(self) -> bool {
         self == Planted::DivergenceUnnoticed
     }
 
-    /// Whether an epoch is said to end at the log end.
+    /// Returns whether a leader reports its log end offset as the end of every epoch.
     pub fn ends_epochs_at_the_log_end(self) -> bool {
         self == Planted::EpochEndsAtLogEnd
     }
 
-    /// Whether a follower is taken to have what this fetch brings it.
+    /// Returns whether a leader counts the records in a fetch response as already replicated.
     pub fn counts_what_is_sent(self) -> bool {
         self == Planted::SentCountsAsFetched
     }
 
-    /// Whether a follower's position only rises.
+    /// Returns whether a leader never lowers the log end offset that it has recorded for a follower.
     pub fn keeps_the_highest_position(self) -> bool {
         self == Planted::PositionNeverFalls
     }
 
-    /// Whether a follower keeps what its leader does not have.
+    /// Returns whether a follower skips truncation, and keeps records that its leader does not have.
     pub fn leaves_out_the_cut(self) -> bool {
         self == Planted::CutLeftOut
     }
 
-    /// Whether a follower cuts at its high watermark, wherever the leader's answer says.
+    /// Returns whether a follower truncates to its high watermark, regardless of the leader's response.
     pub fn cuts_at_the_high_watermark(self) -> bool {
         self == Planted::CutAtHighWatermark
     }
 
-    /// Whether a cut leaves one offset more.
+    /// Returns whether a follower truncates to an offset that is one too high.
     pub fn cuts_one_short(self) -> bool {
         self == Planted::CutOneShort
     }
 
-    /// Whether a cut leaves the epochs of what went.
+    /// Returns whether truncation keeps the leader epoch cache entries of the removed records.
     pub fn leaves_epochs(self) -> bool {
         self == Planted::CutLeavesEpochs
     }
 
-    /// Whether a new leader leaves its epoch cache as it is.
+    /// Returns whether a new leader leaves its leader epoch cache unchanged.
     pub fn enters_no_epoch(self) -> bool {
         self == Planted::LeaderNotesNoEpoch
     }
 
-    /// Whether a follower's high watermark may lie beyond its log.
+    /// Returns whether a follower's high watermark may exceed its log end offset.
     pub fn takes_any_high_watermark(self) -> bool {
         self == Planted::HighWatermarkUnbounded
     }
 
-    /// Whether a follower's high watermark stays.
+    /// Returns whether a follower never updates its high watermark.
     pub fn learns_no_high_watermark(self) -> bool {
         self == Planted::HighWatermarkNotLearnt
     }
 
-    /// Whether the first batch of a segment is passed over.
+    /// Returns whether a read skips the first batch of the newest segment.
     pub fn skips_the_first_of_a_segment(self) -> bool {
         self == Planted::SegmentBeginsLate
     }
 
-    /// Whether a flush leaves the files alone.
+    /// Returns whether a log flush skips flushing the files.
     pub fn flushes_nothing(self) -> bool {
         self == Planted::RollsUnflushed
     }
 
-    /// Whether a clean election looks at who is live only.
+    /// Returns whether a clean election checks only that a replica is live, not that it is in the ISR.
     pub fn elects_outsiders(self) -> bool {
         self == Planted::OutsiderElected
     }
@@ -339,137 +343,137 @@ impl Planted {
         self == Planted::UncleanAlthoughOff
     }
 
-    /// Whether the new leader leads in the epoch of the old one.
+    /// Returns whether a new leader keeps the leader epoch of the previous leader.
     pub fn keeps_the_epoch(self) -> bool {
         self == Planted::EpochNotRaised
     }
 
-    /// Whether a controller writes whatever stands there, deposed or not.
+    /// Returns whether a controller writes to ZooKeeper unconditionally, even after another controller has replaced it.
     pub fn writes_unguarded(self) -> bool {
         self == Planted::DeposedWrites
     }
 
-    /// Whether a reassignment does not wait for its target.
+    /// Returns whether a reassignment completes without waiting for the target replicas.
     pub fn completes_reassignments_at_once(self) -> bool {
         self == Planted::ReassignedAtOnce
     }
 
-    /// Whether a produce without an answer counts as acknowledged.
+    /// Returns whether a produce request without a response counts as acknowledged.
     pub fn takes_silence_for_success(self) -> bool {
         self == Planted::LostTakenForAcked
     }
 
-    /// Whether a batch that is to be sent again goes to the back of its queue.
+    /// Returns whether a producer puts a retried batch at the back of its queue.
     pub fn queues_retries_last(self) -> bool {
         self == Planted::RetryGoesLast
     }
 
-    /// Whether no refusal leaves the outcome open.
+    /// Returns whether a producer reports every error response as a definite failure.
     pub fn calls_every_refusal_definite(self) -> bool {
         self == Planted::OpenCalledDefinite
     }
 
-    /// Whether the position behind this batch is one too far.
+    /// Returns whether a consumer skips one record after the batch that ends before offset `next`.
     pub fn skips_a_record(self, next: Offset) -> bool {
         self == Planted::PositionAhead && next.0 % 10 == 7
     }
 
-    /// Whether any refusal of a fetch is taken for an offset out of range.
+    /// Returns whether a consumer treats every fetch error as OFFSET_OUT_OF_RANGE.
     pub fn resets_on_any_refusal(self) -> bool {
         self == Planted::ResetToStart
     }
 
-    /// Whether one request is appended twice.
+    /// Returns whether a leader appends each produced batch twice.
     pub fn appends_twice(self) -> bool {
         self == Planted::AppendedTwice
     }
 
-    /// Whether the last good batch counts as damaged.
+    /// Returns whether log recovery treats the last valid batch as corrupt.
     pub fn recovers_one_short(self) -> bool {
         self == Planted::RecoveryCutsOneMore
     }
 
-    /// Whether a follower's log start offset stays.
+    /// Returns whether a follower never updates its log start offset.
     pub fn learns_no_log_start(self) -> bool {
         self == Planted::LogStartNotLearnt
     }
 
-    /// Whether a deletion goes one offset too far.
+    /// Returns whether DeleteRecords deletes one record too many.
     pub fn deletes_one_more(self) -> bool {
         self == Planted::DeletesOneMore
     }
 
-    /// Whether one more segment counts as old.
+    /// Returns whether a replica deletes one segment more than the log start offset allows.
     pub fn deletes_early(self) -> bool {
         self == Planted::SegmentGoesEarly
     }
 
-    /// Whether a produce waits until its time is over.
+    /// Returns whether a delayed produce request waits until it times out.
     pub fn leaves_produces_waiting(self) -> bool {
         self == Planted::ProducesNotLookedAt
     }
 
-    /// Whether a producer is told one offset too many.
+    /// Returns whether the offset in a produce response is one too high.
     pub fn answers_the_next_offset(self) -> bool {
         self == Planted::AnswersNextOffset
     }
 
-    /// Whether the epoch cache is cut one offset too far up.
+    /// Returns whether the leader epoch cache is truncated to an offset that is one too high.
     pub fn trims_epochs_one_short(self) -> bool {
         self == Planted::EpochsTrimmedOneShort
     }
 
-    /// Whether followers are told the log end.
+    /// Returns whether a leader sends followers its log end offset as the high watermark.
     pub fn tells_the_log_end(self) -> bool {
         self == Planted::HighWatermarkToldEarly
     }
 
-    /// Whether a proposed ISR counts at once.
+    /// Returns whether a leader applies a proposed ISR before it is written.
     pub fn takes_proposals_for_written(self) -> bool {
         self == Planted::IsrBeforeWritten
     }
 
-    /// Whether an election does not look at who is online.
+    /// Returns whether an election skips the check that the replica is online.
     pub fn elects_the_dead(self) -> bool {
         self == Planted::DeadElected
     }
 
-    /// Whether a preferred election does not look at the ISR.
+    /// Returns whether a preferred leader election skips the check that the replica is in the ISR.
     pub fn prefers_outsiders(self) -> bool {
         self == Planted::PreferredOutsider
     }
 
-    /// Whether a consumer's limit lies one offset too high.
+    /// Returns whether consumers may read one offset beyond their usual limit.
     pub fn reads_one_beyond(self) -> bool {
         self == Planted::ReadsOneBeyond
     }
 
-    /// Whether the start of a log is told one offset too high.
+    /// Returns whether ListOffsets reports a log start offset that is one too high.
     pub fn lists_a_late_start(self) -> bool {
         self == Planted::ListsLateStart
     }
 
-    /// Whether log ends are written down for high watermarks.
+    /// Returns whether the high watermark checkpoint contains log end offsets.
     pub fn checkpoints_the_log_end(self) -> bool {
         self == Planted::CheckpointAhead
     }
 
-    /// Whether what is known of a partition stays.
+    /// Returns whether a broker ignores metadata updates for partitions that it already knows.
     pub fn keeps_the_first_leader(self) -> bool {
         self == Planted::MetadataStandsStill
     }
 
-    /// Whether a batch in flight that expires counts as acknowledged.
+    /// Returns whether a batch that expires in flight counts as acknowledged.
     pub fn takes_expiry_for_success(self) -> bool {
         self == Planted::ExpiredTakenForAcked
     }
 
-    /// Whether what expires in flight leaves nothing open.
+    /// Returns whether a batch that expires in flight is reported as definitely not written.
     pub fn calls_expiry_definite(self) -> bool {
         self == Planted::ExpiredCalledDefinite
     }
 
-    /// Whether partitions are not muted.
+    /// Returns whether a producer skips muting a partition that has a batch in flight.
     pub fn mutes_nothing(self) -> bool {
         self == Planted::MuteLeftOut
     }
@@ -480,8 +484,8 @@ mod tests {
     use super::*;
     use crate::rules::Rule;
 
-    /// Every question.
-    const QUESTIONS: &[fn(Planted) -> bool] = &[
+    /// The query method of every planted bug.
+    const QUERIES: &[fn(Planted) -> bool] = &[
         Planted::accepts_old_controllers,
         Planted::accepts_for_a_former_life,
         Planted::accepts_old_leader_epochs,
@@ -549,12 +553,12 @@ mod tests {
     ];
 
     #[test]
-    fn every_value_leaves_out_one_check_and_none_leaves_out_nothing() {
+    fn every_planted_bug_disables_exactly_one_check() {
         for (value, _) in Planted::VALUES {
-            let count = QUESTIONS.iter().filter(|asks| asks(*value)).count();
+            let count = QUERIES.iter().filter(|query| query(*value)).count();
             assert_eq!(count, usize::from(*value != Planted::None), "{value}");
         }
-        assert_eq!(QUESTIONS.len() + 1, Planted::VALUES.len());
+        assert_eq!(QUERIES.len() + 1, Planted::VALUES.len());
         assert!(!Planted::PositionAhead.skips_a_record(Offset(16)));
     }
 }

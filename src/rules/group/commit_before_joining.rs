@@ -1,35 +1,36 @@
-//! How a member commits before it joins anew, when it commits by itself (`enable.auto.commit`), and what it does until that
-//! is answered.
-//!
-//! What it gives up with the rebalance somebody else goes on with, where the group has committed. So the commit has to be
-//! done before, and has to say all that the application was given.
+//! After a rebalance, the new owner of a partition resumes from the group's committed offset. With
+//! `enable.auto.commit`, the previous owner must therefore finish a commit first, and that commit must cover every
+//! record that the application received.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member with `enable.auto.commit` does before it rejoins.
+    /// How a consumer with `enable.auto.commit` commits its offsets before it rejoins its group.
     CommitBeforeJoining("commit-before-joining", Members) {
-        /// It commits, and waits for the answer. Meanwhile `poll` returns nothing.
+        /// The consumer commits before it rejoins, and waits for the response. Meanwhile `poll` returns no records.
         Waits("waits", "before KAFKA-13310", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// It commits, and checks only once whether the commit is done. An eager member then gives up its partitions in any
-        /// case. A cooperative member has something to commit at every check, so it commits forever and never joins.
+        /// The consumer commits before it rejoins, and checks only once whether the commit is done. An eager consumer
+        /// then revokes its partitions in any case. A cooperative consumer has offsets to commit at every check, so it
+        /// commits forever and never rejoins.
         AtEveryLook("at-every-look", "KAFKA-13310", [(Release::new(3, 2, 0), Release::new(3, 2, 1))]),
-        /// It commits, and `poll` returns records until the answer is there. An eager member then gives up partitions whose
-        /// positions have changed since the commit.
+        /// The consumer commits before it rejoins, and `poll` returns records until the response arrives. An eager
+        /// consumer then revokes partitions whose positions have advanced since the commit.
         ReadsOn("reads-on", "KAFKA-14024", [(Release::new(3, 2, 1), Release::new(3, 2, 3))]),
-        /// The same, but an eager member does not read any more records.
+        /// The consumer commits before it rejoins. Until the response arrives, `poll` returns records to a cooperative
+        /// consumer, but not to an eager one.
         StopsReading("stops-reading", "KAFKA-14196", [(Release::new(3, 2, 3), Release::NEXT)]),
     }
 }
 
-/// What a member does that has sent its commit.
+/// What a consumer does while its commit before a rejoin is in flight.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Meanwhile {
-    /// It gives up its partitions and joins, whatever comes of it. In Kafka that is so at its next look.
+    /// The consumer revokes its partitions and rejoins, regardless of the commit's result. Kafka does so at its next
+    /// check.
     pub gives_up: bool,
-    /// It commits again at its next look, and does not join before a commit is done at once.
+    /// The consumer commits again at its next check, and rejoins only after a commit that completes immediately.
     pub commits_again: bool,
-    /// `poll` returns records.
+    /// `poll` returns records while the commit is in flight.
     pub reads: bool,
 }
 
@@ -40,7 +41,8 @@ impl CommitBeforeJoining {
         self == CommitBeforeJoining::Waits
     }
 
-    /// What a member does until its commit is answered; `eager`: it gives up all that it owns before it joins.
+    /// Returns what the consumer does until the commit response arrives. An `eager` consumer revokes all its partitions
+    /// before it rejoins.
     pub fn meanwhile(self, eager: bool) -> Meanwhile {
         match self {
             CommitBeforeJoining::Waits => Meanwhile { gives_up: false, commits_again: false, reads: false },

@@ -1,20 +1,22 @@
-//! What a coordinator answers to a commit while members wait for the leader's assignment (CompletingRebalance).
+//! In state CompletingRebalance every offset commit fails. The error tells the consumer whether it is still a member.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a coordinator answers to a commit while members wait for the leader's assignment.
+    /// Which error the group coordinator returns for an offset commit while members wait for the leader's assignment.
     CommitWhileSyncing("commit-while-syncing", Coordinators) {
-        /// REBALANCE_IN_PROGRESS, whoever asks.
+        /// While members wait for their assignment, the coordinator rejects every commit with REBALANCE_IN_PROGRESS.
         StateFirst("state-first", "before KAFKA-8487", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// REBALANCE_IN_PROGRESS to members of this generation. Others are told that they are not members.
+        /// While members wait for their assignment, the coordinator returns REBALANCE_IN_PROGRESS only for commits of
+        /// the current generation's members. Other consumers get an error that says that they are not members.
         MemberFirst("member-first", "KAFKA-8487", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
 impl CommitWhileSyncing {
-    /// The error, if `not_a_member` is why a commit would be refused in any other state.
+    /// Returns the error for the commit. `not_a_member` is the error that the commit would get in any other group
+    /// state.
     pub fn error(self, not_a_member: Option<KafkaError>) -> KafkaError {
         match self {
             CommitWhileSyncing::StateFirst => KafkaError::RebalanceInProgress,

@@ -1,19 +1,21 @@
-//! For which partitions a coordinator accepts commits.
+//! The group coordinator validates an offset commit against its own metadata, which may not have the newest partitions
+//! yet.
 
 use crate::era::Release;
 
 rule! {
-    /// For which partitions a coordinator accepts commits.
+    /// For which partitions the group coordinator accepts offset commits.
     CommittedPartition("committed-partition", Coordinators) {
-        /// For any partition of a topic that it knows.
+        /// The coordinator accepts a commit for any partition of a topic that it knows.
         OfTopic("of-topic", "before KAFKA-6796", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// For partitions that it knows. It may refuse a partition that was just added.
+        /// The coordinator accepts commits only for partitions that it knows, so it may reject a partition that was
+        /// just added.
         Itself("itself", "KAFKA-6796", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl CommittedPartition {
-    /// Whether the partition counts as one that exists.
+    /// Returns whether the coordinator treats the partition as existing.
     pub fn exists(self, knows_topic: bool, knows_partition: bool) -> bool {
         match self {
             CommittedPartition::OfTopic => knows_topic,

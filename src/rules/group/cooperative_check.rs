@@ -1,19 +1,22 @@
-//! Whether a cooperative leader checks what it deals out: nobody may be given what another still owns.
+//! In a cooperative rebalance, no member may be assigned a partition that another member still owns.
 //!
-//! It compares with what members claimed when they joined. Who has missed a rebalance claims what others have by now.
+//! The group leader compares the assignment with the partitions that members claimed in JoinGroup. A member that has
+//! missed a rebalance claims partitions that other members own by then.
 
 use crate::consumer::assignor::Assignor;
 use crate::era::Release;
 
 rule! {
-    /// Which assignments a cooperative leader checks before it hands them out.
+    /// Which cooperative assignments the group leader validates before it sends them.
     CooperativeCheck("cooperative-check", Members) {
-        /// All. If a claim is out of date it throws, and no rebalance comes to an end.
+        /// The group leader validates every cooperative assignment. If a member claims a partition that it has lost,
+        /// the leader throws an exception, and no rebalance completes.
         All("all", "KIP-429", [
             (Release::FIRST, Release::new(2, 8, 2)),
             (Release::new(3, 0, 0), Release::new(3, 0, 1)),
         ]),
-        /// Those of other assignors than `cooperative-sticky`, which keeps the rule by itself.
+        /// The group leader does not validate assignments of `cooperative-sticky`, which enforces the cooperative
+        /// protocol itself. It validates those of other assignors.
         OfOthers("of-others", "KAFKA-13406", [
             (Release::new(2, 8, 2), Release::new(3, 0, 0)),
             (Release::new(3, 0, 1), Release::NEXT),
@@ -22,7 +25,7 @@ rule! {
 }
 
 impl CooperativeCheck {
-    /// Whether what this assignor dealt out is checked.
+    /// Returns whether the group leader validates the assignments of `assignor`.
     pub fn is_checked(self, assignor: &Assignor) -> bool {
         self == CooperativeCheck::All || *assignor != Assignor::CooperativeSticky
     }

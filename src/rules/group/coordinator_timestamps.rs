@@ -1,21 +1,21 @@
-//! Which timestamp type a group's coordinator gives its own records.
-//!
-//! Only the log may mark a record with LogAppendTime. It refuses records that come with that mark.
+//! Only the log may mark a record with LogAppendTime. It rejects records that arrive with that timestamp type,
+//! including those of the group coordinator.
 
 use crate::era::Release;
 
 rule! {
-    /// Which timestamp type a group's coordinator gives its own records.
+    /// Which timestamp type the group coordinator sets on the records that it writes.
     CoordinatorTimestamps("coordinator-timestamps", Coordinators) {
-        /// That of `__consumer_offsets`. With LogAppendTime no group becomes stable, and nobody can commit.
+        /// The coordinator uses the timestamp type of `__consumer_offsets`. If that is LogAppendTime, no group becomes
+        /// stable and every commit fails.
         OfTheTopic("of-the-topic", "before KAFKA-4861", [(Release::FIRST, Release::new_0(10, 2, 1))]),
-        /// CreateTime, as a producer does.
+        /// The coordinator writes its records with CreateTime, as a producer does.
         CreateTime("create-time", "KAFKA-4861", [(Release::new_0(10, 2, 1), Release::NEXT)]),
     }
 }
 
 impl CoordinatorTimestamps {
-    /// Whether the log refuses them, given whether the topic has LogAppendTime.
+    /// Returns whether the log rejects the coordinator's records. `log_append_time`: the topic uses LogAppendTime.
     pub fn are_refused(self, log_append_time: bool) -> bool {
         log_append_time && self == CoordinatorTimestamps::OfTheTopic
     }

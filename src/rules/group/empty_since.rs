@@ -1,22 +1,24 @@
-//! Whether a new coordinator knows since when a group is empty. The log says it from 2.1 on.
+//! The offsets of an empty group expire relative to the time when the group became empty. The log records that time
+//! from 2.1 on.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a new coordinator knows since when a group has been empty.
+    /// Whether a new group coordinator knows when a group became empty.
     EmptySince("empty-since", Coordinators) {
-        /// Yes, if the log says it.
+        /// A new coordinator reads from the log when a group became empty, if the log records it.
         Known("known", "KAFKA-10401", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 6, 1), Release::NEXT),
         ]),
-        /// No. It ignores that field in records of the newest version. Offsets expire by the time of their commits.
+        /// A new coordinator ignores the time when a group became empty in records of the newest version. Offsets then
+        /// expire by their commit time.
         Forgotten("forgotten", "KIP-345", [(Release::new(2, 3, 0), Release::new(2, 6, 1))]),
     }
 }
 
 impl EmptySince {
-    /// What it believes of what the log says.
+    /// Returns the timestamp that the coordinator loads, given the timestamp that is `written` in the log.
     pub fn read<T>(self, written: Option<T>) -> Option<T> {
         written.filter(|_| self == EmptySince::Known)
     }

@@ -1,63 +1,67 @@
-//! What a member makes of a commit that its group does not take, and what it throws at its application.
+//! The exception of a rejected offset commit tells the application whether it can retry.
 //!
-//! | why it is not taken                                     | up to 2.3  | 2.4          | 2.5                  | from 2.6 on          |
+//! | why the commit fails                                    | up to 2.3  | 2.4          | 2.5                  | from 2.6 on          |
 //! |---------------------------------------------------------|------------|--------------|----------------------|----------------------|
-//! | it is out of its group, and knows it: nothing is sent   | fails      | fails        | fails                | fails                |
-//! | it is joining: nothing is sent                          | fails      | fails        | *in progress*        | *in progress*        |
+//! | the consumer knows it is not a member: nothing is sent  | fails      | fails        | fails                | fails                |
+//! | the consumer is joining: nothing is sent                | fails      | fails        | *in progress*        | *in progress*        |
 //! | REBALANCE_IN_PROGRESS                                   | fails, out | fails, joins | *in progress*, joins | *in progress*, joins |
 //! | UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION                   | fails, out | fails, out   | fails, out           | fails, out           |
-//! | the same, of a generation that it has left to join anew | fails, out | fails, out   | fails, out           | *in progress*        |
+//! | those two errors for an old generation, while rejoining | fails, out | fails, out   | fails, out           | *in progress*        |
 //!
-//! *Fails* is CommitFailedException: another member may own the partitions, and the work will be done again. *In progress* is
-//! RebalanceInProgressException: poll, and try once more.
+//! *Fails* is CommitFailedException: another member may own the partitions, and will process the records again. *In
+//! progress* is RebalanceInProgressException: the application should poll and retry. *Joins* means that the consumer
+//! rejoins, and *out* that it rejoins as a new member.
 
 use crate::command::CommitError;
 use crate::era::Release;
 
 rule! {
-    /// What a member does when its group refuses a commit.
+    /// What a consumer does when its offset commit is rejected, and which exception the application gets.
     FailedCommit("failed-commit", Members) {
-        /// It believes that it is not a member any more, whatever the reason.
+        /// The consumer assumes that it has lost its membership, whatever the reason for the rejected commit.
         MeansOut("means-out", "before KAFKA-8487", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// It stays a member if the others only rejoin. The application gets the same exception as before.
+        /// The consumer stays a member if its commit was rejected only because of a rebalance. The application still
+        /// gets CommitFailedException.
         MayMeanRebalance("may-mean-rebalance", "KAFKA-8487", [(Release::new(2, 4, 0), Release::new(2, 5, 0))]),
-        /// The same, but the exception says that the application can try again.
+        /// The consumer stays a member if its commit was rejected only because of a rebalance. The application gets
+        /// RebalanceInProgressException, and can retry.
         TellsRebalance("tells-rebalance", "KAFKA-8421", [(Release::new(2, 5, 0), Release::new(2, 6, 0))]),
-        /// The same, and a refusal for an old generation has no effect on the new one.
+        /// The consumer stays a member if its commit was rejected because of a rebalance, or for a generation that it
+        /// has left in order to rejoin. The application gets RebalanceInProgressException.
         OfItsGeneration("of-its-generation", "KAFKA-9823", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }
 
-/// Why a commit is not taken.
+/// The reason why an offset commit failed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Refusal {
-    /// It was not sent: the member is in no generation.
+    /// The commit was not sent, because the consumer is not part of any generation.
     NotSent {
-        /// It is about to enter one.
+        /// The consumer is about to join a generation.
         joins: bool,
     },
-    /// REBALANCE_IN_PROGRESS.
+    /// The coordinator returned REBALANCE_IN_PROGRESS.
     Rebalance,
-    /// UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION.
+    /// The coordinator returned UNKNOWN_MEMBER_ID or ILLEGAL_GENERATION.
     NotAMember {
         /// The commit was made in a generation that the member has left since, and it is joining the next.
         has_moved_on: bool,
     },
 }
 
-/// What follows for the member.
+/// How a failed commit affects the consumer's group membership.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Then {
-    /// Nothing.
+    /// The membership does not change.
     Nothing,
-    /// It joins anew.
+    /// The consumer rejoins the group.
     Joins,
-    /// It is out, and joins as somebody new.
+    /// The consumer drops its membership, and rejoins as a new member.
     IsOut,
 }
 
 impl FailedCommit {
-    /// What follows, and what the application is told.
+    /// Returns the effect on the consumer's membership, and the error for the application.
     pub fn decide(self, refusal: Refusal) -> (Then, CommitError) {
         use FailedCommit::{MayMeanRebalance, MeansOut, OfItsGeneration, TellsRebalance};
         let of_rebalance = match self {

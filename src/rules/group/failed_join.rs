@@ -1,21 +1,21 @@
-//! What a member keeps of itself when joining fails for the moment: its connection is lost, or its coordinator is
-//! another, or still loads. Who comes back under a new id leaves the old one behind, and each rebalance waits for that
-//! until its session is over.
+//! A join fails with a retriable error if the connection is lost, or the coordinator has moved or is still loading. A
+//! consumer that rejoins with a new member id leaves the old id in the group, and each rebalance waits for that id
+//! until its session expires.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does with its id when joining fails for the moment.
+    /// Whether a consumer keeps its member id when joining its group fails with a retriable error.
     FailedJoin("failed-join", Members) {
-        /// It keeps it.
+        /// The consumer keeps its member id after a retriable join failure.
         KeepsId("keeps-id", "KAFKA-13214", [(Release::FIRST, Release::new(2, 6, 1)), (Release::new(2, 7, 2), Release::new(2, 8, 0)), (Release::new(2, 8, 1), Release::NEXT)]),
-        /// It forgets it, and joins as somebody new.
+        /// The consumer resets its member id after a retriable join failure, and rejoins as a new member.
         ForgetsId("forgets-id", "KAFKA-10134", [(Release::new(2, 6, 1), Release::new(2, 7, 2)), (Release::new(2, 8, 0), Release::new(2, 8, 1))]),
     }
 }
 
 impl FailedJoin {
-    /// Whether it forgets who it is.
+    /// Returns whether the consumer resets its member id.
     pub fn forgets_id(self) -> bool {
         self == FailedJoin::ForgetsId
     }
@@ -24,10 +24,15 @@ impl FailedJoin {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!FailedJoin::KeepsId.forgets_id());
-        assert!(FailedJoin::ForgetsId.forgets_id());
+    fn the_member_id_is_reset_from_2_6_1_to_2_7_1_and_in_2_8_0() {
+        assert!(!FailedJoin::of(Release::new(2, 6, 0)).forgets_id());
+        assert!(FailedJoin::of(Release::new(2, 6, 1)).forgets_id());
+        assert!(FailedJoin::of(Release::new(2, 7, 1)).forgets_id());
+        assert!(!FailedJoin::of(Release::new(2, 7, 2)).forgets_id());
+        assert!(FailedJoin::of(Release::new(2, 8, 0)).forgets_id());
+        assert!(!FailedJoin::of(Release::new(2, 8, 1)).forgets_id());
     }
 }

@@ -1,25 +1,26 @@
-//! From when on a new member is out if it is silent. While its first JoinGroup waits it has five minutes (rule
-//! `new-member`); after that its session counts.
+//! The coordinator can expire a silent member only if its session timer runs. While its first JoinGroup request waits,
+//! a new member has five minutes (rule `new-member`). After that the session timeout applies.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When the session of a new member begins.
+    /// When the group coordinator starts the session timer of a new member.
     FirstSession("first-session", Coordinators) {
-        /// With the answer to its JoinGroup request.
+        /// The coordinator starts a new member's session when it sends the JoinGroup response.
         Answered("answered", "KAFKA-9752", [
             (Release::FIRST, Release::new(2, 4, 1)),
             (Release::new(2, 5, 0), Release::NEXT),
         ]),
-        /// With its next request. If it never sends one, it stays a member forever, and the group may wait for it.
+        /// The coordinator starts a new member's session with the member's next request after JoinGroup. A member that
+        /// never sends one stays in the group forever, and the group may wait for it.
         Heard("heard", "KAFKA-9232", [(Release::new(2, 4, 1), Release::new(2, 5, 0))]),
     }
 }
 
 impl FirstSession {
-    /// Whether the time of a member that has just been told its generation is measured. `is_new`: it is its first one;
-    /// `first_wait`: how long its JoinGroup might have waited.
+    /// Returns whether the session timer runs for a member that has just been sent its JoinGroup response. `is_new`:
+    /// this is the member's first generation. `first_wait`: how long a first JoinGroup request may wait.
     pub fn is_measured(self, is_new: bool, session: Micros, first_wait: Micros) -> bool {
         self == FirstSession::Answered || !is_new || session >= first_wait
     }

@@ -1,21 +1,21 @@
-//! What a member does with the connection to a coordinator that it takes for dead.
-//!
-//! A frozen coordinator answers nothing and closes nothing. Up to 1.1 a request waits for 305 s by default.
+//! A frozen coordinator sends no responses and closes no connections. Up to 1.1 a request to it waits for 305 s by
+//! default.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does with the connection to a coordinator that it takes for dead.
+    /// What a consumer does with its connection to a group coordinator that it has marked as dead.
     FormerCoordinator("former-coordinator", Members) {
-        /// It leaves the connection open. A commit in flight waits until `request.timeout.ms` is over.
+        /// The consumer leaves the connection to a dead coordinator open. A commit in flight waits for
+        /// `request.timeout.ms`.
         LeftOpen("left-open", "before KAFKA-5730", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// It closes the connection, and all requests in flight fail at once.
+        /// The consumer closes the connection to a dead coordinator, and all requests in flight fail immediately.
         Closed("closed", "KAFKA-5730", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }
 
 impl FormerCoordinator {
-    /// Whether it closes the connection.
+    /// Returns whether the consumer closes the connection to the dead coordinator.
     pub fn is_closed(self) -> bool {
         self == FormerCoordinator::Closed
     }
@@ -24,10 +24,11 @@ impl FormerCoordinator {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [FormerCoordinator::LeftOpen, FormerCoordinator::Closed];
-        assert_eq!(rules.map(|rule| rule.is_closed()), [false, true]);
+    fn the_connection_is_closed_from_1_0_on() {
+        assert!(!FormerCoordinator::of(Release::new_0(11, 0, 3)).is_closed());
+        assert!(FormerCoordinator::of(Release::new(1, 0, 0)).is_closed());
     }
 }

@@ -1,20 +1,23 @@
-//! Whether a coordinator looks at a heartbeat's generation while members wait for the leader's assignment
-//! (CompletingRebalance).
+//! In state CompletingRebalance, the heartbeat error decides whether a member of an old generation keeps its
+//! partitions.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a coordinator checks the generation of a heartbeat while members wait for the leader's assignment.
+    /// Whether the group coordinator checks the generation of a heartbeat while members wait for the leader's
+    /// assignment.
     HeartbeatGeneration("heartbeat-generation", Coordinators) {
-        /// No. It tells every member of the rebalance. A member of an older generation rejoins with all its partitions.
+        /// While members wait for their assignment, the coordinator ignores the generation of a heartbeat and reports a
+        /// rebalance. A member of an older generation rejoins with all its partitions.
         Ignored("ignored", "before KIP-345", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// Yes, as always. A member of an older generation gets ILLEGAL_GENERATION, and rejoins without partitions.
+        /// The coordinator checks the generation of a heartbeat in every state. A member of an older generation gets
+        /// ILLEGAL_GENERATION, and rejoins without partitions.
         Checked("checked", "KIP-345", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl HeartbeatGeneration {
-    /// Whether the generation counts; `syncing`: members wait for the assignment.
+    /// Returns whether the coordinator checks the heartbeat's generation. `syncing`: members wait for the assignment.
     pub fn is_checked(self, syncing: bool) -> bool {
         !syncing || self == HeartbeatGeneration::Checked
     }

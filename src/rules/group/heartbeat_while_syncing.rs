@@ -1,20 +1,21 @@
-//! What a coordinator answers to a heartbeat while members wait for the leader's assignment (CompletingRebalance).
+//! In state CompletingRebalance, a slow group leader can keep members waiting for longer than their session timeout.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a coordinator answers to a heartbeat while members wait for the leader's assignment.
+    /// How the group coordinator responds to a heartbeat while members wait for the leader's assignment.
     HeartbeatWhileSyncing("heartbeat-while-syncing", Coordinators) {
-        /// REBALANCE_IN_PROGRESS. The heartbeat does not count, so that a member that waits for long is removed.
+        /// While members wait for their assignment, the coordinator rejects heartbeats with REBALANCE_IN_PROGRESS. They
+        /// do not renew the session, so a member that waits for long is removed.
         Refused("refused", "before KAFKA-10134", [(Release::FIRST, Release::new(2, 6, 1))]),
-        /// That all is well. The heartbeat counts.
+        /// While members wait for their assignment, the coordinator accepts heartbeats, and they renew the session.
         Counts("counts", "KAFKA-10134", [(Release::new(2, 6, 1), Release::NEXT)]),
     }
 }
 
 impl HeartbeatWhileSyncing {
-    /// The error of the answer, if it is one. A heartbeat that is no error counts.
+    /// Returns the error of the heartbeat response, if any. A heartbeat without an error renews the session.
     pub fn error(self) -> Option<KafkaError> {
         (self == HeartbeatWhileSyncing::Refused).then_some(KafkaError::RebalanceInProgress)
     }
@@ -23,10 +24,14 @@ impl HeartbeatWhileSyncing {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(HeartbeatWhileSyncing::Refused.error(), Some(KafkaError::RebalanceInProgress));
-        assert_eq!(HeartbeatWhileSyncing::Counts.error(), None);
+    fn heartbeats_are_accepted_from_2_6_1_on() {
+        assert_eq!(
+            HeartbeatWhileSyncing::of(Release::new(2, 6, 0)).error(),
+            Some(KafkaError::RebalanceInProgress)
+        );
+        assert_eq!(HeartbeatWhileSyncing::of(Release::new(2, 6, 1)).error(), None);
     }
 }

@@ -1,20 +1,20 @@
-//! What a member forgets that names a generation which is over. The group still knows it by its id.
+//! A consumer that gets ILLEGAL_GENERATION has a stale generation, but the coordinator still knows its member id.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member forgets when it is told ILLEGAL_GENERATION.
+    /// Whether a consumer keeps its member id when it gets ILLEGAL_GENERATION.
     IllegalGeneration("illegal-generation", Members) {
-        /// Its id as well: it joins as somebody new, and its group waits for the old one until that one's session is
-        /// over.
+        /// On ILLEGAL_GENERATION the consumer resets its generation and its member id. It rejoins as a new member, and
+        /// the group waits for the old id until its session expires.
         ForgetsId("forgets-id", "before KAFKA-13419", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// Its generation alone.
+        /// On ILLEGAL_GENERATION the consumer resets its generation, but keeps its member id.
         KeepsId("keeps-id", "KAFKA-13419", [(Release::new(3, 2, 0), Release::NEXT)]),
     }
 }
 
 impl IllegalGeneration {
-    /// Whether it keeps its id.
+    /// Returns whether the consumer keeps its member id.
     pub fn keeps_id(self) -> bool {
         self == IllegalGeneration::KeepsId
     }
@@ -23,10 +23,11 @@ impl IllegalGeneration {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!IllegalGeneration::ForgetsId.keeps_id());
-        assert!(IllegalGeneration::KeepsId.keeps_id());
+    fn the_member_id_is_kept_from_3_2_on() {
+        assert!(!IllegalGeneration::of(Release::new(3, 1, 2)).keeps_id());
+        assert!(IllegalGeneration::of(Release::new(3, 2, 0)).keeps_id());
     }
 }

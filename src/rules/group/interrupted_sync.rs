@@ -1,21 +1,20 @@
-//! What a member makes of a rebalance that begins while it waits for its assignment (SyncGroup is answered with
-//! REBALANCE_IN_PROGRESS).
+//! If another rebalance starts while a consumer waits for its assignment, SyncGroup fails with REBALANCE_IN_PROGRESS.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does when another rebalance begins before it has its assignment.
+    /// What a consumer does when another rebalance starts before it has received its assignment.
     InterruptedSync("interrupted-sync", Members) {
-        /// It joins again, with all that it still owns.
+        /// When a rebalance interrupts SyncGroup, the consumer rejoins with the partitions that it still owns.
         JoinsAgain("joins-again", "KAFKA-14016", [(Release::FIRST, Release::new(3, 3, 0)), (Release::new(3, 3, 2), Release::NEXT)]),
-        /// It forgets its generation, too: a cooperative member loses all its partitions, and what it had not committed
-        /// is read again.
+        /// When a rebalance interrupts SyncGroup, the consumer resets its generation and rejoins. A cooperative
+        /// consumer loses all its partitions, and uncommitted records are consumed again.
         ForgetsGeneration("forgets-generation", "KAFKA-13891", [(Release::new(3, 3, 0), Release::new(3, 3, 2))]),
     }
 }
 
 impl InterruptedSync {
-    /// Whether it forgets its generation.
+    /// Returns whether the consumer resets its generation.
     pub fn forgets_generation(self) -> bool {
         self == InterruptedSync::ForgetsGeneration
     }
@@ -24,10 +23,13 @@ impl InterruptedSync {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!InterruptedSync::JoinsAgain.forgets_generation());
-        assert!(InterruptedSync::ForgetsGeneration.forgets_generation());
+    fn only_3_3_0_and_3_3_1_reset_the_generation() {
+        assert!(!InterruptedSync::of(Release::new(3, 2, 3)).forgets_generation());
+        assert!(InterruptedSync::of(Release::new(3, 3, 0)).forgets_generation());
+        assert!(InterruptedSync::of(Release::new(3, 3, 1)).forgets_generation());
+        assert!(!InterruptedSync::of(Release::new(3, 3, 2)).forgets_generation());
     }
 }

@@ -1,20 +1,20 @@
-//! When a member that is removed while it joins checks again which partitions it owns.
+//! A consumer that is removed from its group while it joins may claim partitions that another member owns.
 //!
-//! Before a member joins it gives up what it has to: all of it if it was put out of its group (`onJoinPrepare`). That is done
-//! once, and then it asks until it is in. If it is put out while it asks, it has kept its partitions, and up to 2.7.1 and
-//! 2.8.0 it goes on asking, and names as its own what another member has been given meanwhile.
+//! Before a consumer joins, it revokes the partitions that it must give up: all of them if it was removed from the
+//! group (`onJoinPrepare`). It does that once, and then sends JoinGroup until it succeeds. Up to 2.7.1, and in 2.8.0, a
+//! consumer that is removed between those requests keeps its partitions, and claims them in the next request.
 
 use crate::era::Release;
 
 rule! {
-    /// When a member that is removed while it joins checks again which partitions it owns.
+    /// When a consumer that is removed from its group during a join gives up its partitions (`onJoinPrepare`).
     JoinPrepare("join-prepare", Members) {
-        /// After it has joined.
+        /// A consumer that is removed during a join keeps claiming its partitions until the join has completed.
         OnceJoined("once-joined", "before KAFKA-12983", [
             (Release::FIRST, Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),
         ]),
-        /// Before it asks to join again.
+        /// A consumer that is removed during a join gives up its partitions before it sends JoinGroup again.
         OncePutOut("once-put-out", "KAFKA-12983", [
             (Release::new(2, 7, 2), Release::new(2, 8, 0)),
             (Release::new(2, 8, 1), Release::NEXT),
@@ -23,7 +23,7 @@ rule! {
 }
 
 impl JoinPrepare {
-    /// Whether a member that has prepared itself and is put out prepares itself anew.
+    /// Returns whether the consumer repeats `onJoinPrepare` when it is removed from the group during a join.
     pub fn is_repeated(self) -> bool {
         match self {
             JoinPrepare::OnceJoined => false,
@@ -35,11 +35,13 @@ impl JoinPrepare {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        for (rule, repeated) in [(JoinPrepare::OnceJoined, false), (JoinPrepare::OncePutOut, true)] {
-            assert_eq!(rule.is_repeated(), repeated, "{rule}");
-        }
+    fn join_prepare_is_repeated_from_2_7_2_and_2_8_1_on() {
+        assert!(!JoinPrepare::of(Release::new(2, 7, 1)).is_repeated());
+        assert!(JoinPrepare::of(Release::new(2, 7, 2)).is_repeated());
+        assert!(!JoinPrepare::of(Release::new(2, 8, 0)).is_repeated());
+        assert!(JoinPrepare::of(Release::new(2, 8, 1)).is_repeated());
     }
 }

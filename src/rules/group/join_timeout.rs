@@ -1,28 +1,29 @@
-//! How long a member waits for the answer to JoinGroup. It comes when all have joined, and they may take
-//! `max.poll.interval.ms`.
+//! The coordinator responds to JoinGroup only when all members have joined, which may take `max.poll.interval.ms`.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// How long a member waits for the answer to JoinGroup.
+    /// How long a consumer waits for the JoinGroup response.
     JoinTimeout("join-timeout", Members) {
-        /// `request.timeout.ms`, which is 30 s in 2.0.0 and 305 s before: if a rebalance takes longer it breaks off,
-        /// joins as somebody new, and leaves a ghost.
+        /// The consumer waits for the JoinGroup response for `request.timeout.ms` (30 s in 2.0.0, 305 s before). If a
+        /// rebalance takes longer, the consumer rejoins as a new member, and leaves a stale member in the group.
         OfRequests("of-requests", "before KAFKA-7050", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// `max.poll.interval.ms` and five seconds, if that is longer.
+        /// The consumer waits for the JoinGroup response for `max.poll.interval.ms` plus five seconds, or for
+        /// `request.timeout.ms` if that is longer.
         OfRebalance("of-rebalance", "KAFKA-7231, KAFKA-13126", [
             (Release::new(2, 0, 1), Release::new(2, 6, 0)),
             (Release::new(3, 1, 0), Release::NEXT),
         ]),
-        /// The same, but the sum overflows if `max.poll.interval.ms` is close to the largest int. Then the member waits
-        /// for `request.timeout.ms` only.
+        /// The consumer waits for the JoinGroup response for at least `max.poll.interval.ms` plus five seconds. If that
+        /// sum overflows an int, the consumer waits only for `request.timeout.ms`.
         Overflows("overflows", "before KAFKA-13126", [(Release::new(2, 6, 0), Release::new(3, 1, 0))]),
     }
 }
 
 impl JoinTimeout {
-    /// How long; `usual`: `request.timeout.ms`, `rebalance`: for how long members may be away, and some more.
+    /// Returns the timeout of a JoinGroup request. `usual` is `request.timeout.ms`, and `rebalance` is the rebalance
+    /// timeout plus a margin.
     pub fn wait(self, usual: Micros, rebalance: Micros) -> Micros {
         match self {
             JoinTimeout::OfRequests => usual,

@@ -1,21 +1,22 @@
-//! When a member counts itself as joined: with the answer to JoinGroup, or with its assignment. In between its
-//! SyncGroup may be lost.
+//! A SyncGroup request can be lost after JoinGroup has succeeded. The consumer then has no assignment, and must join
+//! again.
 
 use crate::era::Release;
 
 rule! {
-    /// When a member no longer wants to join.
+    /// When a consumer considers its rejoin complete: after JoinGroup or after SyncGroup.
     JoinedWhen("joined-when", Members) {
-        /// Once JoinGroup is answered. If its SyncGroup is lost then, it never joins again: it sends no heartbeats,
-        /// cannot commit, and reads on what it had, beside the new owners.
+        /// The consumer considers its rejoin complete when it gets the JoinGroup response. If SyncGroup is then lost,
+        /// the consumer never rejoins: it sends no heartbeats, cannot commit, and keeps reading partitions that have
+        /// new owners.
         Answered("answered", "before KAFKA-5154", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// Once it has its assignment.
+        /// The consumer considers its rejoin complete only when it has received its assignment.
         Assigned("assigned", "KAFKA-5154", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl JoinedWhen {
-    /// Whether it is content without an assignment.
+    /// Returns whether the consumer considers its rejoin complete before it has an assignment.
     pub fn is_early(self) -> bool {
         self == JoinedWhen::Answered
     }
@@ -24,10 +25,11 @@ impl JoinedWhen {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(JoinedWhen::Answered.is_early());
-        assert!(!JoinedWhen::Assigned.is_early());
+    fn a_rejoin_completes_without_an_assignment_only_before_0_11() {
+        assert!(JoinedWhen::of(Release::new_0(10, 2, 2)).is_early());
+        assert!(!JoinedWhen::of(Release::new_0(11, 0, 0)).is_early());
     }
 }

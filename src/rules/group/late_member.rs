@@ -1,20 +1,21 @@
-//! What becomes of the session of a member that did not join in time. It is out of its group; its last heartbeat is
-//! still remembered somewhere else.
+//! A member that misses a rebalance is removed from its group, but its heartbeat timer is stored separately and can
+//! outlive it.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to the session of a member that has not joined a rebalance in time.
+    /// What the group coordinator does with the session of a member that has not joined a rebalance in time.
     LateMember("late-member", Coordinators) {
-        /// It continues. When it ends, the group begins another rebalance, although the member is already gone.
+        /// The coordinator removes a member that missed a rebalance, but keeps its session timer. When the timer
+        /// expires, the coordinator starts another rebalance.
         RunsOn("runs-on", "before KAFKA-7196", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// It ends with the membership.
+        /// The coordinator cancels the session timer when it removes a member that missed a rebalance.
         Ends("ends", "KAFKA-7196", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl LateMember {
-    /// Whether the end of its session is waited for.
+    /// Returns whether the session timer of the removed member keeps running.
     pub fn has_a_session(self) -> bool {
         self == LateMember::RunsOn
     }
@@ -23,10 +24,11 @@ impl LateMember {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(LateMember::RunsOn.has_a_session());
-        assert!(!LateMember::Ends.has_a_session());
+    fn the_session_timer_is_cancelled_from_2_0_1_on() {
+        assert!(LateMember::of(Release::new(2, 0, 0)).has_a_session());
+        assert!(!LateMember::of(Release::new(2, 0, 1)).has_a_session());
     }
 }

@@ -1,20 +1,20 @@
-//! What a new coordinator does with a batch that is larger than its buffer (`offsets.load.buffer.size`): the record of a
-//! group with very many members.
+//! The metadata record of a group with very many members can be larger than `offsets.load.buffer.size`.
 
 use crate::era::Release;
 
 rule! {
-    /// What a new coordinator does with a batch that is larger than its buffer.
+    /// What a new group coordinator does with a batch that is larger than its load buffer.
     LoadBuffer("load-buffer", Coordinators) {
-        /// It reads the same part again, forever. It never loads these groups, nor any that come after them.
+        /// The coordinator rereads a batch that exceeds its load buffer forever. It never loads the groups in that
+        /// batch, or any later ones.
         Fixed("fixed", "before KAFKA-7286", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// It uses a larger buffer.
+        /// The coordinator allocates a larger buffer for a batch that exceeds its load buffer.
         Grows("grows", "KAFKA-7286", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl LoadBuffer {
-    /// Whether it ever gets beyond a batch of that many bytes.
+    /// Returns whether the coordinator can load a batch of `batch` bytes with a configured buffer of `buffer` bytes.
     pub fn fits(self, batch: u64, buffer: u32) -> bool {
         self == LoadBuffer::Grows || batch <= u64::from(buffer)
     }

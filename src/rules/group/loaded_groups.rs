@@ -1,23 +1,25 @@
-//! When a new coordinator takes over what it has read of its groups. It reads its partition of `__consumer_offsets` a
-//! buffer at a time, and never replaces a group that it has.
+//! A new coordinator reads its partition of `__consumer_offsets` one buffer at a time, and never replaces a group that
+//! is already in its cache.
 
 use crate::era::Release;
 
 rule! {
-    /// When a new coordinator accepts what it has read about its groups.
+    /// When a new group coordinator adds the groups that it has read from the log to its cache.
     LoadedGroups("loaded-groups", Coordinators) {
-        /// At the end. The last entry counts.
+        /// The coordinator caches groups after it has read the whole partition, so the last record of each group
+        /// applies.
         AtTheEnd("at-the-end", "KAFKA-5600", [
             (Release::FIRST, Release::new_0(11, 0, 0)),
             (Release::new_0(11, 0, 1), Release::NEXT),
         ]),
-        /// After each buffer. What the first buffer says about a group stays, its offsets included.
+        /// The coordinator caches groups after each buffer. A group keeps the state and offsets of the first buffer
+        /// that contains it.
         EachBuffer("each-buffer", "KAFKA-5059", [(Release::new_0(11, 0, 0), Release::new_0(11, 0, 1))]),
     }
 }
 
 impl LoadedGroups {
-    /// Whether groups are taken over before the next buffer is read; `is_last`: there is none.
+    /// Returns whether the coordinator caches the groups after this buffer. `is_last`: no further buffer follows.
     pub fn takes_over(self, is_last: bool) -> bool {
         is_last || self == LoadedGroups::EachBuffer
     }

@@ -1,20 +1,21 @@
-//! Up to where a new coordinator reads its partition of `__consumer_offsets`.
+//! The high watermark of a new leader can lag, so offset commits that were acknowledged may lie above it.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Up to where a new coordinator reads its partition of `__consumer_offsets`.
+    /// Up to which offset a new group coordinator loads its partition of `__consumer_offsets`.
     LoadedOffsets("loaded-offsets", Coordinators) {
-        /// Up to its high watermark, which may be behind that of the leader before. Then the newest commits are missing.
+        /// A new coordinator loads offsets up to its high watermark, which may be lower than the previous leader's. The
+        /// newest commits are then missing.
         ToHighWatermark("to-high-watermark", "before KAFKA-5059", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// Up to the end of its log.
+        /// A new coordinator loads offsets up to its log end offset.
         ToLogEnd("to-log-end", "KAFKA-5059", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LoadedOffsets {
-    /// The first offset that is not read.
+    /// Returns the first offset that the coordinator does not load.
     pub fn end(self, high_watermark: Offset, log_end: Offset) -> Offset {
         match self {
             LoadedOffsets::ToHighWatermark => high_watermark,
@@ -26,10 +27,11 @@ impl LoadedOffsets {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(LoadedOffsets::ToHighWatermark.end(Offset(3), Offset(5)), Offset(3));
-        assert_eq!(LoadedOffsets::ToLogEnd.end(Offset(3), Offset(5)), Offset(5));
+    fn offsets_are_loaded_up_to_the_log_end_from_0_11_on() {
+        assert_eq!(LoadedOffsets::of(Release::new_0(10, 2, 2)).end(Offset(3), Offset(5)), Offset(3));
+        assert_eq!(LoadedOffsets::of(Release::new_0(11, 0, 0)).end(Offset(3), Offset(5)), Offset(5));
     }
 }

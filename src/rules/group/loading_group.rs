@@ -1,31 +1,33 @@
-//! What a new coordinator answers while it loads its groups from the log.
+//! The error that a loading coordinator returns decides whether clients retry or search for another coordinator.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a new coordinator answers while it loads its groups from the log.
+    /// How a new group coordinator responds to requests while it loads its groups from the log.
     LoadingGroup("loading-group", Coordinators) {
-        /// NOT_COORDINATOR. It owns the partition only when everything is loaded, and checks that first.
+        /// A loading coordinator returns NOT_COORDINATOR. It checks ownership first, and owns the partition only after
+        /// loading.
         NotCoordinator("not-coordinator", "before PR 4788", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// COORDINATOR_LOAD_IN_PROGRESS. But heartbeats succeed, and a member that asks for its assignment must rejoin.
+        /// A loading coordinator returns COORDINATOR_LOAD_IN_PROGRESS. Heartbeats succeed, and a member that sends
+        /// SyncGroup must rejoin.
         InProgress("in-progress", "PR 4788", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
-/// Who asks.
+/// The kind of request that a loading coordinator receives.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Asks {
     /// SyncGroup: older clients do not expect that a group is loading.
     Sync,
-    /// Heartbeat.
+    /// A Heartbeat request.
     Heartbeat,
     /// Any other request.
     Other,
 }
 
 impl LoadingGroup {
-    /// The error of the answer; none passes.
+    /// Returns the error of the response, or `None` if the request succeeds.
     pub fn error(self, asks: Asks) -> Option<KafkaError> {
         match (self, asks) {
             (LoadingGroup::NotCoordinator, _) => Some(KafkaError::NotCoordinator),

@@ -1,26 +1,28 @@
-//! When a consumer that assigns its partitions itself looks for the coordinator of its group. It is no member: it needs
-//! one only to ask where the group stands, and to commit.
+//! A consumer with manually assigned partitions is not a group member. It needs a coordinator only to fetch and commit
+//! offsets.
 
 use crate::era::Release;
 
 rule! {
-    /// When a consumer that assigns its partitions itself looks for a coordinator, to commit by itself.
+    /// When a consumer with manually assigned partitions looks up the group coordinator for auto-commit.
     LoneCoordinator("lone-coordinator", Members) {
-        /// Never. It commits only while it knows one, because it has asked where its group stands: if that one fails it
-        /// never commits again.
+        /// A consumer with manual assignment never looks up a coordinator for auto-commit. It uses the one that it
+        /// found to fetch committed offsets. If that coordinator fails, the consumer never commits again.
         Never("never", "before KAFKA-6362", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// When it commits, and knows none.
+        /// A consumer with manual assignment looks up the coordinator when it auto-commits and knows none.
         ToCommit("to-commit", "KAFKA-6362", [(Release::new(1, 1, 0), Release::new(2, 6, 2)), (Release::new(2, 7, 0), Release::new(2, 7, 1)), (Release::new(3, 1, 2), Release::new(3, 2, 0)), (Release::new(3, 2, 1), Release::NEXT)]),
-        /// Once: after that it takes the old answer for a new one. When that coordinator fails it never commits again.
+        /// A consumer with manual assignment looks up the coordinator once, and then reuses the stale result. If that
+        /// coordinator fails, the consumer never commits again.
         Once("once", "KAFKA-10793", [(Release::new(2, 6, 2), Release::new(2, 7, 0)), (Release::new(2, 7, 1), Release::new(3, 1, 1))]),
-        /// In every `poll`, which returns nothing until there is one, also if it never commits.
+        /// A consumer with manual assignment looks up the coordinator in every `poll`, even if it never commits. `poll`
+        /// returns no records until a coordinator is found.
         AtEveryPoll("at-every-poll", "KAFKA-13563", [(Release::new(3, 1, 1), Release::new(3, 1, 2)), (Release::new(3, 2, 0), Release::new(3, 2, 1))]),
     }
 }
 
 impl LoneCoordinator {
-    /// Whether it looks for one now, to commit by itself; `has_looked`: it has done so before, and nobody has asked for anything
-    /// else since.
+    /// Returns whether the consumer looks up a coordinator for auto-commit. `has_looked`: it has done so before, and no
+    /// other call has needed the coordinator since.
     pub fn looks(self, has_looked: bool) -> bool {
         match self {
             LoneCoordinator::Never => false,
@@ -29,7 +31,7 @@ impl LoneCoordinator {
         }
     }
 
-    /// Whether `poll` waits for one.
+    /// Returns whether `poll` waits until a coordinator is known.
     pub fn is_awaited(self) -> bool {
         self == LoneCoordinator::AtEveryPoll
     }

@@ -1,27 +1,28 @@
-//! What a member tells its application of partitions that it owned when it was put out of its group: another may own them
-//! by now, so that it is too late to commit.
+//! After a consumer is removed from its group, other members may own its partitions, so it is too late to commit.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member tells its application about its partitions after the group has removed it.
+    /// Which rebalance callback a consumer invokes for its partitions after it has been removed from the group.
     LostPartitions("lost-partitions", Members) {
-        /// That they are revoked, as usual.
+        /// A consumer that was removed from its group calls `onPartitionsRevoked`, as in any rebalance.
         Revoked("revoked", "before KIP-429", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// That they are lost (`onPartitionsLost`).
+        /// A consumer that was removed from its group calls `onPartitionsLost`.
         Lost("lost", "KIP-429", [(Release::new(2, 4, 0), Release::new(2, 6, 0))]),
-        /// The same, and also if it leaves the group during a rebalance.
+        /// A consumer calls `onPartitionsLost` if it was removed from its group, and also if it leaves during a
+        /// rebalance.
         LostInRebalance("lost-in-rebalance", "KAFKA-9113", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }
 
 impl LostPartitions {
-    /// Whether they are told apart from those that are given up.
+    /// Returns whether the consumer distinguishes lost partitions from revoked ones.
     pub fn are_told_apart(self) -> bool {
         self != LostPartitions::Revoked
     }
 
-    /// Whether a member that leaves has lost them. `rebalances`: it has asked to join, and has no assignment yet.
+    /// Returns whether a consumer that leaves its group reports its partitions as lost. `rebalances`: it has sent
+    /// JoinGroup, and has no assignment yet.
     pub fn are_lost_by_leaving(self, rebalances: bool) -> bool {
         self == LostPartitions::LostInRebalance && rebalances
     }

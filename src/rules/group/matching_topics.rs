@@ -1,19 +1,22 @@
-//! Whether a member that subscribes to a pattern asks which topics there are before it joins its group again.
+//! Each member with a pattern subscription discovers a new topic through its own metadata, and then triggers a
+//! rebalance.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a member that subscribes to a pattern refreshes its metadata before it rejoins.
+    /// Whether a consumer with a pattern subscription refreshes its metadata before it rejoins its group.
     MatchingTopics("matching-topics", Members) {
-        /// No. Members find a new topic at different times, and each one begins a rebalance.
+        /// A consumer with a pattern subscription rejoins with cached metadata. Members discover a new topic at
+        /// different times, and each triggers a rebalance.
         AsKnown("as-known", "before KAFKA-7126", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// Yes, if the back-off allows it. So all members know a new topic in the first rebalance.
+        /// A consumer with a pattern subscription refreshes its metadata before it rejoins, if the backoff allows it.
+        /// All members then know a new topic in the first rebalance.
         AskedAnew("asked-anew", "KAFKA-7126", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl MatchingTopics {
-    /// Whether metadata is asked for, though nobody else wants any.
+    /// Returns whether the consumer requests a metadata update only because it is about to rejoin.
     pub fn asks(self, back_off_is_over: bool) -> bool {
         match self {
             MatchingTopics::AsKnown => false,

@@ -1,19 +1,21 @@
-//! When a member's background thread sends heartbeats.
+//! A member that sends no heartbeats during a slow rebalance can exceed its session timeout.
 
 use crate::era::Release;
 
 rule! {
-    /// When a member's background thread sends heartbeats.
+    /// When the background thread of a consumer sends heartbeats.
     MemberHeartbeat("member-heartbeat", Members) {
-        /// While it has an assignment and does not rejoin. A member that waits for its assignment for long is removed.
+        /// The consumer sends heartbeats only while it has an assignment and is not rejoining. A member that waits long
+        /// for its assignment is removed.
         WhenStable("when-stable", "before KAFKA-10134", [(Release::FIRST, Release::new(2, 6, 1))]),
-        /// Also while it waits for its assignment.
+        /// The consumer sends heartbeats while it has an assignment, and also while it waits for the SyncGroup
+        /// response.
         WhenSyncing("when-syncing", "KAFKA-10134", [(Release::new(2, 6, 1), Release::NEXT)]),
     }
 }
 
 impl MemberHeartbeat {
-    /// Whether they are sent by a member that waits for its assignment, or has one.
+    /// Returns whether the consumer sends heartbeats. `syncing`: it waits for its assignment. `stable`: it has one.
     pub fn is_sent(self, syncing: bool, stable: bool) -> bool {
         stable || (syncing && self == MemberHeartbeat::WhenSyncing)
     }

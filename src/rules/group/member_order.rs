@@ -1,19 +1,21 @@
-//! In which order the range and round robin assignors handle the members.
+//! The order of the members decides which partitions each one gets, so a restart that changes the order moves
+//! partitions.
 
 use crate::era::Release;
 
 rule! {
     /// In which order the range and round robin assignors handle the members.
     MemberOrder("member-order", Members) {
-        /// By member id, which changes with a restart.
+        /// The assignors sort members by member id, which changes when a consumer restarts.
         MemberId("member-id", "before KIP-345", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// First static members, by `group.instance.id`, which a restart keeps. Then the others, by member id.
+        /// The assignors sort static members first, by `group.instance.id`, which survives a restart. The other members
+        /// follow, by member id.
         InstanceFirst("instance-first", "KAFKA-8355, KAFKA-8356", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
 impl MemberOrder {
-    /// Sorts members, by id and by what their `group.instance.id` is. Equals stay as they stood.
+    /// Sorts member ids in the assignors' order. `instance` returns a member's `group.instance.id`. The sort is stable.
     pub fn sort<I: Ord>(self, members: &mut [&str], instance: impl Fn(&str) -> Option<I>) {
         match self {
             MemberOrder::MemberId => members.sort(),

@@ -1,22 +1,22 @@
-//! What a coordinator does with members that have not joined when the time for a rebalance is over.
+//! Without a rebalance timeout, one stuck member would block its whole group.
 //!
-//! That time is the longest `max.poll.interval.ms` of all members: who does not come is out, and the generation begins without
-//! him (`onCompleteJoin`). The other value is for the question what would happen without that.
+//! The timeout is the longest `max.poll.interval.ms` of all members. The next generation starts without the members
+//! that have not joined by then (`onCompleteJoin`). The unreleased value shows what would happen without the timeout.
 
 use crate::era::Release;
 
 rule! {
-    /// What a coordinator does with members that have not joined when the time for a rebalance is over.
+    /// What the group coordinator does with members that have not rejoined when the rebalance timeout expires.
     MissingMember("missing-member", Coordinators) {
-        /// It removes them.
+        /// The coordinator removes members that have not rejoined within the rebalance timeout.
         PutOut("put-out", "KIP-62", [(Release::FIRST, Release::NEXT)]),
-        /// It waits for them. No release does this.
+        /// The coordinator keeps waiting for members after the rebalance timeout. No release does this.
         Awaited("awaited", "no release", []),
     }
 }
 
 impl MissingMember {
-    /// Whether the next generation has to wait for them.
+    /// Returns whether the next generation waits for members that missed the rebalance timeout.
     pub fn is_awaited(self) -> bool {
         match self {
             MissingMember::PutOut => false,
@@ -31,7 +31,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn nobody_is_awaited_for_ever_in_any_release() {
+    fn no_release_waits_beyond_the_rebalance_timeout() {
         for release in [Release::FIRST, Release::new(2, 4, 0), Release::new(3, 9, 0)] {
             assert!(!MissingMember::of(release).is_awaited(), "{release}");
         }

@@ -1,21 +1,22 @@
-//! Whether a member tries a commit again that names a topic which its coordinator does not know: one that was deleted, or that
-//! is so new that not all brokers have heard of it.
+//! A coordinator does not know a topic that was deleted, or that is so new that its metadata has not reached every
+//! broker.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does with a commit that names a topic which its coordinator does not know.
+    /// Whether a consumer retries an offset commit for a topic that the group coordinator does not know.
     MissingTopicCommit("missing-topic-commit", Members) {
-        /// It gives it up: who commits before a rebalance joins at once.
+        /// The consumer does not retry a commit for an unknown topic. If the commit precedes a rebalance, the consumer
+        /// rejoins immediately.
         GivesUp("gives-up", "before KAFKA-6829", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// It tries again until its time is over: before a rebalance that is `max.poll.interval.ms`, and nobody reads the
-        /// partitions that are still there.
+        /// The consumer retries a commit for an unknown topic until it times out. Before a rebalance that takes
+        /// `max.poll.interval.ms`, and meanwhile the remaining partitions are not consumed.
         TriesAgain("tries-again", "KAFKA-6829", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl MissingTopicCommit {
-    /// Whether it tries again.
+    /// Returns whether the consumer retries the commit.
     pub fn tries_again(self) -> bool {
         self == MissingTopicCommit::TriesAgain
     }
@@ -24,10 +25,11 @@ impl MissingTopicCommit {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!MissingTopicCommit::GivesUp.tries_again());
-        assert!(MissingTopicCommit::TriesAgain.tries_again());
+    fn the_commit_is_retried_from_2_0_on() {
+        assert!(!MissingTopicCommit::of(Release::new(1, 1, 1)).tries_again());
+        assert!(MissingTopicCommit::of(Release::new(2, 0, 0)).tries_again());
     }
 }

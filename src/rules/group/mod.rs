@@ -1,4 +1,4 @@
-//! What consumer groups decide: their members, and their coordinator.
+//! Rules for consumer groups: the decisions of the members and of the group coordinator.
 
 pub mod commit_before_joining;
 pub mod commit_while_syncing;

@@ -1,21 +1,21 @@
-//! What a group's leader does when the replicas of a partition are in other racks than before.
-//!
-//! Assignors give a member the partitions that have a replica in its rack (KIP-881). A broker that is down has no rack.
+//! Assignors give a member the partitions that have a replica in its rack (KIP-881), so an assignment gets stale when
+//! those racks change. A broker that is down has no rack.
 
 use crate::era::Release;
 
 rule! {
-    /// What a group's leader does when the replicas of a partition are in other racks than before.
+    /// What the leader of a consumer group does when the racks of a partition's replicas change.
     MovedRacks("moved-racks", Members) {
-        /// Nothing.
+        /// The group leader ignores changes to the racks of a partition's replicas.
         Unnoticed("unnoticed", "before KAFKA-14867", [(Release::FIRST, Release::new(3, 5, 0))]),
-        /// It starts a rebalance, if it has a `client.rack`.
+        /// The group leader triggers a rebalance when the racks of a partition's replicas change, if it has a
+        /// `client.rack`.
         Rebalances("rebalances", "KAFKA-14867", [(Release::new(3, 5, 0), Release::NEXT)]),
     }
 }
 
 impl MovedRacks {
-    /// Whether it watches the racks of partitions.
+    /// Returns whether the group leader watches the racks of partitions. `has_rack`: it has a `client.rack`.
     pub fn are_watched(self, has_rack: bool) -> bool {
         self == MovedRacks::Rebalances && has_rack
     }

@@ -1,27 +1,30 @@
-//! How a coordinator takes in a member that has no id yet. Its connection is muted while its JoinGroup waits, so nobody
-//! notices if it goes away: whoever gives up and asks again leaves a ghost behind that the rebalance waits for.
+//! A connection is muted while its JoinGroup request waits, so the coordinator does not notice a disconnect. A new
+//! consumer that times out and retries leaves a stale member in the group, and the rebalance waits for that member.
 
 use crate::era::Release;
 
 rule! {
-    /// How a coordinator adds a member that has no id yet.
+    /// How the group coordinator adds a consumer that has no member id yet.
     NewMember("new-member", Coordinators) {
-        /// At once. The member stays for as long as its JoinGroup request waits.
+        /// The coordinator adds a new member immediately, and keeps it for as long as its JoinGroup request waits.
         AtOnce("at-once", "before KAFKA-7610", [(Release::FIRST, Release::new(2, 1, 1))]),
-        /// At once. The member stays for at most five minutes while its JoinGroup request waits.
+        /// The coordinator adds a new member immediately, and keeps it for at most five minutes while its JoinGroup
+        /// request waits.
         Expires("expires", "KAFKA-7610", [(Release::new(2, 1, 1), Release::new(2, 2, 0))]),
-        /// It first sends the member an id. The member joins with that id, and the rest is as before.
+        /// The coordinator first sends a new consumer a member id, and adds it when it joins with that id. Its
+        /// JoinGroup request may then wait for at most five minutes.
         IdFirst("id-first", "KIP-394", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
 impl NewMember {
-    /// Whether a new member is first told its id. A static one never is; nor one whose version does not know the answer.
+    /// Returns whether the coordinator first responds with MEMBER_ID_REQUIRED. It never does for a static member, or
+    /// for a request version that does not support the error.
     pub fn asks_for_id(self, understands: bool, is_static: bool) -> bool {
         self == NewMember::IdFirst && understands && !is_static
     }
 
-    /// Whether a member that waits for its first generation is given up after five minutes.
+    /// Returns whether a member that waits for its first generation is removed after five minutes.
     pub fn expires_while_joining(self) -> bool {
         self != NewMember::AtOnce
     }

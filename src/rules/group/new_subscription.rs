@@ -1,21 +1,22 @@
-//! Which topics a group's leader asks for when its application subscribes to another one. It watches what its group
-//! reads; the new one is not among that yet.
+//! A group leader requests metadata for the topics of its group. A topic that it has just subscribed to is not among
+//! them yet.
 
 use crate::era::Release;
 
 rule! {
-    /// For which topics a group's leader asks when it subscribes to one more.
+    /// For which topics the leader of a consumer group requests metadata after it subscribes to an additional topic.
     NewSubscription("new-subscription", Members) {
-        /// For those of its group and for its own.
+        /// The group leader requests metadata for the topics of its group and for its own subscription.
         OfBoth("of-both", "KAFKA-10056", [(Release::FIRST, Release::new(2, 4, 1)), (Release::new(2, 5, 1), Release::NEXT)]),
-        /// For those of its group alone, if it commits before it joins: the new one is dealt out to nobody until
-        /// `metadata.max.age.ms` is over.
+        /// A group leader that commits before it rejoins requests metadata only for the topics of its group. A topic
+        /// that it has just subscribed to stays unassigned until `metadata.max.age.ms` has passed.
         OfGroup("of-group", "KAFKA-9181", [(Release::new(2, 4, 1), Release::new(2, 5, 1))]),
     }
 }
 
 impl NewSubscription {
-    /// Whether its own new topics are asked for; `commits`: it commits before it joins.
+    /// Returns whether the leader requests metadata for its newly subscribed topics. `commits`: it commits before it
+    /// rejoins.
     pub fn asks_for_own(self, commits: bool) -> bool {
         self == NewSubscription::OfBoth || !commits
     }

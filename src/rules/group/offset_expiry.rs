@@ -1,24 +1,27 @@
-//! When committed offsets expire (`offsets.retention.minutes`). A consumer that comes back after that begins where
-//! `auto.offset.reset` says: it skips, or reads everything again.
+//! A consumer that returns after its offsets have expired (`offsets.retention.minutes`) starts at `auto.offset.reset`:
+//! it skips records, or reads everything again.
 
 use crate::era::Release;
 
 rule! {
-    /// When committed offsets expire.
+    /// When the group coordinator expires committed offsets.
     OffsetExpiry("offset-expiry", Coordinators) {
-        /// After `offsets.retention.minutes` since their commit, even if the group has members. If nothing happens in a
-        /// partition, its offset expires while a member reads it.
+        /// An offset expires `offsets.retention.minutes` after its commit, even if the group has members. The offset of
+        /// an idle partition can expire while a member is consuming it.
         AfterCommit("after-commit", "before KIP-211", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// After that time since the last member has left. For consumers without a group, since the commit.
+        /// Offsets expire `offsets.retention.minutes` after the last member has left the group. For standalone
+        /// consumers the time counts from the commit.
         AfterMembers("after-members", "KIP-211", [(Release::new(2, 1, 0), Release::new(2, 4, 0))]),
-        /// The same. If there are members, offsets of topics that no member subscribes to expire after their commit, too.
-        /// While members join, their topics are not known, and a group that was empty seems to subscribe to nothing.
+        /// Offsets expire after the group has become empty. In a group with members, offsets of topics without a
+        /// subscriber expire too, counted from their commit. While members join, their topics are unknown, so a group
+        /// that was empty seems to subscribe to nothing.
         Unsubscribed("unsubscribed", "KIP-496", [
             (Release::new(2, 4, 0), Release::new(2, 8, 2)),
             (Release::new(3, 0, 0), Release::new(3, 0, 1)),
             (Release::new(3, 1, 0), Release::new(3, 1, 1)),
         ]),
-        /// The same, but offsets of such topics expire only while the group is stable.
+        /// Offsets expire after the group has become empty. In a group with members, offsets of topics without a
+        /// subscriber expire too, but only while the group is stable.
         UnsubscribedWhenStable("unsubscribed-when-stable", "KAFKA-13636", [
             (Release::new(2, 8, 2), Release::new(3, 0, 0)),
             (Release::new(3, 0, 1), Release::new(3, 1, 0)),
@@ -27,35 +30,35 @@ rule! {
     }
 }
 
-/// Who uses the offsets of a group.
+/// The kind of consumers that use a group's offsets.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Users {
-    /// It never had a member: consumers that assign their partitions themselves.
+    /// The group never had a member: its consumers assign their partitions manually.
     Simple,
-    /// Members, who are all gone.
+    /// The group had members, and all have left.
     Gone,
-    /// Members.
+    /// The group has members.
     Members {
         /// The group is stable.
         stable: bool,
     },
 }
 
-/// From when on the retention of offsets runs.
+/// The point from which the retention time of committed offsets counts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Runs {
-    /// It does not.
+    /// The offsets do not expire.
     Never,
-    /// From their commit.
+    /// The retention time counts from the commit.
     FromCommit,
-    /// From their commit, for topics that nobody subscribes to.
+    /// The retention time counts from the commit, but only for topics that no member subscribes to.
     FromCommitUnlessSubscribed,
-    /// From the moment when the last member went.
+    /// The retention time counts from when the last member left.
     FromEmpty,
 }
 
 impl OffsetExpiry {
-    /// From when on it runs.
+    /// Returns the point from which the retention time of the group's offsets counts.
     pub fn runs(self, users: Users) -> Runs {
         match (self, users) {
             (OffsetExpiry::AfterCommit, _) | (_, Users::Simple) => Runs::FromCommit,

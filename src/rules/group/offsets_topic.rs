@@ -1,20 +1,23 @@
-//! How many replicas `__consumer_offsets` gets when it is made with fewer brokers alive than it should have replicas.
+//! `__consumer_offsets` is created on first use, possibly before all brokers have started, and keeps its replication
+//! factor.
 
 use crate::era::Release;
 
 rule! {
-    /// How many replicas `__consumer_offsets` gets when there are fewer live brokers than it should have replicas.
+    /// How a broker creates `__consumer_offsets` when fewer brokers are alive than `offsets.topic.replication.factor`.
     OffsetsTopic("offsets-topic", Coordinators) {
-        /// One for each live broker, forever. If the cluster begins with one broker, the topic keeps one replica.
+        /// The broker creates `__consumer_offsets` with at most one replica per live broker. If the cluster starts with
+        /// one broker, the topic keeps one replica forever.
         AsManyAsAlive("as-many-as-alive", "before KAFKA-3959", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// None. The topic is not created, and there is no coordinator until enough brokers are alive.
+        /// The broker does not create `__consumer_offsets` until enough brokers are alive. Until then there is no group
+        /// coordinator.
         Enforced("enforced", "KAFKA-3959", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl OffsetsTopic {
-    /// The replication factor to make it with, or nothing. `alive` brokers; `wanted` is
-    /// `offsets.topic.replication.factor`.
+    /// Returns the replication factor for the topic, or `None` if it is not created. `alive` is the number of live
+    /// brokers, and `wanted` is `offsets.topic.replication.factor`.
     pub fn replication_factor(self, alive: usize, wanted: i16) -> Option<i16> {
         let alive = i16::try_from(alive).unwrap_or(i16::MAX);
         match self {

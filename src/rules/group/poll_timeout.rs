@@ -1,21 +1,21 @@
-//! Whether `poll` keeps to its time-out while the consumer waits for its group.
-//!
-//! An application with worker threads commits between two calls of `poll`.
+//! An application with worker threads commits between two calls of `poll`, so it cannot commit while `poll` blocks.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether `poll` keeps to its time-out while the consumer waits for its group.
+    /// Whether `poll` respects its timeout while the consumer waits for its group.
     PollTimeout("poll-timeout", Members) {
-        /// No. It returns only when the consumer has a coordinator and an assignment.
+        /// `poll` ignores its timeout until the consumer has a coordinator and an assignment.
         Blocks("blocks", "before KAFKA-5697", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// Yes. `poll(Duration)` returns nothing when its time is over.
+        /// `poll(Duration)` returns no records when its timeout expires, even if the consumer still waits for its
+        /// group.
         Kept("kept", "KAFKA-5697", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl PollTimeout {
-    /// Whether `poll` returns when its time is over.
+    /// Returns whether `poll` returns when its timeout expires. `is_settled`: the consumer is not waiting for its
+    /// group.
     pub fn returns(self, is_settled: bool) -> bool {
         self == PollTimeout::Kept || is_settled
     }

@@ -1,4 +1,5 @@
-//! What `poll` does while the consumer waits for the next generation of its group.
+//! A cooperative consumer keeps partitions during a rebalance, but can consume them only if `poll` returns records
+//! meanwhile.
 
 use crate::era::Release;
 use crate::time::Time;
@@ -6,19 +7,20 @@ use crate::time::Time;
 rule! {
     /// What `poll` does while the consumer waits for the next generation of its group.
     PollWhileJoining("poll-while-joining", Members) {
-        /// It only waits for the group, and returns nothing.
+        /// During a rebalance `poll` only waits for the group, and returns no records.
         JoinsFirst("joins-first", "before KAFKA-8421", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// It returns the records that arrive meanwhile. Between two checks it waits until the next heartbeat is due. Since
-        /// no heartbeat is sent, one is soon due all the time, and `poll` does not wait at all.
+        /// During a rebalance `poll` returns the records that arrive, and waits at most until the next heartbeat is
+        /// due. No heartbeat is sent, so one is soon always due, and `poll` spins without waiting.
         UntilHeartbeat("until-heartbeat", "KAFKA-8421", [(Release::new(2, 5, 0), Release::new(2, 6, 1))]),
-        /// It returns the records that arrive meanwhile, and waits for the next response.
+        /// During a rebalance `poll` returns the records that arrive, and blocks until the next response.
         UntilAnswer("until-answer", "KAFKA-10134", [(Release::new(2, 6, 1), Release::NEXT)]),
     }
 }
 
 impl PollWhileJoining {
-    /// Whether it returns what its consumer still reads. It waits for a coordinator that it does not know, and looks at records
-    /// when all of its time is over. (For 2.5.0 see rule `poll-without-coordinator`.)
+    /// Returns whether `poll` returns records during a rebalance. If the coordinator is unknown, `poll` waits for it,
+    /// and checks for records only when its timeout has expired (`is_over`). For 2.5.0 see rule
+    /// `poll-without-coordinator`.
     pub fn returns_records(self, knows_coordinator: bool, is_over: bool) -> bool {
         match self {
             PollWhileJoining::JoinsFirst => false,
@@ -26,8 +28,8 @@ impl PollWhileJoining {
         }
     }
 
-    /// When it looks again if nothing comes (`timeToNextHeartbeat`). `heartbeat_at`: when the next heartbeat is due, or has
-    /// been.
+    /// Returns when `poll` wakes up if no response arrives (`timeToNextHeartbeat`). `heartbeat_at` is when the next
+    /// heartbeat is due, which may be in the past.
     pub fn looks_again(self, heartbeat_at: Time) -> Time {
         match self {
             PollWhileJoining::UntilHeartbeat => heartbeat_at,

@@ -1,15 +1,14 @@
-//! What `poll` does while the consumer knows no coordinator.
-//!
-//! The consumer sends no heartbeats then, so one is soon due all the time (rule `poll-while-joining`).
+//! A consumer without a coordinator sends no heartbeats, so one is soon always due (rule `poll-while-joining`).
 
 use crate::era::Release;
 
 rule! {
-    /// What `poll` does while the consumer knows no coordinator.
+    /// What `poll` does while the consumer does not know its group coordinator.
     PollWithoutCoordinator("poll-without-coordinator", Members) {
-        /// It goes on to its records. Once a heartbeat is due it does not wait at all, and uses a whole core.
+        /// Without a coordinator, `poll` continues to fetch records. Once a heartbeat is due, it spins and uses a whole
+        /// CPU core.
         GoesOn("goes-on", "KAFKA-8421", [(Release::new(2, 5, 0), Release::new(2, 5, 1))]),
-        /// It waits for a coordinator.
+        /// Without a coordinator, `poll` waits until the consumer has found one.
         Waits("waits", "KAFKA-10134", [
             (Release::FIRST, Release::new(2, 5, 0)),
             (Release::new(2, 5, 1), Release::NEXT),
@@ -18,7 +17,7 @@ rule! {
 }
 
 impl PollWithoutCoordinator {
-    /// Whether `poll` goes on to its records before its time is over.
+    /// Returns whether `poll` proceeds to fetch records before its timeout expires.
     pub fn goes_on(self, knows_coordinator: bool) -> bool {
         self == PollWithoutCoordinator::GoesOn || knows_coordinator
     }

@@ -1,20 +1,21 @@
-//! Whether the range assignor considers racks.
+//! A consumer can fetch from its own rack only if its partitions have a replica there.
 
 use crate::era::Release;
 
 rule! {
     /// Whether the range assignor considers racks.
     RangeAssignor("range-assignor", Members) {
-        /// No. Only the order of the members counts.
+        /// The range assignor ignores racks, and uses only the order of the members.
         Plain("plain", "before KIP-881", [(Release::FIRST, Release::new(3, 5, 0))]),
-        /// Yes. A member prefers partitions with a replica in its rack. Topics that are assigned alike are assigned
-        /// together.
+        /// The range assignor prefers to give a member partitions with a replica in its rack. It assigns co-partitioned
+        /// topics together.
         Racks("racks", "KIP-881", [(Release::new(3, 5, 0), Release::NEXT)]),
     }
 }
 
 impl RangeAssignor {
-    /// Whether racks are looked at; lists then go by known topics and no longer by subscribers.
+    /// Returns whether the assignor considers racks. If so, it iterates over the known topics, not over the
+    /// subscriptions.
     pub fn knows_racks(self) -> bool {
         self == RangeAssignor::Racks
     }
@@ -23,10 +24,11 @@ impl RangeAssignor {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!RangeAssignor::Plain.knows_racks());
-        assert!(RangeAssignor::Racks.knows_racks());
+    fn the_range_assignor_considers_racks_from_3_5_on() {
+        assert!(!RangeAssignor::of(Release::new(3, 4, 1)).knows_racks());
+        assert!(RangeAssignor::of(Release::new(3, 5, 0)).knows_racks());
     }
 }

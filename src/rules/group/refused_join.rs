@@ -1,19 +1,21 @@
-//! When a member asks again to join that was refused for the moment: its coordinator still loads, or is another.
+//! JoinGroup fails with a retriable error while the coordinator is loading or has moved. Immediate retries add to its
+//! load.
 
 use crate::era::Release;
 
 rule! {
-    /// When a member asks again to join that was refused for the moment.
+    /// When a consumer retries a JoinGroup request that failed with a retriable error.
     RefusedJoin("refused-join", Members) {
-        /// After its back-off.
+        /// The consumer retries JoinGroup after its retry backoff.
         AfterBackOff("after-back-off", "KAFKA-12639", [(Release::FIRST, Release::new(2, 5, 0)), (Release::new(3, 5, 0), Release::NEXT)]),
-        /// At once: after a failover every member repeats its request as fast as it is answered.
+        /// The consumer retries JoinGroup immediately. After a coordinator failover, every member resends it as fast as
+        /// the responses arrive.
         AtOnce("at-once", "KAFKA-8421", [(Release::new(2, 5, 0), Release::new(3, 5, 0))]),
     }
 }
 
 impl RefusedJoin {
-    /// Whether it waits.
+    /// Returns whether the consumer backs off before it retries JoinGroup.
     pub fn waits(self) -> bool {
         self == RefusedJoin::AfterBackOff
     }
@@ -22,10 +24,13 @@ impl RefusedJoin {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(RefusedJoin::AfterBackOff.waits());
-        assert!(!RefusedJoin::AtOnce.waits());
+    fn the_backoff_is_skipped_from_2_5_to_3_4() {
+        assert!(RefusedJoin::of(Release::new(2, 4, 1)).waits());
+        assert!(!RefusedJoin::of(Release::new(2, 5, 0)).waits());
+        assert!(!RefusedJoin::of(Release::new(3, 4, 1)).waits());
+        assert!(RefusedJoin::of(Release::new(3, 5, 0)).waits());
     }
 }

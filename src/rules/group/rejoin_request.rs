@@ -1,24 +1,24 @@
-//! Whether a member that wants to join again, because it sees something else than when it joined, keeps wanting it until it
-//! has.
+//! A consumer can forget that it must rejoin if its JoinGroup request is lost.
 //!
-//! A member joins anew when it subscribes to other topics, and a leader when a topic has other partitions than it has dealt
-//! out. Both are seen by comparing. But what a member compares with is what it has *asked for*: once it has asked, nothing
-//! differs any more, whether it was answered or not.
+//! A member rejoins when its subscription changes, and a group leader when a topic's partitions differ from those that
+//! it assigned. Both are detected by a comparison with what the member last *requested*. Once the request is sent, the
+//! difference is gone, whether or not a response arrives.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a member that must rejoin remembers that until it has joined.
+    /// Whether a consumer remembers that it must rejoin its group until the join has succeeded.
     RejoinRequest("rejoin-request", Members) {
-        /// No. It asks only while it sees a difference. If its request is lost, it sees no reason to ask again.
+        /// The consumer rejoins only while its subscription or metadata differ from those of its last JoinGroup
+        /// request. If that request is lost, the consumer does not retry.
         WhileItDiffers("while-it-differs", "before KAFKA-9815", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// Yes.
+        /// The consumer remembers that it must rejoin until the join has succeeded.
         UntilJoined("until-joined", "KAFKA-9815", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl RejoinRequest {
-    /// Whether it is remembered.
+    /// Returns whether the consumer remembers that it must rejoin until the join has succeeded.
     pub fn is_remembered(self) -> bool {
         match self {
             RejoinRequest::WhileItDiffers => false,
@@ -30,12 +30,11 @@ impl RejoinRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        for (rule, remembered) in [(RejoinRequest::WhileItDiffers, false), (RejoinRequest::UntilJoined, true)]
-        {
-            assert_eq!(rule.is_remembered(), remembered, "{rule}");
-        }
+    fn a_needed_rejoin_is_remembered_from_2_5_on() {
+        assert!(!RejoinRequest::of(Release::new(2, 4, 1)).is_remembered());
+        assert!(RejoinRequest::of(Release::new(2, 5, 0)).is_remembered());
     }
 }

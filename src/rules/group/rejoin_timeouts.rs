@@ -1,19 +1,19 @@
-//! Whether a member that joins anew can change its time-outs: one that was restarted with other settings, and is static.
+//! A static member that is restarted with different timeouts rejoins as the same member.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a member that rejoins can change its session and rebalance time-outs.
+    /// Whether the group coordinator updates the session and rebalance timeouts of a member that rejoins.
     RejoinTimeouts("rejoin-timeouts", Coordinators) {
-        /// No. Those of its first JoinGroup request stay.
+        /// The coordinator keeps the timeouts from the member's first JoinGroup request.
         Kept("kept", "before KAFKA-14009", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// Yes.
+        /// The coordinator uses the timeouts from the member's latest JoinGroup request.
         Taken("taken", "KAFKA-14009", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl RejoinTimeouts {
-    /// Which of both counts.
+    /// Returns the timeout that applies: that of the `first` JoinGroup request, or that of the `newest`.
     pub fn choose<T>(self, first: T, newest: T) -> T {
         match self {
             RejoinTimeouts::Kept => first,
@@ -25,9 +25,11 @@ impl RejoinTimeouts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!([RejoinTimeouts::Kept, RejoinTimeouts::Taken].map(|rule| rule.choose(1, 2)), [1, 2]);
+    fn the_newest_timeouts_apply_from_3_3_2_on() {
+        assert_eq!(RejoinTimeouts::of(Release::new(3, 3, 1)).choose(1, 2), 1);
+        assert_eq!(RejoinTimeouts::of(Release::new(3, 3, 2)).choose(1, 2), 2);
     }
 }

@@ -1,22 +1,24 @@
-//! What a member does when its application has not called `poll` for `max.poll.interval.ms`.
+//! The heartbeat thread of a consumer keeps running when the application is stuck, so it must leave the group itself
+//! (KIP-62, 0.10.1).
 //!
-//! Its thread in the background leaves the group (KIP-62, 0.10.1). The other value is for the question what would happen
-//! without that: heartbeats go on, so the coordinator takes the member for well, and only waits for it in a rebalance.
+//! The unreleased value shows what would happen otherwise: heartbeats continue, so the coordinator considers the member
+//! healthy, and waits for it only in a rebalance.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does when its application has not called `poll` for `max.poll.interval.ms`.
+    /// What a consumer does when its application has not called `poll` for `max.poll.interval.ms`.
     SilentApplication("silent-application", Members) {
-        /// It leaves its group.
+        /// The consumer leaves its group when `max.poll.interval.ms` expires.
         Leaves("leaves", "KIP-62", [(Release::FIRST, Release::NEXT)]),
-        /// It stays in its group, and continues to send heartbeats. No release does this.
+        /// The consumer stays in its group after `max.poll.interval.ms`, and continues to send heartbeats. No release
+        /// does this.
         Stays("stays", "no release", []),
     }
 }
 
 impl SilentApplication {
-    /// Whether its group has to do without it.
+    /// Returns whether the consumer leaves its group.
     pub fn leaves(self) -> bool {
         match self {
             SilentApplication::Leaves => true,
@@ -31,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn it_leaves_in_every_release() {
+    fn the_consumer_leaves_its_group_in_every_release() {
         for release in [Release::FIRST, Release::new(2, 4, 0), Release::new(3, 9, 0)] {
             assert!(SilentApplication::of(release).leaves(), "{release}");
         }

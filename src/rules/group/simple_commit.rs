@@ -1,24 +1,26 @@
-//! Whether a consumer that assigns its partitions itself can commit although it has a `group.instance.id`. It is no member
-//! of the group, and names an instance that the group does not know.
+//! A consumer with manually assigned partitions is not a group member. If it has a `group.instance.id`, its commits
+//! name an instance that the group does not know.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a consumer with a `group.instance.id` that assigns its partitions itself can commit.
+    /// Whether the group coordinator accepts commits from a consumer with manual assignment and a `group.instance.id`.
     SimpleCommit("simple-commit", Coordinators) {
-        /// Yes. The group has no members, so there is no conflict.
+        /// The coordinator accepts the commit of a standalone consumer with a `group.instance.id`. The group has no
+        /// members, so there is no conflict.
         Taken("taken", "KAFKA-14201", [
             (Release::FIRST, Release::new(3, 0, 0)),
             (Release::new(3, 3, 0), Release::NEXT),
         ]),
-        /// No: UNKNOWN_MEMBER_ID.
+        /// The coordinator rejects the commit of a standalone consumer with a `group.instance.id` with
+        /// UNKNOWN_MEMBER_ID.
         AsMember("as-member", "PR 9958", [(Release::new(3, 0, 0), Release::new(3, 3, 0))]),
     }
 }
 
 impl SimpleCommit {
-    /// Whether a commit without a generation, to a group without members, is taken; `names_member`: it names a member or
-    /// an instance.
+    /// Returns whether a group without members accepts a commit without a generation. `names_member`: the commit has a
+    /// member id or an instance id.
     pub fn is_taken(self, names_member: bool) -> bool {
         self == SimpleCommit::Taken || !names_member
     }

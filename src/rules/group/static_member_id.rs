@@ -1,17 +1,17 @@
-//! What follows the `group.instance.id` in the id that a static member is given.
+//! Fencing of static members needs a unique member id for each instance.
 //!
-//! A coordinator of 2.3.0 that has loaded a group does not know when its state changed (rule `empty-since`), until it
+//! A 2.3.0 coordinator that has loaded a group does not know when its state last changed (rule `empty-since`), until it
 //! changes again.
 
 use crate::era::Release;
 
 rule! {
-    /// What follows the `group.instance.id` in the id that a static member is given.
+    /// Which suffix the group coordinator appends to the `group.instance.id` to form the id of a static member.
     StaticMemberId("static-member-id", Coordinators) {
-        /// The time at which the group's state last changed. Two instances can get the same id, and a new coordinator
-        /// answers UNKNOWN_SERVER_ERROR.
+        /// The id of a static member ends with the time of the group's last state change. Two instances can get the
+        /// same id, and a new coordinator returns UNKNOWN_SERVER_ERROR.
         StateTime("state-time", "before KAFKA-8715", [(Release::new(2, 3, 0), Release::new(2, 3, 1))]),
-        /// A random UUID.
+        /// The id of a static member ends with a random UUID.
         Random("random", "KAFKA-8715", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 3, 1), Release::NEXT),
@@ -20,7 +20,7 @@ rule! {
 }
 
 impl StaticMemberId {
-    /// Whether it is the time of the last change of state.
+    /// Returns whether the member id ends with the time of the group's last state change.
     pub fn is_state_time(self) -> bool {
         self == StaticMemberId::StateTime
     }

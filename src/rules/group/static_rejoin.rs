@@ -1,56 +1,60 @@
-//! What a coordinator does when a static member is back under a new member id (KIP-345): its place, its subscription and
-//! its assignment are those of the old id.
+//! A static member that restarts gets a new member id, and inherits the membership, subscription and assignment of its
+//! old id (KIP-345).
 
 use crate::era::Release;
 
 rule! {
-    /// What a coordinator does when a static member returns with a new id.
+    /// What the group coordinator does when a static member rejoins and gets a new member id.
     StaticRejoin("static-rejoin", Coordinators) {
-        /// It answers at once with the current generation. If members wait for their assignment, the leader assigns
-        /// partitions to the old id, and the new id gets none. A new coordinator knows only the old id.
+        /// The coordinator responds to a rejoining static member immediately, with the current generation. If members
+        /// are waiting for their assignment, the leader assigns partitions to the old id, and the new id gets none.
+        /// After a failover the coordinator knows only the old id.
         Answers("answers", "KIP-345", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// The same, but if members wait for their assignment, it begins a rebalance.
+        /// The coordinator responds to a rejoining static member immediately, but starts a rebalance if members are
+        /// waiting for their assignment.
         RebalancesWhileSyncing("rebalances-while-syncing", "KAFKA-9801", [(Release::new(2, 5, 0), Release::new(2, 6, 1))]),
-        /// The same. In a stable group it writes the new id into its log before it answers, and begins a rebalance if
-        /// another assignor would now be chosen.
+        /// In a stable group, the coordinator writes the new id of a rejoining static member to its log before it
+        /// responds. It starts a rebalance if the selected assignor would change, or if members are waiting for their
+        /// assignment.
         Persists("persists", "KAFKA-10284", [(Release::new(2, 6, 1), Release::new(3, 2, 0))]),
-        /// The same. It tells a leader that returns that it leads, and that it must keep the assignment.
+        /// The coordinator writes the new id of a rejoining static member to its log. It also tells a rejoining group
+        /// leader that it is the leader, and that it must skip the assignment.
         SkipsAssignment("skips-assignment", "KIP-814", [(Release::new(3, 2, 0), Release::NEXT)]),
-        /// It always begins a rebalance. The member may have been about to give up partitions, or may want other topics
-        /// now. No release did this.
+        /// The coordinator always starts a rebalance when a static member rejoins, since the member may have been about
+        /// to revoke partitions, or may have changed its subscription. No release does this.
         Rebalances("rebalances", "no release", []),
     }
 }
 
-/// What is done.
+/// What the coordinator does with the JoinGroup request of a rejoining static member.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Rejoin {
-    /// Answer with the generation that is.
+    /// Respond with the current generation.
     Answer,
-    /// Write the group, then answer.
+    /// Write the group metadata to the log, then respond.
     Store,
-    /// Begin a rebalance.
+    /// Start a rebalance.
     Rebalance,
-    /// It waits with all others.
+    /// Let the request wait for the rebalance in progress.
     Wait,
 }
 
-/// In which state the group is.
+/// The state of the group when a static member rejoins.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Phase {
-    /// PreparingRebalance.
+    /// The group is in state PreparingRebalance.
     Joining,
-    /// CompletingRebalance.
+    /// The group is in state CompletingRebalance.
     Syncing,
-    /// Stable; `same_protocol`: the same assignor would be chosen now.
+    /// The group is in state Stable.
     Stable {
-        /// Whether.
+        /// Whether the group would still select the same assignor.
         same_protocol: bool,
     },
 }
 
 impl StaticRejoin {
-    /// What to do.
+    /// Returns what the coordinator does when a static member rejoins a group in state `phase`.
     pub fn decide(self, phase: Phase) -> Rejoin {
         let persists = self >= StaticRejoin::Persists;
         match phase {
@@ -64,8 +68,9 @@ impl StaticRejoin {
         }
     }
 
-    /// Whether a leader that is back is told that it leads; `understands`: its version has the field for it. Before, it
-    /// was told its own old id, so that it would not deal out what nobody would hear of.
+    /// Returns whether a rejoining group leader is told that it is the leader. `understands`: its JoinGroup version has
+    /// the field to skip the assignment. Otherwise the response names the old member id as the leader, so that the
+    /// consumer does not compute an assignment that would never be distributed.
     pub fn tells_leader(self, understands: bool) -> bool {
         self == StaticRejoin::SkipsAssignment && understands
     }

@@ -1,32 +1,35 @@
-//! How the sticky assignors deal partitions out: what a claim is worth, and how what is left is spread.
+//! The sticky assignors compute different assignments in different releases. They differ in how they resolve claims
+//! (the partitions that a member reports as owned), and in how they distribute the remaining partitions.
 //!
-//! Each release that changed them is a value of its own, since its assignments differ; what a value does is asked for
-//! point by point.
+//! Each release that changed the assignments has its own value. Each method reports one difference.
 
 use crate::era::Release;
 
 rule! {
-    /// How the sticky assignors assign partitions.
+    /// Which algorithm the sticky and cooperative-sticky assignors of the consumer use.
     StickyAssignor("sticky-assignor", Members) {
-        /// They keep every claim, even two claims to one partition. The members with the most partitions come first.
+        /// The sticky assignors accept every ownership claim, even if two members claim one partition. They handle the
+        /// members with the most partitions first.
         AsClaimed("as-claimed", "KIP-54", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// They keep the claim of the newest generation.
+        /// If two members claim one partition, the sticky assignors accept the claim from the newer generation.
         NewestGeneration("newest-generation", "KIP-341", [(Release::new(2, 3, 0), Release::new(2, 4, 0))]),
-        /// They move partitions without an owner before partitions with one.
+        /// The sticky assignors move partitions without an owner before partitions with an owner.
         UnassignedFirst("unassigned-first", "KAFKA-8179", [(Release::new(2, 4, 0), Release::new(2, 5, 1))]),
-        /// They handle members with equal subscriptions separately, by capacity. They keep two claims to one partition.
+        /// The sticky assignors use a separate, capacity-based algorithm if all members have the same subscription. If
+        /// two members claim one partition, it accepts both claims.
         EqualApart("equal-apart", "KAFKA-9987", [(Release::new(2, 5, 1), Release::new(2, 8, 1))]),
-        /// Two claims to one partition from the same generation cancel each other.
+        /// If two members of the same generation claim one partition, the sticky assignors discard both claims.
         DoubleVoid("double-void", "KAFKA-13081", [(Release::new(2, 8, 1), Release::new(3, 0, 0))]),
-        /// They use exact quotas, and sort partitions by topic.
+        /// The sticky assignors give each member an exact quota of partitions, and sort partitions by topic.
         Quotas("quotas", "KAFKA-12464", [(Release::new(3, 0, 0), Release::new(3, 4, 1))]),
-        /// They keep a claim of an older generation if there is no newer claim to the partition.
+        /// The sticky assignors accept an ownership claim from an older generation if the partition has no newer claim.
         OlderClaims("older-claims", "KAFKA-14639", [(Release::new(3, 4, 1), Release::new(3, 5, 0))]),
-        /// They consider racks.
+        /// The sticky assignors consider the racks of members and replicas.
         Racks("racks", "KIP-881", [(Release::new(3, 5, 0), Release::new(3, 5, 2))]),
-        /// They also balance a difference of one partition between two members.
+        /// The sticky assignors treat a difference of one partition between two members as balanced.
         OneMore("one-more", "KAFKA-15106", [(Release::new(3, 5, 2), Release::new(3, 7, 1))]),
-        /// Members keep partitions by number across topics, and racks keep to the quotas.
+        /// The sticky assignors choose the partitions that a member keeps by partition number across topics, and
+        /// rack-aware assignment respects the quotas.
         ByNumber("by-number", "KAFKA-16277, KAFKA-15170", [(Release::new(3, 7, 1), Release::NEXT)]),
     }
 }
@@ -37,43 +40,45 @@ impl StickyAssignor {
         self == StickyAssignor::AsClaimed
     }
 
-    /// Whether it throws where somebody owned something and nobody subscribes to a topic with partitions (KAFKA-7962).
+    /// Returns whether the assignor throws if a member owned partitions and no member subscribes to a topic that has
+    /// any (KAFKA-7962).
     pub fn needs_a_partition(self) -> bool {
         self == StickyAssignor::AsClaimed
     }
 
-    /// Whether claims carry a generation, and an older one loses.
+    /// Returns whether ownership claims have a generation, so that the newer claim wins.
     pub fn compares_claims(self) -> bool {
         self >= StickyAssignor::NewestGeneration
     }
 
-    /// Whether partitions are first looked at by how much their members have.
+    /// Returns whether partitions are first sorted by the number of partitions that their owners have.
     pub fn sorts_by_load(self) -> bool {
         self <= StickyAssignor::UnassignedFirst
     }
 
-    /// Whether those that were unassigned move first, unless somebody had to give something up.
+    /// Returns whether unassigned partitions move first, unless a member had to revoke a partition.
     pub fn moves_unassigned_first(self) -> bool {
         self >= StickyAssignor::UnassignedFirst
     }
 
-    /// Whether members that all subscribe to the same are dealt with apart.
+    /// Returns whether a separate algorithm is used when all members have the same subscription.
     pub fn treats_equals_apart(self) -> bool {
         self >= StickyAssignor::EqualApart
     }
 
-    /// Whether the claims of members that were looked at before the first one who subscribes to something else are lost:
-    /// their bytes have been read, and are not read again (until KAFKA-12675).
+    /// Returns whether the assignor loses the claims of the members that precede the first member with a different
+    /// subscription. Their user data buffers are already consumed, and are not rewound (until KAFKA-12675).
     pub fn reads_claims_once(self) -> bool {
         matches!(self, StickyAssignor::EqualApart | StickyAssignor::DoubleVoid)
     }
 
-    /// Whether two claims of one generation void each other, where all subscribe to the same.
+    /// Returns whether two claims to a partition from one generation are both discarded, if all subscriptions are
+    /// equal.
     pub fn voids_double_claims(self) -> bool {
         self >= StickyAssignor::DoubleVoid
     }
 
-    /// Whether equal members are dealt with by quota; before, by capacity.
+    /// Returns whether members with equal subscriptions are assigned partitions by quota, not by capacity.
     pub fn deals_by_quota(self) -> bool {
         self >= StickyAssignor::Quotas
     }
@@ -83,32 +88,33 @@ impl StickyAssignor {
         self >= StickyAssignor::Quotas
     }
 
-    /// Whether maps go by partition; later they go by topic.
+    /// Returns whether the assignor's internal maps are keyed by partition. Later releases key them by topic.
     pub fn maps_partitions(self) -> bool {
         self <= StickyAssignor::DoubleVoid
     }
 
-    /// Whether an older claim is kept where no newer one is in its way.
+    /// Returns whether a claim from an older generation is accepted if no newer claim conflicts with it.
     pub fn honours_older_claims(self) -> bool {
         self >= StickyAssignor::OlderClaims
     }
 
-    /// Whether an older claim, though it loses, hides the newer owner from the next claim.
+    /// Returns whether a losing older claim overwrites the recorded owner, so that the next claim is not compared with
+    /// the newer one.
     pub fn forgets_the_newer_owner(self) -> bool {
         matches!(self, StickyAssignor::OlderClaims | StickyAssignor::Racks)
     }
 
-    /// Whether racks are looked at.
+    /// Returns whether the assignor considers racks.
     pub fn knows_racks(self) -> bool {
         self >= StickyAssignor::Racks
     }
 
-    /// By how many partitions two members must differ for one to be worth moving.
+    /// Returns the smallest difference between the partition counts of two members that counts as unbalanced.
     pub fn gap_to_move(self) -> usize {
         if self >= StickyAssignor::OneMore { 2 } else { 1 }
     }
 
-    /// Whether members keep partitions by number, and dealing by racks keeps to the quotas.
+    /// Returns whether members keep partitions by partition number, and rack-aware assignment respects the quotas.
     pub fn counts_by_rack(self) -> bool {
         self >= StickyAssignor::ByNumber
     }
@@ -119,13 +125,13 @@ mod tests {
     use super::*;
     use crate::rules::Rule;
 
-    /// What a way to deal partitions out may have.
-    type Point = (&'static str, fn(StickyAssignor) -> bool);
+    /// The name of a feature of the sticky assignors, and the function that tests for it.
+    type Feature = (&'static str, fn(StickyAssignor) -> bool);
 
     #[test]
     fn situations() {
-        // What each release has in addition to the one before: `+`; what it has no more: `-`.
-        let points: [Point; 13] = [
+        // Lists the features that each value adds (`+`) and removes (`-`), compared with the previous value.
+        let features: [Feature; 13] = [
             ("all-topics", StickyAssignor::needs_all_topics),
             ("a-partition", StickyAssignor::needs_a_partition),
             ("generation", StickyAssignor::compares_claims),
@@ -140,17 +146,18 @@ mod tests {
             ("racks", StickyAssignor::knows_racks),
             ("gap-2", |rule| rule.gap_to_move() == 2),
         ];
-        let mut told = Vec::new();
+        let mut changes = Vec::new();
         let mut before = Vec::new();
         for (rule, value) in StickyAssignor::VALUES {
-            let now: Vec<&str> = points.iter().filter(|(_, has)| has(*rule)).map(|(name, _)| *name).collect();
+            let now: Vec<&str> =
+                features.iter().filter(|(_, has)| has(*rule)).map(|(name, _)| *name).collect();
             let new = now.iter().filter(|name| !before.contains(*name)).map(|name| format!("+{name}"));
             let gone = before.iter().filter(|name| !now.contains(*name)).map(|name| format!("-{name}"));
-            told.push(format!("{}: {}", value.name, new.chain(gone).collect::<Vec<_>>().join(" ")));
+            changes.push(format!("{}: {}", value.name, new.chain(gone).collect::<Vec<_>>().join(" ")));
             before = now;
         }
         assert_eq!(
-            told,
+            changes,
             [
                 "as-claimed: +all-topics +a-partition +by-load",
                 "newest-generation: +generation -all-topics -a-partition",

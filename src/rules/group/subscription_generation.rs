@@ -1,27 +1,28 @@
-//! Where a member of cooperative-sticky says in which generation it came to own what it owns. One that missed a
-//! rebalance names partitions that are another member's by now.
+//! A member that has missed a rebalance claims partitions that other members own by then. The cooperative-sticky
+//! assignor needs the generation of a claim to detect that.
 
 use crate::era::Release;
 
 rule! {
-    /// Where a member with the cooperative-sticky assignor says in which generation it got its partitions.
+    /// Where a consumer with the cooperative-sticky assignor reports the generation in which it got its partitions.
     SubscriptionGeneration("subscription-generation", Members) {
-        /// Nowhere.
+        /// The consumer does not report the generation of its owned partitions.
         Nowhere("nowhere", "before KAFKA-13081", [(Release::FIRST, Release::new(2, 8, 1))]),
-        /// In the data of its assignor.
+        /// The consumer reports the generation of its owned partitions in the assignor's user data.
         UserData("user-data", "KAFKA-13081", [(Release::new(2, 8, 1), Release::new(3, 4, 0))]),
-        /// Also in a field of the subscription, with any assignor.
+        /// The consumer also reports the generation of its owned partitions in a field of the subscription, with any
+        /// assignor.
         Field("field", "KIP-792", [(Release::new(3, 4, 0), Release::NEXT)]),
     }
 }
 
 impl SubscriptionGeneration {
-    /// Whether it stands in the bytes of the assignor.
+    /// Returns whether the generation is stored in the assignor's user data.
     pub fn in_user_data(self) -> bool {
         self != SubscriptionGeneration::Nowhere
     }
 
-    /// Whether it stands in the subscription (version 2 of it).
+    /// Returns whether the generation is stored in a field of the subscription (version 2).
     pub fn in_field(self) -> bool {
         self == SubscriptionGeneration::Field
     }

@@ -1,20 +1,20 @@
-//! Whether a coordinator gives up on members that have joined and never ask for their assignment. One that goes on with
-//! heartbeats is otherwise waited for, since those count (rule `heartbeat-while-syncing`), as long as it sends any.
+//! Heartbeats renew a session during CompletingRebalance (rule `heartbeat-while-syncing`). Without a timeout for
+//! SyncGroup, the coordinator waits for a member for as long as it sends heartbeats.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a coordinator removes members that have joined, and never ask for their assignment.
+    /// Whether the group coordinator removes members that have joined but never send SyncGroup.
     SyncTimeout("sync-timeout", Coordinators) {
-        /// No.
+        /// The coordinator has no timeout for members that never send SyncGroup.
         Never("never", "before KAFKA-12890", [(Release::FIRST, Release::new(2, 8, 1))]),
-        /// Yes, after the rebalance time-out.
+        /// The coordinator removes members that have not sent SyncGroup within the rebalance timeout.
         Rebalance("rebalance-timeout", "KAFKA-12890", [(Release::new(2, 8, 1), Release::NEXT)]),
     }
 }
 
 impl SyncTimeout {
-    /// Whether their time is measured.
+    /// Returns whether the coordinator applies a timeout to SyncGroup requests.
     pub fn is_measured(self) -> bool {
         self == SyncTimeout::Rebalance
     }
@@ -23,10 +23,11 @@ impl SyncTimeout {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!SyncTimeout::Never.is_measured());
-        assert!(SyncTimeout::Rebalance.is_measured());
+    fn sync_group_has_a_timeout_from_2_8_1_on() {
+        assert!(!SyncTimeout::of(Release::new(2, 8, 0)).is_measured());
+        assert!(SyncTimeout::of(Release::new(2, 8, 1)).is_measured());
     }
 }

@@ -1,14 +1,13 @@
-//! What a member does that is given partitions of topics which its application does not want any more: it has
-//! subscribed to others while it joined.
+//! If an application changes its subscription during a join, the assignment can contain topics of the old subscription.
 
 use crate::era::Release;
 
 rule! {
-    /// What a member does with partitions of topics that it does not subscribe to any more.
+    /// What a consumer does when it is assigned partitions of topics that it has unsubscribed from.
     UnwantedAssignment("unwanted-assignment", Members) {
-        /// `poll` throws.
+        /// `poll` throws an exception if the assignment does not match the subscription.
         Throws("throws", "before KAFKA-7961", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// It passes the assignment over, and joins again.
+        /// The consumer ignores an assignment that does not match its subscription, and rejoins.
         PassesOver("passes-over", "KAFKA-7961", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
@@ -23,10 +22,11 @@ impl UnwantedAssignment {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(UnwantedAssignment::Throws.throws());
-        assert!(!UnwantedAssignment::PassesOver.throws());
+    fn poll_throws_only_before_2_3() {
+        assert!(UnwantedAssignment::of(Release::new(2, 2, 2)).throws());
+        assert!(!UnwantedAssignment::of(Release::new(2, 3, 0)).throws());
     }
 }

@@ -1,21 +1,22 @@
-//! Which voters the leader of a quorum tells that it leads.
+//! A voter that restarts and does not learn of the current leader starts an unnecessary election.
 
 use crate::era::Release;
 
 rule! {
-    /// Which voters the leader of a quorum tells that it leads.
+    /// To which voters the leader of a KRaft quorum sends BeginQuorumEpoch, and how often.
     BeginQuorumEpoch("begin-quorum-epoch", Electing) {
-        /// Every voter, until it has answered. A voter that restarts later knows no leader, and begins an election.
+        /// The leader sends BeginQuorumEpoch to each voter until it responds. A voter that restarts later knows no
+        /// leader, and starts an election.
         Once("once", "KIP-595", [(Release::FIRST, Release::new(3, 9, 0))]),
-        /// All voters, again and again.
+        /// The leader sends BeginQuorumEpoch to all voters periodically.
         Repeated("repeated", "KAFKA-16536", [(Release::new(3, 9, 0), Release::new(4, 2, 0))]),
-        /// Voters that do not fetch, again and again.
+        /// The leader sends BeginQuorumEpoch periodically to the voters that are not fetching.
         RepeatedToTheSilent("repeated-to-the-silent", "KAFKA-16926", [(Release::new(4, 2, 0), Release::NEXT)]),
     }
 }
 
 impl BeginQuorumEpoch {
-    /// Whether a voter is told once more, half a fetch time-out after the last time.
+    /// Returns whether the leader resends BeginQuorumEpoch to a voter, half a fetch timeout after the previous one.
     pub fn tells_again(self, has_fetched_since: bool) -> bool {
         match self {
             BeginQuorumEpoch::Once => false,
@@ -30,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_voter_that_comes_back_hears_of_the_leader_from_3_9_on() {
+    fn the_leader_resends_begin_quorum_epoch_from_3_9_on() {
         for (rule, silent, fetching) in [
             (BeginQuorumEpoch::Once, false, false),
             (BeginQuorumEpoch::Repeated, true, true),

@@ -1,19 +1,19 @@
-//! What the leader of a quorum does when no majority fetches from it.
+//! A leader that is partitioned from the majority cannot commit, and the brokers that follow it get no new metadata.
 
 use crate::era::Release;
 
 rule! {
-    /// What the leader of a quorum does when no majority fetches from it.
+    /// What the leader of a KRaft quorum does when a majority of the voters stops fetching from it.
     CheckQuorum("check-quorum", Electing) {
-        /// It continues to lead. Brokers that are cut off with it still follow it.
+        /// The quorum leader keeps leading without a majority. Brokers that are cut off with it still follow it.
         LeadsOn("leads-on", "before KAFKA-15489", [(Release::FIRST, Release::new(3, 7, 0))]),
-        /// It resigns after one and a half fetch time-outs.
+        /// The quorum leader resigns if no majority has fetched for one and a half fetch timeouts.
         Resigns("resigns", "KAFKA-15489", [(Release::new(3, 7, 0), Release::NEXT)]),
     }
 }
 
 impl CheckQuorum {
-    /// Whether it gives up by itself. A leader that is alone in its quorum never does.
+    /// Returns whether a leader without a fetching majority resigns. The only voter of a quorum never does.
     pub fn resigns(self, voters: usize) -> bool {
         self == CheckQuorum::Resigns && voters > 1
     }

@@ -1,25 +1,27 @@
-//! When a reader of the metadata log learns that a record is committed.
+//! A broker can apply a metadata change up to 500 ms after it was committed.
 //!
-//! Records reach everybody at once. That they are committed stands in the answer to a later fetch, and that fetch waits
-//! for more records: a broker acts on a change up to 500 ms after it was decided.
+//! Records reach every replica immediately. The new high watermark arrives in the response to a later fetch, and that
+//! fetch waits for more records.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// When a reader of the metadata log learns that a record is committed.
+    /// When the KRaft leader reports a new high watermark to the replicas of the metadata log.
     CommitNews("commit-news", Electing) {
-        /// With the next record, or after its fetch has waited for 500 ms.
+        /// A replica learns the new high watermark with the next record, or after its fetch has waited for 500 ms.
         WithTheNextRecord("with-the-next-record", "before KAFKA-14145", [
             (Release::FIRST, Release::new(4, 1, 0)),
         ]),
-        /// At once. A fetch contains the high watermark that the reader knows, and waits only for a higher one.
+        /// A replica learns the new high watermark immediately. Its fetch contains the high watermark that it knows,
+        /// and waits only until there is a higher one.
         AtOnce("at-once", "KAFKA-14145", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl CommitNews {
-    /// Whether a fetch is answered though there are no new records. `told`: what its sender knows to be committed.
+    /// Returns whether the leader responds to a fetch although there are no new records. `told` is the high watermark
+    /// in the request, and `committed` is the leader's.
     pub fn answers(self, told: Option<Offset>, committed: Option<Offset>) -> bool {
         self == CommitNews::AtOnce && told < committed
     }
@@ -31,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn from_4_1_on_a_commit_is_worth_an_answer() {
+    fn a_higher_high_watermark_completes_a_fetch_from_4_1_on() {
         let (known, newer) = (Some(Offset(7)), Some(Offset(8)));
         for (release, told, answers) in [
             (Release::new(4, 0, 1), known, false),

@@ -1,22 +1,21 @@
-//! Whether the name of a deleted topic can be used again if it has a period in it.
-//!
-//! Names collide if they differ only in periods and underscores. Controllers list them with underscores for periods.
-//! 3.3.1 looks for the name as it was written when it removes an entry.
+//! Topic names collide if they differ only in periods and underscores. The controller indexes names with periods
+//! replaced by underscores, but 3.3.1 looks up the original name when it removes an entry.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the name of a deleted topic can be used again if it has a period in it.
+    /// Whether the KRaft controller allows the name of a deleted topic to be reused if it contains a period.
     DeletedName("deleted-name", Controlling) {
-        /// No. It collides with the deleted topic, until the controller has loaded a newer snapshot.
+        /// A topic name with a period collides with the deleted topic of that name, until the controller has loaded a
+        /// newer snapshot.
         Collides("collides", "before KAFKA-14337", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// Yes.
+        /// The name of a deleted topic can be reused, even if it contains a period.
         Free("free", "KAFKA-14337", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl DeletedName {
-    /// Whether the entry of this deleted topic stays.
+    /// Returns whether the deleted topic `name` stays in the controller's index of colliding names.
     pub fn stays(self, name: &str) -> bool {
         self == DeletedName::Collides && name.contains('.')
     }

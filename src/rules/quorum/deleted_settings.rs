@@ -1,19 +1,20 @@
-//! What happens to the settings of a topic that was deleted and created again when a broker starts.
+//! After a broker restart, a recreated topic can get the configuration of the deleted topic with the same name.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to the settings of a topic that was deleted and created again when a broker starts.
+    /// Whether a starting KRaft broker applies the configuration of a deleted topic to a new topic with the same name.
     DeletedSettings("deleted-settings", Storing) {
-        /// They are gone with the old topic.
+        /// The broker discards a topic's configuration when the topic is deleted.
         Gone("gone", "KIP-631", [(Release::FIRST, Release::new(3, 8, 0))]),
-        /// They come back. The broker reads the whole metadata log as one change, in which the deletion removes nothing.
+        /// A starting broker restores the configuration of a deleted topic. It reads the whole metadata log as one
+        /// delta, in which the deletion removes no configuration.
         ComeBack("come-back", "since KAFKA-16206", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }
 
 impl DeletedSettings {
-    /// Whether a deletion leaves settings standing that were made in the same change.
+    /// Returns whether deleting a topic keeps the configuration that was set in the same metadata delta.
     pub fn come_back(self) -> bool {
         self == DeletedSettings::ComeBack
     }
@@ -25,7 +26,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn they_come_back_since_3_8() {
+    fn the_configuration_of_a_deleted_topic_returns_from_3_8_on() {
         assert!(!DeletedSettings::of(Release::new(3, 7, 2)).come_back());
         assert!(DeletedSettings::of(Release::new(3, 8, 0)).come_back());
     }

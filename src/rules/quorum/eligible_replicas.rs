@@ -1,14 +1,15 @@
-//! Which replicas stay eligible to lead after the partition has moved away from them.
+//! A replica that was reassigned away can be elected with an empty log.
 //!
-//! A replica that leaves too small an ISR has all that was committed, and stays eligible (KIP-966). One that leaves because the partition
-//! moves has nothing from then on. If the partition moves back while nobody is in sync, it may be elected with an empty log.
+//! A replica that leaves an ISR that is below its minimum size has all committed records, and stays eligible (KIP-966).
+//! A replica that leaves because of a reassignment loses its log. If the partition is reassigned back while the ISR is
+//! empty, that replica may be elected.
 
 rule! {
-    /// Which replicas stay eligible to lead after the partition has moved away from them.
+    /// Whether the KRaft controller keeps a replica in the eligible leader replicas (ELR) after it is reassigned away.
     EligibleReplicas("eligible-replicas", Controlling) {
-        /// All that were in sync, assigned or not.
+        /// The controller keeps former ISR members in the ELR, whether or not they are still assigned to the partition.
         Whoever("whoever", "KIP-966", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
-        /// Only replicas that are still assigned.
+        /// The controller keeps only replicas that are still assigned to the partition in the ELR.
         Assigned("assigned", "no release", []),
     }
 }
@@ -25,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_is_not_assigned_stays_eligible_in_every_release() {
+    fn an_unassigned_replica_stays_eligible_in_every_release() {
         for (rule, assigned, other) in
             [(EligibleReplicas::Whoever, true, true), (EligibleReplicas::Assigned, true, false)]
         {

@@ -1,19 +1,19 @@
-//! What a controller or broker without any metadata reads first.
+//! A node with an empty metadata log can catch up by replaying the whole log, or by starting from a snapshot.
 
 use crate::era::Release;
 
 rule! {
-    /// What a controller or broker without any metadata reads first.
+    /// What the KRaft leader sends first to a controller or broker whose metadata log is empty.
     EmptyFollower("empty-follower", Electing) {
-        /// The log, if it still has its first record.
+        /// An empty replica fetches the metadata log from the start, if the leader still has the first record.
         ReadsTheLog("reads-the-log", "before KAFKA-15078", [(Release::FIRST, Release::new(3, 6, 0))]),
-        /// The newest snapshot, if there is one, and then the log.
+        /// An empty replica fetches the newest snapshot, if there is one, and then the rest of the metadata log.
         TakesASnapshot("takes-a-snapshot", "KAFKA-15078", [(Release::new(3, 6, 0), Release::NEXT)]),
     }
 }
 
 impl EmptyFollower {
-    /// Whether it is given a snapshot though the log would do.
+    /// Returns whether an empty replica gets a snapshot even if the leader still has the whole log.
     pub fn takes_a_snapshot(self) -> bool {
         self == EmptyFollower::TakesASnapshot
     }

@@ -1,19 +1,20 @@
-//! What becomes of voters that stand in the settings when `kraft.version` is raised.
+//! A quorum that was set up with static voters can change its voters only after an upgrade of `kraft.version`.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to voters that are listed in the settings when `kraft.version` is raised in a running cluster.
+    /// Whether a KRaft quorum with static voters becomes dynamic when `kraft.version` is raised in a running cluster.
     FixedVoters("fixed-voters", Electing) {
-        /// Nothing. The new level is written, and has no effect.
+        /// The voters stay static. The new `kraft.version` is written, but has no effect.
         Stay("stay", "before KAFKA-16538", [(Release::FIRST, Release::new(4, 1, 0))]),
-        /// From then on the metadata log says who votes, and with which disk. Voters can be added and removed.
+        /// After the upgrade of `kraft.version`, the metadata log lists the voters and their directory ids. Voters can
+        /// be added and removed.
         CanChange("can-change", "KAFKA-16538", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl FixedVoters {
-    /// Whether the quorum itself takes the new level.
+    /// Returns whether the Raft layer applies the new `kraft.version`.
     pub fn can_change(self) -> bool {
         self == FixedVoters::CanChange
     }
@@ -25,7 +26,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn fixed_voters_can_become_others_from_4_1_on() {
+    fn static_voters_can_become_dynamic_from_4_1_on() {
         for (release, can_change) in [
             (Release::new(3, 9, 2), false),
             (Release::new(4, 0, 2), false),

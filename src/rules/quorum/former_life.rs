@@ -1,21 +1,21 @@
-//! What happens to the partitions that a broker led before its restart, if it registers again before the controller has
-//! missed it.
+//! A broker can lose unflushed records in a crash, and restart before the controller has fenced it.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to the partitions that a broker led before its restart, if it registers again before the controller has
-    /// missed it.
+    /// What the KRaft controller does with the partitions of a restarted broker that registers again before it was
+    /// fenced.
     FormerLife("former-life", Controlling) {
-        /// The broker still leads them, in the same epoch. Its log may have fewer records than those of its followers.
+        /// A restarted broker that was not fenced still leads its partitions, in the same leader epoch. Its log may
+        /// have fewer records than those of its followers.
         LeadsOn("leads-on", "before KAFKA-18106", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// The controller first removes the broker from all ISRs, in the same write.
+        /// The controller removes a restarted broker from all ISRs before it registers the broker, in the same write.
         IsRemovedFirst("is-removed-first", "KAFKA-18106", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
 
 impl FormerLife {
-    /// Whether the old process is fenced as the new one registers.
+    /// Returns whether the previous incarnation of a broker is fenced when the new one registers.
     pub fn is_removed(self) -> bool {
         self == FormerLife::IsRemovedFirst
     }
@@ -27,7 +27,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn a_quick_restart_gives_leaders_up_from_4_0_on() {
+    fn a_quickly_restarted_broker_loses_leadership_from_4_0_on() {
         for (release, removed) in [(Release::new(3, 9, 2), false), (Release::new(4, 0, 0), true)] {
             assert_eq!(FormerLife::of(release).is_removed(), removed, "{release}");
         }

@@ -1,19 +1,20 @@
-//! When a broker sends the next heartbeat after the controller of a quorum has refused one, or has not answered.
+//! A broker that backs off for too long after a failed heartbeat can be fenced although it is healthy.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When a broker sends the next heartbeat after the controller of a quorum has refused one, or has not answered.
+    /// When a broker sends its next heartbeat after the KRaft controller has rejected one, or has not responded.
     HeartbeatRetry("heartbeat-retry", Controlling) {
-        /// After 100 ms, then after twice as long each time, up to a whole session. When the controller is back, it may
-        /// take healthy brokers for silent ones.
+        /// The broker retries a heartbeat after 100 ms, and doubles the delay each time, up to the session timeout.
+        /// When the controller is back, it may fence healthy brokers.
         Doubles("doubles", "before KAFKA-19294", [
             (Release::FIRST, Release::new(3, 9, 2)),
         ]),
-        /// The same, but up to half a session.
+        /// The broker retries a heartbeat after 100 ms, and doubles the delay each time, up to half the session
+        /// timeout.
         DoublesToHalf("doubles-to-half", "before KAFKA-19294", [(Release::new(4, 0, 0), Release::new(4, 0, 1))]),
-        /// After the usual interval.
+        /// The broker retries a heartbeat after the usual heartbeat interval.
         AsAlways("as-always", "KAFKA-19294", [
             (Release::new(3, 9, 2), Release::new(4, 0, 0)),
             (Release::new(4, 0, 1), Release::NEXT),
@@ -22,7 +23,7 @@ rule! {
 }
 
 impl HeartbeatRetry {
-    /// The wait after so many failures in a row, at least one.
+    /// Returns the delay before the next heartbeat, after `failures` consecutive failures (at least one).
     pub fn wait(self, failures: u32, interval: Micros, session: Micros) -> Micros {
         match self {
             HeartbeatRetry::Doubles => {
@@ -35,7 +36,7 @@ impl HeartbeatRetry {
         }
     }
 
-    /// How long an answer is waited for.
+    /// Returns how long the broker waits for a heartbeat response.
     pub fn patience(self, interval: Micros, session: Micros) -> Micros {
         match self {
             HeartbeatRetry::Doubles | HeartbeatRetry::DoublesToHalf => Micros(session.0 / 2),
@@ -49,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn brokers_are_patient_up_to_a_session_before_3_9_2() {
+    fn the_backoff_grows_to_the_session_timeout_before_3_9_2() {
         let waits = |rule: HeartbeatRetry| {
             let wait =
                 |failures| rule.wait(failures, Micros::from_millis(2000), Micros::from_millis(9000)).millis();

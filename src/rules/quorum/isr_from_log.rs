@@ -1,27 +1,29 @@
-//! What a leader does with its pending ISR change when it reads from the metadata log the ISR that it already has.
+//! A leader that discards a pending ISR change waits for fewer replicas than the controller may elect.
 //!
-//! The answer to an earlier change can overtake its record. By the time the leader reads that, it may have proposed another
-//! member; if it forgets this one, it waits for fewer replicas than the controller may elect.
+//! The response to an ISR change can arrive before its record in the metadata log. By the time the leader reads that
+//! record, it may have proposed another ISR member.
 //!
-//! Real brokers do so without any help: it takes three controllers and two followers that come back together (seen in 3.9.2, where
-//! the leader waited for too few for a tenth of a second).
+//! Real brokers do this without injected faults: it takes three controllers and two followers that return together. It
+//! was observed in 3.9.2, where the leader waited for too few replicas for a tenth of a second.
 
 use crate::era::Release;
 use crate::ids::ZkVersion;
 
 rule! {
-    /// What a leader does with its pending ISR change when it reads from the metadata log the ISR that it already has.
+    /// What a partition leader does with its pending ISR change when the metadata log delivers the ISR that it already
+    /// has.
     IsrFromLog("isr-from-log", Committing) {
-        /// It forgets the change, and ignores the answer. Until it reads the new ISR from the log, it commits records
-        /// without the new member.
+        /// The leader discards its pending ISR change, and ignores the response. Until it reads the new ISR from the
+        /// metadata log, it commits records without the new member.
         Forgotten("forgotten", "KAFKA-13790", [(Release::FIRST, Release::NEXT)]),
-        /// It keeps the change, because the log says nothing new.
+        /// The leader keeps its pending ISR change if the metadata log delivers the ISR that it already has.
         Kept("kept", "no release", []),
     }
 }
 
 impl IsrFromLog {
-    /// Whether a leader that holds the ISR of version `own` keeps its change when it reads that of version `told`.
+    /// Returns whether a leader with ISR version `own` keeps its pending change when it reads version `told` from the
+    /// metadata log.
     pub fn keeps_change(self, told: ZkVersion, own: ZkVersion) -> bool {
         self == IsrFromLog::Kept && told == own
     }
@@ -32,9 +34,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_known_already_ends_a_change_in_every_release() {
+    fn a_known_isr_discards_the_pending_change_in_every_release() {
         for (situation, told, forgotten, kept) in
-            [("known already", 7, false, true), ("news", 8, false, false)]
+            [("same version", 7, false, true), ("newer version", 8, false, false)]
         {
             let of = |rule: IsrFromLog| rule.keeps_change(ZkVersion(told), ZkVersion(7));
             assert_eq!((of(IsrFromLog::Forgotten), of(IsrFromLog::Kept)), (forgotten, kept), "{situation}");

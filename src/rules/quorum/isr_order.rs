@@ -1,22 +1,20 @@
-//! In which order a leader names the members of an ISR.
-//!
-//! The order means nothing to Kafka. It stands in the metadata log and in what clients are told.
+//! The order of the ISR has no effect in Kafka, but it is visible in the metadata log and in Metadata responses.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// How a leader orders the members of the ISR that it asks for.
+    /// How a partition leader orders the members of an ISR that it proposes to the controller.
     IsrOrder("isr-order", Committing) {
-        /// A new member comes last.
+        /// The leader adds a new member at the end of the proposed ISR.
         NewestLast("newest-last", "up to 4.1", [(Release::FIRST, Release::new(4, 2, 0))]),
-        /// By broker id.
+        /// The leader sorts the proposed ISR by broker id.
         Ascending("ascending", "from 4.2 on", [(Release::new(4, 2, 0), Release::NEXT)]),
     }
 }
 
 impl IsrOrder {
-    /// Puts an ISR that is asked for in order.
+    /// Puts a proposed ISR in the order of this release.
     pub fn arrange(self, isr: &mut [BrokerId]) {
         if self == IsrOrder::Ascending {
             isr.sort_unstable();
@@ -30,7 +28,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn members_are_named_by_their_ids_from_4_2_on() {
+    fn the_isr_is_sorted_by_broker_id_from_4_2_on() {
         for (release, expected) in [(Release::new(4, 1, 2), [2, 3, 1]), (Release::new(4, 2, 0), [1, 2, 3])] {
             let mut isr = [2, 3, 1].map(BrokerId);
             IsrOrder::of(release).arrange(&mut isr);

@@ -1,26 +1,29 @@
-//! Whether the last leader of a partition is elected again when nobody is in sync or eligible (KIP-966).
+//! If the ISR and the eligible leader replicas (ELR) are both empty, the controller falls back to the last known leader
+//! (KIP-966).
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// When the last leader of a partition is elected again, if no replica is in sync or eligible.
+    /// When the KRaft controller elects the last known leader of a partition whose ISR and ELR are empty.
     LastKnownLeader("last-known-leader", Controlling) {
-        /// As soon as it registers. It still reads its log, and does not answer clients yet.
+        /// The controller elects the last known leader as soon as it registers. That broker is still loading its log,
+        /// and does not serve clients yet.
         AliveOrNot("alive-or-not", "before KAFKA-19522", [(Release::FIRST, Release::new(4, 1, 0))]),
-        /// When it is unfenced.
+        /// The controller elects the last known leader only when that broker is unfenced.
         IfAlive("if-alive", "KAFKA-19522", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl LastKnownLeader {
-    /// Whether it leads again.
+    /// Returns whether the controller elects the last known leader. `is_alive`: that broker is unfenced.
     pub fn is_elected(self, is_alive: bool) -> bool {
         is_alive || self == LastKnownLeader::AliveOrNot
     }
 
-    /// Whom a partition remembers after a change, if that is somebody else than before: `known` until now, its leader `before`, whom the
-    /// change names as the next one (`None`: nobody), and whether it `leaves_none_in_sync`.
+    /// Returns the partition's new last known leaders after a change, or `None` if they stay `known`. `before` is the
+    /// leader before the change, `named` is the leader that the change sets (`None` if it sets none), and
+    /// `leaves_none_in_sync` says whether the change empties the ISR.
     pub fn remember(
         self,
         known: &[BrokerId],
@@ -30,7 +33,7 @@ impl LastKnownLeader {
     ) -> Option<Vec<BrokerId>> {
         let has_leader = named.unwrap_or(before) != BrokerId::NONE;
         let (is_new, is_over) = match self {
-            // Also of a partition that had no leader before: then it remembers that.
+            // A partition that had no leader before records `BrokerId::NONE` as its last known leader.
             LastKnownLeader::AliveOrNot => (leaves_none_in_sync && known != [before], has_leader),
             LastKnownLeader::IfAlive => {
                 (named == Some(BrokerId::NONE) && known.is_empty(), has_leader && named.is_some())
@@ -64,9 +67,9 @@ mod tests {
             now.map(|now| now.iter().map(|one| one.0).collect::<Vec<_>>())
         };
         for rule in [LastKnownLeader::AliveOrNot, LastKnownLeader::IfAlive] {
-            assert_eq!(of(rule, &[], 1, Some(-1), true), Some(vec![1]), "{rule}: it goes");
-            assert_eq!(of(rule, &[1], -1, None, false), None, "{rule}: nobody comes");
-            assert_eq!(of(rule, &[1], -1, Some(2), false), Some(vec![]), "{rule}: another one leads");
+            assert_eq!(of(rule, &[], 1, Some(-1), true), Some(vec![1]), "{rule}: the leader is lost");
+            assert_eq!(of(rule, &[1], -1, None, false), None, "{rule}: still no leader");
+            assert_eq!(of(rule, &[1], -1, Some(2), false), Some(vec![]), "{rule}: another broker leads");
         }
         let stays_without = |rule| of(rule, &[], -1, None, true);
         assert_eq!(stays_without(LastKnownLeader::AliveOrNot), Some(vec![-1]));

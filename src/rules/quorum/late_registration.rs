@@ -1,23 +1,21 @@
-//! What a controller does whose registration has not reached the active controller within five seconds.
-//!
-//! Controllers register from 3.7 on (KIP-919). No feature can be raised while one of the configured voters has never
+//! Controllers register from 3.7 on (KIP-919). No feature level can be raised while a configured voter has never
 //! registered.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// What a controller does whose registration has not reached the active controller within five seconds.
+    /// What a KRaft controller does if its registration has not reached the active controller within five seconds.
     LateRegistration("late-registration", Electing) {
-        /// It takes the request for pending, and sends no other until it is restarted.
+        /// The controller treats a timed-out registration as still pending, and sends no other until it is restarted.
         GivenUp("given-up", "before KAFKA-20247", [(Release::FIRST, Release::new(4, 2, 1))]),
-        /// It sends it again.
+        /// The controller resends a registration that has timed out.
         SentAgain("sent-again", "KAFKA-20247", [(Release::new(4, 2, 1), Release::NEXT)]),
     }
 }
 
 impl LateRegistration {
-    /// Whether it has stopped asking, so long after it began.
+    /// Returns whether the controller has stopped trying to register, `waited` after its first attempt.
     pub fn has_given_up(self, waited: Micros) -> bool {
         self == LateRegistration::GivenUp && waited >= Micros::from_millis(5_000)
     }

@@ -1,19 +1,20 @@
-//! What a voter of the quorum does that knows no leader.
+//! A leader announces itself only to the voters that it knows, so other voters must discover the leader themselves.
 
 use crate::era::Release;
 
 rule! {
-    /// What a voter of the quorum does that knows no leader, until it stands itself.
+    /// What a KRaft voter that knows no leader does until it starts an election.
     LeaderlessVoter("leaderless-voter", Electing) {
-        /// It waits to be told. A leader that does not count it as a voter never does that.
+        /// A voter without a leader waits for BeginQuorumEpoch. A leader that does not count it as a voter never sends
+        /// one.
         Waits("waits", "before KAFKA-17030", [(Release::FIRST, Release::new(3, 9, 1))]),
-        /// It asks the others who leads, by fetching from them.
+        /// A voter without a leader sends Fetch requests to the other voters to discover the leader.
         Asks("asks", "KAFKA-17030", [(Release::new(3, 9, 1), Release::NEXT)]),
     }
 }
 
 impl LeaderlessVoter {
-    /// Whether it fetches from whoever may know.
+    /// Returns whether the voter sends Fetch requests to discover the leader.
     pub fn asks(self) -> bool {
         self == LeaderlessVoter::Asks
     }
@@ -25,7 +26,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn it_asks_from_3_9_1_on() {
+    fn a_voter_fetches_to_discover_the_leader_from_3_9_1_on() {
         for (release, asks) in [((3, 9, 0), false), ((3, 9, 1), true), ((4, 0, 0), true)] {
             let release = Release::new(release.0, release.1, release.2);
             assert_eq!(LeaderlessVoter::of(release).asks(), asks, "{release}");

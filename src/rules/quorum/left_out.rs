@@ -1,24 +1,24 @@
-//! What brokers and controllers have mended since Kafka runs without ZooKeeper, and nothing here has. It is a view of
-//! [`crate::fixes`], by reason. The page of eras prints it.
+//! The broker and controller fixes from releases with KRaft that Trial does not model. This is a view of
+//! [`crate::fixes`], grouped by reason. The reference page on eras prints it.
 
 use crate::era::{Era, Release};
 use crate::fixes::{Fix, Here, Side, WhyNot};
 use std::ops::Deref;
 use std::sync::LazyLock;
 
-/// Fixes that are left out for one reason.
+/// A group of Kafka fixes that are not modelled for the same reason.
 #[derive(Clone, Debug)]
 pub struct LeftOut {
-    /// The reason.
+    /// The reason why these fixes are not modelled.
     pub why: &'static str,
-    /// Each with its number, the first releases that have it, and the flaw.
+    /// For each fix: its issue number, the first releases that have it, and the bug that it fixes.
     pub fixes: &'static [(&'static str, &'static str, &'static str)],
 }
 
-/// All of them.
+/// All fixes from releases with KRaft that are not modelled, grouped by reason.
 pub const LEFT_OUT: &ByReason = &ByReason;
 
-/// A slice of [`LeftOut`] that is read from the ledger when it is first used.
+/// A slice of [`LeftOut`] that is built from [`crate::fixes`] on first use.
 #[derive(Debug)]
 pub struct ByReason;
 
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_lists_recent_fixes_that_no_rule_has() {
+    fn only_recent_fixes_that_no_rule_models_are_listed() {
         let is_listed = |number| LEFT_OUT.iter().flat_map(|part| part.fixes).any(|fix| fix.0 == number);
         assert_eq!(["KAFKA-15552", "KAFKA-14334", "KAFKA-7697"].map(is_listed), [true, false, false]);
     }

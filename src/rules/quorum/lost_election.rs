@@ -1,34 +1,34 @@
-//! When a candidate tries again after it has lost an election.
-//!
-//! Two candidates that ask at the same moment vote for themselves, and both lose. If they wait equally long, they meet again.
+//! Two candidates that start an election at the same moment vote for themselves, and both lose. If their backoffs
+//! are equal, they collide again.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When a candidate tries again after it has lost an election.
+    /// When a KRaft candidate retries after it has lost an election.
     LostElection("lost-election", Electing) {
-        /// After a random back-off that doubles, up to `controller.quorum.election.backoff.max.ms`. At this limit it is the
-        /// same for all candidates.
+        /// The candidate retries after a random exponential backoff, capped at
+        /// `controller.quorum.election.backoff.max.ms`. At the cap, all candidates wait for the same time.
         BacksOffToTheCap("backs-off-to-the-cap", "KIP-595", [
             (Release::FIRST, Release::new(3, 9, 2)),
             (Release::new(4, 0, 0), Release::new(4, 0, 1)),
         ]),
-        /// The same, but at the limit the back-off differs, too.
+        /// The candidate retries after a random exponential backoff, which has jitter even at its cap.
         BacksOffWithJitter("backs-off-with-jitter", "KAFKA-18345", [
             (Release::new(3, 9, 2), Release::new(4, 0, 0)),
             (Release::new(4, 0, 1), Release::new(4, 1, 0)),
         ]),
-        /// When its election time-out ends, which it drew when the election began.
+        /// The candidate retries when the random election timeout that it chose at the start of the election expires.
         WaitsForItsTimeout("waits-for-its-timeout", "KAFKA-18345", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
-/// `RETRY_BACKOFF_BASE_MS`.
+/// The base of the election backoff in milliseconds (`RETRY_BACKOFF_BASE_MS`).
 const BASE: u64 = 100;
 
 impl LostElection {
-    /// How long a candidate waits that has lost so many times in a row, at least once; `None`: until its time-out is over.
+    /// Returns the backoff after `losses` consecutive lost elections (at least one), or `None` if the candidate waits
+    /// for its election timeout.
     pub fn back_off(self, losses: u32, longest: Micros, mut draw: impl FnMut() -> u64) -> Option<Micros> {
         let doublings = losses.max(1) - 1;
         let longest = longest.millis();

@@ -1,22 +1,22 @@
-//! When a broker closes a connection on which the controller of a quorum does not answer its heartbeat.
-//!
-//! It sends no other heartbeat before that. Rule `heartbeat-retry` says how patient later releases are.
+//! A broker sends no other heartbeat while one is in flight, so a lost response can get it fenced. Rule
+//! `heartbeat-retry` says how long later releases wait for the response.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When a broker closes a connection on which the controller of a quorum does not answer its heartbeat.
+    /// When a broker closes a connection on which the KRaft controller does not respond to its heartbeat.
     LostHeartbeat("lost-heartbeat", Controlling) {
-        /// After `controller.socket.timeout.ms`, 30 s. By then it is fenced.
+        /// The broker waits for a heartbeat response for `controller.socket.timeout.ms` (30 s). By then it is fenced.
         RequestTimeout("request-timeout", "before KAFKA-14392", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// After half a session at most, so that another heartbeat can arrive in time.
+        /// The broker waits for a heartbeat response for at most half the session timeout, so that another heartbeat
+        /// can arrive in time.
         WithinSession("within-session", "KAFKA-14392", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl LostHeartbeat {
-    /// For how long it tries to send a heartbeat, and how long it then waits for the answer.
+    /// Returns how long the broker tries to send a heartbeat, and how long it then waits for the response.
     pub fn limits(self, patience: Micros, session: Micros, socket_timeout: Micros) -> (Micros, Micros) {
         match self {
             LostHeartbeat::RequestTimeout => (session, socket_timeout),

@@ -1,4 +1,4 @@
-//! What clusters without ZooKeeper decide: elections of the metadata quorum, and its controller.
+//! Rules for KRaft clusters: the elections of the metadata quorum, and the decisions of its controller.
 
 pub mod begin_quorum_epoch;
 pub mod check_quorum;
@@ -37,7 +37,7 @@ pub mod valid_session;
 
 use super::Rule;
 
-/// The rules that only clusters without ZooKeeper ask, by name.
+/// Returns the names of the rules that apply only to KRaft clusters.
 pub fn names() -> Vec<&'static str> {
     vec![
         pre_vote::PreVote::NAME,

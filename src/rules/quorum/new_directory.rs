@@ -1,26 +1,27 @@
-//! When a broker whose disk was replaced says where its replicas are now.
+//! After a disk is replaced, the controller does not elect the broker's replicas until it knows their new directory.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When a broker whose disk was replaced says where its replicas are now.
+    /// When a KRaft broker whose disk was replaced reports the new log directory of its replicas to the controller.
     NewDirectory("new-directory", Storing) {
-        /// Half a second later. By then it is unfenced, and the controller has elected it for nothing: it knew the old disk only. The
-        /// next periodic election does that.
+        /// The broker reports its new log directory after half a second. By then it is unfenced, but it leads nothing,
+        /// because the controller knew only the old directory. The next periodic election can make it a leader.
         ToldLate("told-late", "KIP-858", [(Release::FIRST, Release::new(3, 9, 0))]),
-        /// Before it is unfenced: as soon as that is done it may lead, with nothing on its disk.
+        /// The broker reports its new log directory before it is unfenced. It may then become a leader immediately,
+        /// with an empty disk.
         ToldFirst("told-first", "3.9.0", [(Release::new(3, 9, 0), Release::NEXT)]),
     }
 }
 
 impl NewDirectory {
-    /// How long it collects what it has to say.
+    /// Returns how long the broker collects directory assignments before it sends them.
     pub fn delay(self) -> Micros {
         Micros::from_millis(if self == NewDirectory::ToldLate { 500 } else { 100 })
     }
 
-    /// Whether a starting broker is not ready before.
+    /// Returns whether a starting broker must report its directory assignments before it is ready.
     pub fn comes_first(self) -> bool {
         self == NewDirectory::ToldFirst
     }
@@ -32,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_controller_knows_the_new_disk_in_time_from_3_9_on() {
+    fn the_new_directory_is_reported_before_unfencing_from_3_9_on() {
         for (release, first, delay) in
             [(Release::new(3, 8, 1), false, 500), (Release::new(3, 9, 0), true, 100)]
         {

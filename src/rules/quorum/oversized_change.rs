@@ -1,26 +1,26 @@
-//! What the controller of a quorum does with a change that is too large for one batch of the metadata log.
+//! An atomic change must fit into one batch of the metadata log, and a single admin request can exceed that limit.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::messages::ApiKey;
 
-/// The most records of a batch (`MAX_RECORDS_PER_USER_OP`).
+/// The maximum number of records in one batch of the metadata log (`MAX_RECORDS_PER_USER_OP`).
 pub const MAX_RECORDS: usize = 10_000;
 
 rule! {
-    /// What the controller of a quorum does with a change of more than 10,000 records, which do not fit into one batch.
+    /// What the KRaft controller does with a change of more than 10,000 records, which does not fit into one batch.
     OversizedChange("oversized-change", Electing) {
-        /// It takes the change for an error of its own, resigns, and answers UNKNOWN_SERVER_ERROR. If the client tries
-        /// again, the next controller resigns, too.
+        /// The controller treats an oversized change as an internal error: it resigns, and returns
+        /// UNKNOWN_SERVER_ERROR. If the client retries, the next controller resigns too.
         Resigns("resigns", "before KAFKA-14996", [(Release::FIRST, Release::new(3, 5, 0))]),
-        /// It refuses the change.
+        /// The controller rejects an oversized change with POLICY_VIOLATION.
         Refuses("refuses", "KAFKA-14996", [(Release::new(3, 5, 0), Release::NEXT)]),
     }
 }
 
 impl OversizedChange {
-    /// Whether all that such a request changes has to fit one batch. What brokers ask for may take several, and so may
-    /// elections while nobody refuses any.
+    /// Returns whether all records of a request to `api` must fit into one batch. Requests from brokers may use several
+    /// batches, and so may ElectLeaders in releases that do not reject oversized changes.
     pub fn bounds(self, api: ApiKey) -> bool {
         match api {
             ApiKey::CreateTopics
@@ -34,12 +34,12 @@ impl OversizedChange {
         }
     }
 
-    /// Whether the controller resigns over it.
+    /// Returns whether the controller resigns because of an oversized change.
     pub fn resigns(self) -> bool {
         self == OversizedChange::Resigns
     }
 
-    /// What whoever asked is told.
+    /// Returns the error code and message of the response to an oversized change.
     pub fn refusal(self) -> (KafkaError, &'static str) {
         match self {
             OversizedChange::Resigns => (
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn what_brokers_ask_for_is_never_too_large() {
+    fn requests_from_brokers_have_no_record_limit() {
         for (api, up_to_3_4, later) in [
             (ApiKey::CreateTopics, true, true),
             (ApiKey::ElectLeaders, false, true),

@@ -1,22 +1,24 @@
-//! From when on the controller of a quorum counts the time to its next periodic elections.
+//! The timer decides how long a partition waits for a periodic election.
 //!
-//! It moves leaders back to the first replicas (`leader.imbalance.check.interval.seconds`), and has anybody alive lead what nobody leads
-//! where that is allowed (`unclean.leader.election.interval.ms`).
+//! There are two such elections: of the preferred replica (`leader.imbalance.check.interval.seconds`), and of any live
+//! replica for a partition without a leader, where unclean election is enabled (`unclean.leader.election.interval.ms`).
 
 use crate::era::Release;
 
 rule! {
-    /// From when on the controller of a quorum counts the time to its next periodic elections.
+    /// When the KRaft controller starts the timer for its next periodic preferred or unclean leader election.
     PeriodicElections("periodic-elections", Controlling) {
-        /// From the moment at which there is something to do: it takes the whole interval, every time.
+        /// The controller starts the timer when a partition needs an election, so the election always waits for the
+        /// whole interval.
         FromTheNeed("from-the-need", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// From the last look, or from its own election: what comes up just before the next look is done at once.
+        /// The controller counts the interval from its last check, or from when it became active. A partition that
+        /// needs an election just before the next check gets it almost immediately.
         FromTheLastLook("from-the-last-look", "4.0.0", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
 
 impl PeriodicElections {
-    /// Whether the time runs while there is `something` to do, or nothing.
+    /// Returns whether the timer runs. `something`: a partition needs an election.
     pub fn counts(self, something: bool) -> bool {
         something || self == PeriodicElections::FromTheLastLook
     }
@@ -28,7 +30,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn up_to_3_9_nobody_looks_for_what_is_not_there() {
+    fn the_timer_runs_only_when_an_election_is_needed_up_to_3_9() {
         for (release, idle) in [(Release::new(3, 9, 2), false), (Release::new(4, 0, 0), true)] {
             let rule = PeriodicElections::of(release);
             assert_eq!((rule.counts(false), rule.counts(true)), (idle, true), "{release}");

@@ -1,102 +1,103 @@
-//! Mistakes that nobody has made, in a quorum and its controller: checks of the newest release, each left out so that a property
-//! must notice ([`crate::rules::planted`] has those of brokers and clients).
+//! Planted bugs in the KRaft quorum and its controller. Each removes one check of the newest release, to test that a
+//! property detects it. [`crate::rules::planted`] has the bugs of brokers and clients.
 
 rule! {
-    /// Which check of a quorum or of its controller is left out, so that somebody notices. None, in every release.
+    /// Which bug is planted in the KRaft quorum or its controller, to test that a property detects it. No release has
+    /// one.
     PlantedInQuorum("planted-in-quorum", Planted) {
-        /// None.
+        /// No bug is planted in the quorum.
         None("none", "every release", [(crate::era::Release::FIRST, crate::era::Release::NEXT)]),
-        /// A controller votes for whoever asks, though it has voted in this epoch.
+        /// A voter grants its vote to every candidate, even if it has already voted in this epoch.
         VotesTwice("votes-twice", "no release", []),
-        /// A controller votes for a candidate that lacks something that it has.
+        /// A voter grants its vote to a candidate whose log is less up to date than its own.
         ShorterLogElected("shorter-log-elected", "no release", []),
-        /// The leader of a quorum takes for committed what only it has.
+        /// The quorum leader commits records that no other voter has.
         CommitsAlone("commits-alone", "no release", []),
-        /// The leader of a quorum counts what a majority has before there is anything of its own epoch.
+        /// The quorum leader advances the high watermark before a majority has a record of its own epoch.
         CommitsOldEpochs("commits-old-epochs", "no release", []),
-        /// A controller says that it has what it has not flushed.
+        /// A voter acknowledges records that it has not flushed.
         UnflushedCounts("unflushed-counts", "no release", []),
-        /// The controller answers before the quorum has agreed.
+        /// The controller responds before the quorum has committed the change.
         AnswersUncommitted("answers-uncommitted", "no release", []),
-        /// A controller that is elected again goes on with what it had in memory.
+        /// A controller that becomes active again keeps its old in-memory state.
         OldMemory("old-memory", "no release", []),
-        /// The controller fences nobody for being silent.
+        /// The controller never fences a broker that has stopped sending heartbeats.
         SilentBrokerStays("silent-broker-stays", "no release", []),
         /// The controller lets fenced brokers into an ISR.
         FencedAdmitted("fenced-admitted", "no release", []),
-        /// The controller takes a leader's ISR of an epoch that is over.
+        /// The controller accepts an ISR change with a stale leader epoch or partition epoch.
         OldIsrAccepted("old-isr-accepted", "no release", []),
         /// The controller elects a fenced broker.
         FencedElected("fenced-elected", "no release", []),
         /// The controller elects a replica that is not in sync.
         LaggardElected("laggard-elected", "no release", []),
-        /// A replica that may have lost something stays eligible (KIP-966).
+        /// The controller keeps a replica in the eligible leader replicas after an unclean shutdown (KIP-966).
         UncleanStaysEligible("unclean-stays-eligible", "no release", []),
     }
 }
 
 impl PlantedInQuorum {
-    /// Whether a vote does not keep a controller from giving another one.
+    /// Returns whether a voter may vote more than once in an epoch.
     pub fn votes_twice(self) -> bool {
         self == PlantedInQuorum::VotesTwice
     }
 
-    /// Whether nobody looks how long a candidate's log is.
+    /// Returns whether voters skip the check that a candidate's log is up to date.
     pub fn elects_shorter_logs(self) -> bool {
         self == PlantedInQuorum::ShorterLogElected
     }
 
-    /// Whether a leader is a majority.
+    /// Returns whether the leader alone counts as a majority.
     pub fn commits_alone(self) -> bool {
         self == PlantedInQuorum::CommitsAlone
     }
 
-    /// Whether a leader need not have anything of its own epoch.
+    /// Returns whether a leader may commit before a record of its own epoch is replicated.
     pub fn commits_old_epochs(self) -> bool {
         self == PlantedInQuorum::CommitsOldEpochs
     }
 
-    /// Whether a voter acknowledges what is in its page cache.
+    /// Returns whether a voter acknowledges records that are only in its page cache.
     pub fn counts_what_is_not_flushed(self) -> bool {
         self == PlantedInQuorum::UnflushedCounts
     }
 
-    /// Whether nobody waits for a commit.
+    /// Returns whether the controller responds without waiting for the commit.
     pub fn answers_at_once(self) -> bool {
         self == PlantedInQuorum::AnswersUncommitted
     }
 
-    /// Whether a new controller does not begin with what is committed.
+    /// Returns whether a newly active controller keeps its old state instead of starting from the committed state.
     pub fn keeps_its_memory(self) -> bool {
         self == PlantedInQuorum::OldMemory
     }
 
-    /// Whether silence has no consequences.
+    /// Returns whether the controller never fences brokers for missed heartbeats.
     pub fn fences_nobody(self) -> bool {
         self == PlantedInQuorum::SilentBrokerStays
     }
 
-    /// Whether members of an ISR need not be unfenced.
+    /// Returns whether a fenced broker may join an ISR.
     pub fn admits_the_fenced(self) -> bool {
         self == PlantedInQuorum::FencedAdmitted
     }
 
-    /// Whether neither the leader epoch nor the partition epoch of an ISR change counts.
+    /// Returns whether the controller ignores the leader epoch and the partition epoch of an ISR change.
     pub fn accepts_old_isrs(self) -> bool {
         self == PlantedInQuorum::OldIsrAccepted
     }
 
-    /// Whether a member of the ISR leads, fenced or not.
+    /// Returns whether the controller may elect a fenced ISR member.
     pub fn elects_the_fenced(self) -> bool {
         self == PlantedInQuorum::FencedElected
     }
 
-    /// Whether any replica may lead that lives.
+    /// Returns whether the controller may elect any live replica, in sync or not.
     pub fn elects_laggards(self) -> bool {
         self == PlantedInQuorum::LaggardElected
     }
 
-    /// Whether an unclean shutdown takes nobody out of the eligible replicas.
+    /// Returns whether a replica stays in the eligible leader replicas after an unclean shutdown.
     pub fn trusts_after_unclean_shutdown(self) -> bool {
         self == PlantedInQuorum::UncleanStaysEligible
     }
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
     use crate::rules::Rule;
 
-    const QUESTIONS: [fn(PlantedInQuorum) -> bool; 13] = [
+    const QUERIES: [fn(PlantedInQuorum) -> bool; 13] = [
         PlantedInQuorum::votes_twice,
         PlantedInQuorum::elects_shorter_logs,
         PlantedInQuorum::commits_alone,
@@ -124,11 +125,11 @@ mod tests {
     ];
 
     #[test]
-    fn every_value_leaves_out_one_check_and_none_leaves_out_nothing() {
+    fn every_planted_bug_disables_exactly_one_check() {
         for (value, _) in PlantedInQuorum::VALUES {
-            let count = QUESTIONS.iter().filter(|asks| asks(*value)).count();
+            let count = QUERIES.iter().filter(|query| query(*value)).count();
             assert_eq!(count, usize::from(*value != PlantedInQuorum::None), "{value}");
         }
-        assert_eq!(QUESTIONS.len() + 1, PlantedInQuorum::VALUES.len());
+        assert_eq!(QUERIES.len() + 1, PlantedInQuorum::VALUES.len());
     }
 }

@@ -1,19 +1,20 @@
-//! What happens to a process whose part in the quorum has failed.
+//! A process that survives the failure of its Raft client keeps running with stale metadata.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to a process whose part in the quorum has failed.
+    /// What a KRaft broker or controller does when its Raft client has failed.
     QuorumFailure("quorum-failure", Electing) {
-        /// It continues without that part. It learns nothing new about the cluster, and does not answer the quorum.
+        /// The process keeps running after its Raft client has failed. It gets no new metadata, and does not respond to
+        /// the quorum.
         RunsOn("runs-on", "before KAFKA-14693", [(Release::FIRST, Release::new(3, 4, 1))]),
-        /// It ends.
+        /// The process exits when its Raft client fails.
         Ends("ends", "KAFKA-14693", [(Release::new(3, 4, 1), Release::NEXT)]),
     }
 }
 
 impl QuorumFailure {
-    /// Whether the whole process ends.
+    /// Returns whether a failure of the Raft client ends the whole process.
     pub fn ends_process(self) -> bool {
         self == QuorumFailure::Ends
     }
@@ -25,7 +26,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn a_process_ends_with_its_part_in_the_quorum_from_3_4_1_on() {
+    fn a_process_exits_when_its_raft_client_fails_from_3_4_1_on() {
         for (release, ends) in
             [(Release::new(3, 3, 2), false), (Release::new(3, 4, 0), false), (Release::new(3, 4, 1), true)]
         {

@@ -1,23 +1,26 @@
-//! When a move of a partition has ended.
+//! A reassignment that completes too early shrinks the ISR. One that waits for every replica is blocked by a dead
+//! broker.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// When the reassignment of a partition ends in a cluster without ZooKeeper.
+    /// When the KRaft controller completes the reassignment of a partition.
     ReassignmentEnd("reassignment-end", Controlling) {
-        /// When all added replicas are in sync, even if no other replica is.
+        /// The controller completes a reassignment when all added replicas are in sync, even if no other replica is.
         AddedAreInSync("added-are-in-sync", "before KAFKA-15665", [(Release::FIRST, Release::new(3, 8, 0))]),
-        /// When all replicas that stay are in sync. A dead replica among them blocks the reassignment forever.
+        /// The controller completes a reassignment when all target replicas are in sync. A dead replica among them
+        /// blocks the reassignment forever.
         AllAreInSync("all-are-in-sync", "KAFKA-15665", [(Release::new(3, 8, 0), Release::new(4, 3, 0))]),
-        /// When all added replicas are in sync. If the partition gets fewer replicas than before, when all replicas that
-        /// stay are in sync.
+        /// The controller completes a reassignment when all added replicas are in sync. If the replication factor
+        /// decreases, all target replicas must be in sync.
         FewerAreInSync("fewer-are-in-sync", "KAFKA-19975", [(Release::new(4, 3, 0), Release::NEXT)]),
     }
 }
 
 impl ReassignmentEnd {
-    /// Whether it has ended, with these replicas to stay, of which some were added, so many that go, and this ISR.
+    /// Returns whether the reassignment is complete. `replicas` are the target replicas, `adding` are the new ones
+    /// among them, and `removing` is the number of replicas to remove.
     pub fn is_reached(
         self,
         replicas: &[BrokerId],
@@ -39,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dead_replica_that_stays_blocks_the_move_from_3_8_on_and_later_only_one_to_fewer() {
+    fn each_value_requires_different_replicas_to_be_in_sync() {
         let (replicas, adding) = ([BrokerId(1), BrokerId(3)], [BrokerId(3)]);
         for (isr, added, all) in [
             (vec![BrokerId(3)], true, false),

@@ -1,23 +1,23 @@
-//! How far all other brokers must have read the metadata log before a broker may stop.
-//!
-//! The log grows twice a second even if nothing happens.
+//! The metadata log grows twice a second even in an idle cluster, so a slow broker may never reach its end.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// How far all other brokers must have read the metadata log before a broker may stop.
+    /// Which metadata offset all other brokers must reach before the KRaft controller lets a broker complete its
+    /// controlled shutdown.
     ShutdownOffset("shutdown-offset", Controlling) {
-        /// To where it ended at that broker's last heartbeat. One broker that is always a little behind holds up the
-        /// shutdown.
+        /// Other brokers must reach the end of the metadata log as of the stopping broker's latest heartbeat. A broker
+        /// that always lags slightly delays the shutdown.
         MovesOn("moves-on", "before KAFKA-14292", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// To the records that moved its leaders away.
+        /// Other brokers must reach the metadata records that moved leadership away from the stopping broker.
         Fixed("fixed", "KAFKA-14292", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl ShutdownOffset {
-    /// The offset after a heartbeat, at which the log ends at `end`.
+    /// Returns the offset that other brokers must reach, after a heartbeat of the stopping broker. `before` is the
+    /// previous such offset, and `end` is the end of the metadata log.
     pub fn after(self, before: Option<Offset>, end: Offset) -> Offset {
         before.filter(|_| self == ShutdownOffset::Fixed).unwrap_or(end)
     }

@@ -1,16 +1,14 @@
-//! Whether a snapshot of the metadata log is flushed before it gets its final name.
-//!
-//! The name outlives a power failure at once. If the content does not, the next life finds a snapshot of length zero, and cannot read
-//! the cluster from it.
+//! The rename of a snapshot file survives a power failure immediately. If the content does not, the restarted node
+//! finds a snapshot of length zero, and cannot load the cluster metadata from it.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a snapshot of the metadata log is flushed before it gets its final name.
+    /// Whether a KRaft node flushes a metadata snapshot before it renames the file to its final name.
     SnapshotFlush("snapshot-flush", Electing) {
-        /// No.
+        /// The node renames a metadata snapshot to its final name without flushing it first.
         AfterTheName("after-the-name", "before KAFKA-15312", [(Release::FIRST, Release::new(3, 5, 2))]),
-        /// Yes.
+        /// The node flushes a metadata snapshot before it renames the file to its final name.
         BeforeTheName("before-the-name", "KAFKA-15312", [(Release::new(3, 5, 2), Release::NEXT)]),
     }
 }
@@ -28,7 +26,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn from_3_5_2_on_a_snapshot_with_a_name_is_whole() {
+    fn a_snapshot_is_flushed_before_the_rename_from_3_5_2_on() {
         for (release, whole) in [(Release::new(3, 5, 1), false), (Release::new(3, 5, 2), true)] {
             assert_eq!(SnapshotFlush::of(release).flushes_first(), whole, "{release}");
         }

@@ -1,26 +1,27 @@
-//! When the controller of a quorum looks for brokers that are silent.
+//! The timing of the session check decides how soon the partitions of a dead broker get new leaders.
 
 use crate::era::Release;
 use crate::time::Micros;
 
 rule! {
-    /// When the controller of a quorum looks for brokers that are silent.
+    /// When the KRaft controller checks for brokers whose session has expired.
     StaleBrokers("stale-brokers", Controlling) {
-        /// When the first session ends.
+        /// The controller checks for expired broker sessions exactly when the earliest one expires.
         WhenDue("when-due", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// Eight times per session, for one broker at a time. It fences a broker that has stopped cleanly a second time
-        /// when its session ends.
+        /// The controller checks eight times per session timeout, and fences one broker at a time. It fences a cleanly
+        /// stopped broker a second time when its session expires.
         Periodically("periodically", "KAFKA-17793", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
 
 impl StaleBrokers {
-    /// Whether a session that runs out counts though its broker is fenced already.
+    /// Returns whether the controller fences an already fenced broker again when its session expires.
     pub fn fences_again(self) -> bool {
         self == StaleBrokers::Periodically
     }
 
-    /// How long after the last look the next one comes; `None`: when a session runs out. `found`: whether there was one.
+    /// Returns the delay until the next check, or `None` if the next check is when a session expires. `found`: the last
+    /// check found an expired session.
     pub fn period(self, session: Micros, found: bool) -> Option<Micros> {
         match self {
             StaleBrokers::WhenDue => None,

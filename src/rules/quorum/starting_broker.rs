@@ -1,19 +1,19 @@
-//! What a broker without ZooKeeper does with clients that connect while it starts.
+//! A client moves on to another broker when a connection is refused, but waits if the connection is accepted.
 
 use crate::era::Release;
 
 rule! {
-    /// What a broker without ZooKeeper does with clients that connect while it starts.
+    /// What a KRaft broker does with clients that connect while it starts.
     StartingBroker("starting-broker", Storing) {
-        /// Its ports are open, but it does not answer. Clients wait instead of asking another broker.
+        /// A starting broker accepts connections, but does not respond. Clients wait instead of trying another broker.
         KeepsWaiting("keeps-waiting", "before KAFKA-14658", [(Release::FIRST, Release::new(3, 5, 0))]),
-        /// Its ports are closed until it can answer.
+        /// A starting broker keeps its ports closed until it can serve requests.
         IsClosed("is-closed", "KAFKA-14658", [(Release::new(3, 5, 0), Release::NEXT)]),
     }
 }
 
 impl StartingBroker {
-    /// Whether somebody who connects has to look elsewhere.
+    /// Returns whether a starting broker refuses connections.
     pub fn refuses(self) -> bool {
         self == StartingBroker::IsClosed
     }

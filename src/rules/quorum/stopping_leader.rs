@@ -1,22 +1,21 @@
-//! What a broker in a controlled shutdown does when it reads that another broker leads its partition.
-//!
-//! The broker serves clients until the controller lets it go. That takes until every other broker has read of the new
-//! leaders.
+//! During a controlled shutdown, a broker serves clients until the controller allows it to stop. That takes until every
+//! other broker has read the new leaders from the metadata log.
 
 use crate::era::Release;
 
 rule! {
-    /// What a broker in a controlled shutdown does when it reads that another broker leads its partition.
+    /// What a KRaft broker in a controlled shutdown does when it learns that another broker leads one of its
+    /// partitions.
     StoppingLeader("stopping-leader", Storing) {
-        /// Nothing. It goes on taking records, and those with `acks=1` are lost.
+        /// A stopping broker ignores the leader change and keeps accepting records. Those with `acks=1` are lost.
         LeadsOn("leads-on", "before KAFKA-14296", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// It becomes a follower, and sends clients away.
+        /// A stopping broker becomes a follower when leadership moves, and rejects client requests for the partition.
         StepsDown("steps-down", "KAFKA-14296", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl StoppingLeader {
-    /// Whether it ignores that it is to follow.
+    /// Returns whether a stopping broker ignores the transition to follower.
     pub fn leads_on(self) -> bool {
         self == StoppingLeader::LeadsOn
     }

@@ -1,20 +1,21 @@
-//! When a starting broker deletes the replicas of topics that were deleted while it was down.
+//! A topic can be deleted and recreated while a broker is down. The old and the new replica then have the same name.
 
 use crate::era::Release;
 
 rule! {
-    /// When a starting broker deletes the replicas of topics that were deleted while it was down.
+    /// When a starting KRaft broker deletes the replicas of topics that were deleted while it was down.
     StrayReplicas("stray-replicas", Storing) {
-        /// After it has taken its new roles. If the topic was created again, the broker deletes the new replica with the
-        /// old one. It has none until the partition changes or the broker restarts.
+        /// The broker deletes stray replicas after it has become leader or follower. If the topic was recreated, it
+        /// deletes the new replica with the old one, and has none until the partition changes or the broker restarts.
         AfterRoles("after-roles", "before KAFKA-14616", [(Release::FIRST, Release::new(3, 7, 0))]),
-        /// Before that. The new replica begins empty.
+        /// The broker deletes stray replicas before it becomes leader or follower. The replica of a recreated topic
+        /// starts empty.
         BeforeRoles("before-roles", "KAFKA-14616", [(Release::new(3, 7, 0), Release::NEXT)]),
     }
 }
 
 impl StrayReplicas {
-    /// Whether the new replica of a topic that was made again is lost with the old one.
+    /// Returns whether the new replica of a recreated topic is deleted together with the old one.
     pub fn takes_the_new_one(self) -> bool {
         self == StrayReplicas::AfterRoles
     }
@@ -26,7 +27,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn a_topic_made_again_has_its_replica_from_3_7_on() {
+    fn a_recreated_topic_keeps_its_replica_from_3_7_on() {
         assert!(StrayReplicas::of(Release::new(3, 6, 2)).takes_the_new_one());
         assert!(!StrayReplicas::of(Release::new(3, 7, 0)).takes_the_new_one());
     }

@@ -1,20 +1,20 @@
-//! In which order the controller of a quorum writes the records of a new topic.
+//! The order of a new topic's records is visible in the metadata log, and brokers replay them in that order.
 
 use crate::era::Release;
 use crate::metadata::records::MetadataRecord;
 
 rule! {
-    /// In which order the controller of a quorum writes the records of a new topic.
+    /// In which order the KRaft controller writes the records of a new topic.
     TopicRecords("topic-records", Controlling) {
-        /// First the settings, then the topic.
+        /// The controller writes the ConfigRecords of a new topic before its TopicRecord.
         SettingsFirst("settings-first", "KIP-631", [(Release::FIRST, Release::new(3, 4, 0))]),
-        /// First the topic, then the settings.
+        /// The controller writes the TopicRecord of a new topic before its ConfigRecords.
         TopicFirst("topic-first", "3.4.0", [(Release::new(3, 4, 0), Release::NEXT)]),
     }
 }
 
 impl TopicRecords {
-    /// Both, in order.
+    /// Returns the topic record and its configuration records, in the order in which the controller writes them.
     pub fn arrange(self, topic: MetadataRecord, mut settings: Vec<MetadataRecord>) -> Vec<MetadataRecord> {
         let at = if self == TopicRecords::SettingsFirst { settings.len() } else { 0 };
         settings.insert(at, topic);

@@ -1,31 +1,33 @@
-//! When the old process of a broker keeps its new process from registering.
+//! A restarted broker cannot register while the session of its previous incarnation is valid, which delays the restart.
 //!
-//! KAFKA-19047 (a broker that is back during its controlled shutdown need not wait) makes no value: `registerBroker` of 4.1.0, for which
-//! it is listed, refuses as that of 4.0.0 does.
+//! KAFKA-19047 (a broker that restarts during its controlled shutdown need not wait) has no value here. It is listed
+//! for 4.1.0, but `registerBroker` of 4.1.0 rejects the registration just as that of 4.0.0 does.
 
 use crate::era::Release;
 
 rule! {
-    /// When the old process of a broker keeps its new process from registering.
+    /// When the KRaft controller rejects the registration of a restarted broker because its previous session is still
+    /// valid.
     ValidSession("valid-session", Controlling) {
-        /// While its session lasts, unless it is fenced. A broker that stops cleanly is fenced, and its new process can
-        /// register at once.
+        /// The previous session of a broker blocks a new registration until it expires, unless the broker is fenced. A
+        /// clean shutdown fences the broker, so it can register again immediately.
         Unfenced("unfenced", "KIP-631", [(Release::FIRST, Release::new(4, 0, 0))]),
-        /// While its session lasts, fenced or not. A new controller gives a session to every broker, even to one that
-        /// stopped long ago.
+        /// The previous session of a broker blocks a new registration until it expires, even if the broker is fenced. A
+        /// new controller starts a session for every broker, even one that stopped long ago.
         HeardOf("heard-of", "KAFKA-17793", [(Release::new(4, 0, 0), Release::new(4, 1, 0))]),
-        /// While its session lasts, fenced or not. A new controller gives a session only to brokers that are not fenced.
+        /// The previous session of a broker blocks a new registration until it expires, even if the broker is fenced. A
+        /// new controller starts sessions only for unfenced brokers.
         HeardOfOrUnfenced("heard-of-or-unfenced", "KAFKA-19130", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl ValidSession {
-    /// Whether a new process has to wait.
+    /// Returns whether a new incarnation must wait to register. `heard_lately`: the previous session has not expired.
     pub fn blocks(self, heard_lately: bool, fenced: bool) -> bool {
         heard_lately && (self != ValidSession::Unfenced || !fenced)
     }
 
-    /// Whether a new controller takes a broker for heard of.
+    /// Returns whether a newly active controller starts a session for a registered broker.
     pub fn is_given_a_session(self, fenced: bool) -> bool {
         self == ValidSession::HeardOf || !fenced
     }
@@ -37,7 +39,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn only_4_0_gives_the_dead_a_session_with_each_controller() {
+    fn only_in_4_0_a_new_controller_starts_sessions_for_fenced_brokers() {
         for (release, given) in
             [(Release::new(3, 9, 2), false), (Release::new(4, 0, 2), true), (Release::new(4, 1, 0), false)]
         {
@@ -49,8 +51,8 @@ mod tests {
     fn a_clean_restart_waits_from_4_0_on() {
         for (situation, lately, fenced, older, newer) in [
             ("killed just now", true, false, true, true),
-            ("stopped in order just now", true, true, false, true),
-            ("silent for long", false, false, false, false),
+            ("stopped cleanly just now", true, true, false, true),
+            ("session expired", false, false, false, false),
         ] {
             assert_eq!(ValidSession::Unfenced.blocks(lately, fenced), older, "{situation}");
             assert_eq!(ValidSession::HeardOf.blocks(lately, fenced), newer, "{situation}");

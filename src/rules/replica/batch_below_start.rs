@@ -1,25 +1,26 @@
-//! What a follower with an empty log does with a batch that begins below its log start offset.
+//! DeleteRecords can move the log start offset into the middle of a batch, which a follower must still replicate.
 //!
-//! 1. Records are deleted up to an offset in the middle of a batch (KIP-107). The leader's log starts there, and the
-//!    batch stays whole on its disk.
-//! 2. A follower that has nothing left empties its log, starts it at the leader's log start offset and fetches from
-//!    there. What comes is the whole batch: its first offset is below the end of the follower's log.
-//! 3. Up to 1.0.1, and in 1.1.0, that is "out of order offsets": the fetcher thread ends, and with it the replication of
-//!    every partition it fetches, until the broker is restarted; and then again (KAFKA-6975).
-//! 4. Since then the follower starts its log at the batch's first offset instead, and raises its log start after that.
+//! 1. Records are deleted up to an offset in the middle of a batch (KIP-107). The leader's log starts at that offset,
+//!    and the whole batch stays on its disk.
+//! 2. A follower that is too far behind empties its log, starts it at the leader's log start offset and fetches from
+//!    there. It receives the whole batch, whose base offset is below the follower's log end offset.
+//! 3. Up to 1.0.1, and in 1.1.0, the append fails with "out of order offsets". The fetcher thread dies, and none of its
+//!    partitions is replicated until the broker restarts. Then the failure repeats (KAFKA-6975).
+//! 4. Later releases start the follower's log at the base offset of the batch, and then raise the log start offset.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// What a follower with an empty log does with a batch that begins below its log start offset.
+    /// What a follower with an empty log does with a batch that starts below its log start offset.
     BatchBelowStart("batch-below-start", Copying) {
-        /// It cannot append the batch. Its fetcher thread ends, and no partition of that thread is replicated any more.
+        /// The follower cannot append a batch that starts below its log start offset. The fetcher thread dies, and none
+        /// of its partitions is replicated any more.
         FetcherEnds("fetcher-ends", "before KAFKA-6975", [
             (Release::FIRST, Release::new(1, 0, 2)),
             (Release::new(1, 1, 0), Release::new(1, 1, 1)),
         ]),
-        /// It starts its log at the first offset of the batch.
+        /// The follower restarts its empty log at the base offset of the batch, and appends the batch.
         StartsAtBatch("starts-at-batch", "KAFKA-6975", [
             (Release::new(1, 0, 2), Release::new(1, 1, 0)),
             (Release::new(1, 1, 1), Release::NEXT),
@@ -27,17 +28,17 @@ rule! {
     }
 }
 
-/// What to do with such a batch.
+/// What a follower does with a batch that starts below its log end offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Misfit {
-    /// Start the log here, and append it.
+    /// Restart the log at this offset, and append the batch.
     StartAt(Offset),
-    /// Nothing helps: it cannot be appended (rule `failed-append`).
+    /// The batch cannot be appended (rule `failed-append`).
     End,
 }
 
-/// A batch from `first` to `last` is to be appended to a log that ends at `end`, above its first offset. `is_empty`:
-/// whether that log starts where it ends.
+/// Decides what a follower does with a batch of offsets `first` to `last`, when its log end offset `end` is above
+/// `first`. `is_empty`: the log start offset equals the log end offset.
 pub fn decide(rule: BatchBelowStart, first: Offset, last: Offset, end: Offset, is_empty: bool) -> Misfit {
     match rule {
         BatchBelowStart::StartsAtBatch if is_empty && first < end && last >= end => Misfit::StartAt(first),
@@ -50,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_batch_from_2_to_4() {
+    fn only_an_empty_log_that_ends_inside_the_batch_restarts_at_it() {
         use BatchBelowStart::{FetcherEnds, StartsAtBatch};
         let mut table = String::new();
         for (end, is_empty) in [(3, true), (3, false), (4, true), (5, true)] {

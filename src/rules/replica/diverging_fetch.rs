@@ -1,16 +1,16 @@
-//! What a leader learns from a fetch that it answers with a diverging epoch.
+//! The fetch offset of a diverged follower includes records that the leader does not have, so it proves no replication.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader learns from a fetch that it answers with a diverging epoch.
+    /// Whether a leader updates a follower's log end offset from a fetch to which it responds with a diverging epoch.
     DivergingFetch("diverging-fetch", Copying) {
-        /// That the follower has every record below its fetch offset, which is wrong.
+        /// The leader wrongly assumes that a diverged follower has every record below its fetch offset.
         CountsOffset("counts-offset", "before KAFKA-13141", [
             (Release::new(2, 7, 0), Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),
         ]),
-        /// Nothing.
+        /// The leader ignores the fetch offset of a diverged follower.
         Ignored("ignored", "KAFKA-13141", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(2, 7, 2), Release::new(2, 8, 0)),
@@ -20,7 +20,8 @@ rule! {
 }
 
 impl DivergingFetch {
-    /// Whether the follower's position is taken from its fetch offset, which lies beyond where the logs part.
+    /// Returns whether the leader records the fetch offset as the follower's log end offset, although the logs diverge
+    /// before it.
     pub fn counts_offset(self) -> bool {
         match self {
             DivergingFetch::CountsOffset => true,
@@ -35,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_flaw_was_mended_line_by_line() {
+    fn the_fix_arrived_separately_in_each_release_line() {
         for (release, counts) in [
             (Release::new(2, 7, 1), true),
             (Release::new(2, 7, 2), false),

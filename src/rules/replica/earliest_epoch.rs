@@ -1,25 +1,24 @@
-//! What a replica answers about an epoch that is older than all epochs it knows.
-//!
-//! A follower asks its leader, and then its own cache, where an epoch ended. If the records of that epoch are gone
-//! from the log, the cache begins with a later one. Up to 2.0.0 the answer is "unknown"; from 2.0.1 (KAFKA-7415) it
-//! is the start of the first epoch known, since everything before it has been removed.
+//! A follower looks up the end offset of an epoch at its leader, and then in its own leader epoch cache. If the records
+//! of that epoch were deleted, the cache starts with a later epoch. Up to 2.0.0 the result is undefined. From 2.0.1 on
+//! (KAFKA-7415) it is the start offset of the first known epoch, since all earlier records have been removed.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::log::leader_epochs::EpochEntry;
 
 rule! {
-    /// What a replica answers about an epoch that is older than all epochs it knows.
+    /// Which end offset a replica returns for a leader epoch that is older than every epoch in its cache.
     EarliestEpoch("earliest-epoch", Copying) {
-        /// "Unknown".
+        /// The replica returns an undefined end offset for an epoch that is older than every epoch in its cache.
         Unknown("unknown", "KIP-101", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// The start offset of the first epoch that it knows.
+        /// The replica returns the start offset of its first known epoch as the end offset of any older epoch.
         StartOfFirst("start-of-first", "KAFKA-7415", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
-/// `LeaderEpochFileCache.endOffsetFor`: the largest epoch not above `asked` in this cache, and where it ended. The
-/// newest epoch ends at the log end. `None` if the cache cannot say.
+/// Returns the largest epoch in the cache that is not above `asked`, and its end offset
+/// (`LeaderEpochFileCache.endOffsetFor`). The newest epoch ends at the log end offset. Returns `None` if the end offset
+/// is undefined.
 #[inline]
 pub fn end_offset_for(
     rule: EarliestEpoch,
@@ -48,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cache_of_2_from_10_and_4_from_20_in_a_log_that_ends_at_30() {
+    fn the_values_differ_only_for_an_epoch_before_the_first_entry() {
         let epochs = [(2, 10), (4, 20)]
             .map(|(epoch, start)| EpochEntry { epoch: LeaderEpoch(epoch), start: Offset(start) });
         let mut table = String::new();

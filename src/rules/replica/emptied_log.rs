@@ -1,19 +1,22 @@
-//! What becomes of a follower's high watermark when it empties its log and begins at its leader's log start offset.
+//! A high watermark below the log start offset can stop a new leader from committing.
 //!
-//! The next answer to a fetch sets the high watermark in every release. A replica of 2.4.0 that is elected before that
-//! looks for its old high watermark in the log whenever it wants to raise it, and throws.
+//! In every release the next fetch response sets the high watermark. A 2.4.0 replica that is elected before that
+//! response looks up its old high watermark in the log whenever it tries to advance it, and throws an exception.
 //!
-//! Left out: the exception also fails the request in which it is thrown. Here producers wait until their time is over.
+//! Not modelled: the exception also fails the request in which it is thrown. In Trial, producers wait until they time
+//! out.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// What becomes of a follower's high watermark when it empties its log and begins at its leader's log start offset.
+    /// What a follower does with its high watermark when it empties its log and restarts it at the leader's log start
+    /// offset.
     EmptiedLog("emptied-log", Copying) {
-        /// It stays below the log. If the follower is elected before its next fetch, it never commits a record.
+        /// The follower leaves its high watermark below its new log start offset. If it is elected before its next
+        /// fetch, it never commits a record.
         LeftBehind("left-behind", "before KAFKA-9491", [(Release::new(2, 4, 0), Release::new(2, 4, 1))]),
-        /// It moves to the new start, at the latest when the follower is elected.
+        /// The follower moves its high watermark to its new log start offset, at the latest when it is elected.
         Moved("moved", "KAFKA-9491", [
             (Release::FIRST, Release::new(2, 4, 0)),
             (Release::new(2, 4, 1), Release::NEXT),
@@ -22,7 +25,7 @@ rule! {
 }
 
 impl EmptiedLog {
-    /// Whether the high watermark is outside a log that begins at `start` from now on.
+    /// Returns whether the high watermark is left outside the log when the log restarts at `start`.
     pub fn loses(self, high_watermark: Offset, start: Offset) -> bool {
         self == EmptiedLog::LeftBehind && high_watermark < start
     }

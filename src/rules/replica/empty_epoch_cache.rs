@@ -1,22 +1,21 @@
-//! What a follower with an empty leader epoch cache does before it fetches.
-//!
-//! A new replica, or one whose records were written before KIP-101, has nothing to ask about. Up to 2.0 it asks all the
-//! same, about epoch -1, and the answer is "unknown", so that it cuts to its high watermark one round trip later; from
-//! 2.1 it cuts there without asking.
+//! A new replica, or one whose records were written before KIP-101, has no epoch to send in OffsetsForLeaderEpoch. Up
+//! to 2.0 it sends epoch -1, gets an undefined offset, and truncates to its high watermark one round trip later. From
+//! 2.1 on it truncates to its high watermark without a request.
 
 use crate::era::Release;
 
 rule! {
     /// What a follower with an empty leader epoch cache does before it fetches.
     EmptyEpochCache("empty-epoch-cache", Copying) {
-        /// It asks its leader about epoch -1.
+        /// A follower with an empty leader epoch cache sends OffsetsForLeaderEpoch for epoch -1.
         Asks("asks", "KIP-101", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// It truncates its log to its high watermark without asking.
+        /// A follower with an empty leader epoch cache truncates to its high watermark, without a request to the
+        /// leader.
         TruncatesToHighWatermark("to-high-watermark", "KIP-320", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
-/// Whether it asks.
+/// Returns whether a follower with an empty leader epoch cache sends OffsetsForLeaderEpoch.
 pub fn asks(rule: EmptyEpochCache) -> bool {
     match rule {
         EmptyEpochCache::Asks => true,
@@ -30,7 +29,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_question_about_nothing_ends_with_2_1() {
+    fn a_follower_requests_epoch_minus_one_only_before_2_1() {
         assert!(asks(EmptyEpochCache::of(Release::new(2, 0, 1))));
         assert!(!asks(EmptyEpochCache::of(Release::new(2, 1, 0))));
     }

@@ -1,21 +1,20 @@
-//! When a leader writes its epoch into its leader epoch cache.
-//!
-//! With its first append only, a leader that never writes leaves no trace of its epoch: the next question about it is
-//! answered for an older epoch. From 2.0.1 on (KAFKA-7415) the entry is made at the election, at the log end.
+//! If only an append creates the cache entry, a leader that never appends leaves no record of its epoch, and a later
+//! lookup of that epoch returns an older one. From 2.0.1 on (KAFKA-7415) the leader creates the entry when it is
+//! elected, at its log end offset.
 
 use crate::era::Release;
 
 rule! {
     /// When a leader writes its epoch into its leader epoch cache.
     EpochCache("epoch-cache", Copying) {
-        /// With its first append.
+        /// The leader adds its epoch to the leader epoch cache with its first append.
         OnAppend("on-append", "KIP-101", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// When it becomes the leader, even if it never writes.
+        /// The leader adds its epoch to the leader epoch cache when it is elected, even if it never appends.
         OnElection("on-election", "KAFKA-7415", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
-/// Whether becoming leader enters the new epoch at the log end.
+/// Returns whether a new leader adds its epoch to the cache immediately, at its log end offset.
 pub fn enters_on_election(rule: EpochCache) -> bool {
     match rule {
         EpochCache::OnAppend => false,

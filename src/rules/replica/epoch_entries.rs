@@ -1,25 +1,24 @@
-//! How the leader epoch cache takes an entry that contradicts those it has, and what it says of an epoch before all.
-//!
-//! Both changed in one commit (KAFKA-7415): a leader's entry may stand at the log end without any record behind it, so
-//! an entry that comes later must be able to replace it.
+//! A leader's epoch cache entry can be at the log end offset without any record, so a later entry must be able to
+//! replace it. The same commit (KAFKA-7415) changed the lookup of an epoch that is older than all entries.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::log::leader_epochs::EpochEntry;
 
 rule! {
-    /// What the leader epoch cache does with an entry that contradicts its other entries.
+    /// What a replica's leader epoch cache does with a new entry that conflicts with its existing entries.
     EpochEntries("epoch-entries", Copying) {
-        /// It ignores the entry, unless its epoch is the highest and its offset is not below the last one.
+        /// The leader epoch cache ignores a new entry, unless its epoch is the highest and its offset is not below that
+        /// of the last entry.
         KeepsFirst("keeps-first", "KIP-101", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// It takes the entry. It removes entries with the same or a higher epoch, and entries with the same or a higher
-        /// offset.
+        /// The leader epoch cache accepts a conflicting entry. It removes the entries with the same or a higher epoch,
+        /// and those with the same or a higher offset.
         ReplacesConflicting("replaces-conflicting", "KAFKA-7415", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl EpochEntries {
-    /// How many of `entries` stay when `new` is put after them; `None` if `new` is left out.
+    /// Returns how many of `entries` are kept when `new` is appended, or `None` if `new` is ignored.
     pub fn admit(self, entries: &[EpochEntry], new: EpochEntry) -> Option<usize> {
         let Some(last) = entries.last() else { return Some(0) };
         match self {
@@ -38,7 +37,8 @@ impl EpochEntries {
         }
     }
 
-    /// What is said of an epoch lower than `first`, the first entry: epoch and end offset, or nothing.
+    /// Returns the epoch and end offset for an epoch that is older than `first`, the first entry, or `None` if they are
+    /// undefined.
     pub fn below_first(self, asked: LeaderEpoch, first: EpochEntry) -> Option<(LeaderEpoch, Offset)> {
         match self {
             EpochEntries::KeepsFirst => None,
@@ -60,7 +60,7 @@ mod tests {
     #[test]
     fn situations() {
         let cache: Vec<EpochEntry> = [(1, 0), (2, 4), (4, 9)].into_iter().map(entry).collect();
-        // new entry: how many stay before it under keeps-first, replaces-conflicting; None leaves it out
+        // Columns: the new entry, and how many entries each value keeps before it. `None`: the new entry is ignored.
         for (new, keeps_first, replaces) in [
             ((5, 12), Some(3), Some(3)), // the normal case
             ((4, 12), None, None),       // more records of the newest epoch

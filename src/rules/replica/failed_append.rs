@@ -1,23 +1,22 @@
-//! What a follower does when it cannot append what its leader sent.
-//!
-//! Its own copy is not to blame, so trying again would not help: the batch does not follow its log, or is larger than the
-//! topic allows. (A batch that fails its CRC is fetched again in every release.) Up to 2.2 the exception ends the fetcher
-//! thread, and with it the replication of every partition that it fetches.
+//! Retrying a failed follower append does not help, because the fetched data is intact: the batch does not continue the
+//! log, or is larger than the topic allows. (A batch that fails its CRC check is fetched again in every release.) Up to
+//! 2.2 the exception kills the fetcher thread, which stops the replication of all its partitions.
 
 use crate::era::Release;
 
 rule! {
-    /// What a follower does when it cannot append what its leader sent.
+    /// What a follower does when it cannot append the records that it has fetched.
     FailedAppend("failed-append", Copying) {
-        /// Its fetcher thread ends, and no partition of that thread is replicated any more.
+        /// A failed append kills the follower's fetcher thread, and none of that thread's partitions is replicated any
+        /// more.
         EndsFetcher("ends-fetcher", "before KIP-461", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// It stops copying this partition until the controller's next order.
+        /// After a failed append, the follower stops replicating only that partition, until the next controller update.
         FailsPartition("fails-partition", "KIP-461", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl FailedAppend {
-    /// Whether the whole fetcher ends.
+    /// Returns whether a failed append kills the whole fetcher thread.
     pub fn ends_fetcher(self) -> bool {
         match self {
             FailedAppend::EndsFetcher => true,

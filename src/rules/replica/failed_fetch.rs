@@ -1,23 +1,21 @@
-//! How long a follower waits after a whole fetch request has failed.
-//!
-//! The fetcher sleeps for `replica.fetch.backoff.ms`, and only then its partitions are left alone, for as long again
-//! (`AbstractFetcherThread.processFetchRequest`). So a follower is back a second later than its operator thinks, and so is the
-//! ISR.
+//! Older fetchers sleep for `replica.fetch.backoff.ms`, and then delay their partitions for the same time again
+//! (`AbstractFetcherThread.processFetchRequest`). A follower therefore resumes, and rejoins the ISR, a second later
+//! than the setting suggests.
 
 use crate::era::Release;
 
 rule! {
     /// How long a follower waits after a whole fetch request has failed.
     FailedFetch("failed-fetch", Copying) {
-        /// Twice `replica.fetch.backoff.ms`.
+        /// The follower waits for twice `replica.fetch.backoff.ms` after a failed fetch.
         Twice("twice", "before KAFKA-8529", [(Release::FIRST, Release::new(3, 1, 0))]),
-        /// `replica.fetch.backoff.ms`.
+        /// The follower waits for `replica.fetch.backoff.ms` after a failed fetch.
         Once("once", "KAFKA-8529", [(Release::new(3, 1, 0), Release::NEXT)]),
     }
 }
 
 impl FailedFetch {
-    /// Whether the fetcher sleeps before the partitions are left alone.
+    /// Returns whether the fetcher thread sleeps before it also delays its partitions.
     pub fn sleeps(self) -> bool {
         match self {
             FailedFetch::Twice => true,

@@ -1,22 +1,22 @@
-//! What a follower does when its leader refuses its epoch as too old (FENCED_LEADER_EPOCH).
-//!
-//! It stops fetching until the controller tells it of the newer epoch. If that came while the refused request was
-//! under way the refusal is about the past; up to 2.4 the follower stops nonetheless, and stays stopped (KAFKA-9750).
+//! After FENCED_LEADER_EPOCH, a follower stops fetching until the controller sends it the newer epoch. If that epoch
+//! arrived while the request was in flight, the error is stale. Up to 2.4 the follower stops anyway, and stays stopped
+//! (KAFKA-9750).
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// What a follower does when its leader refuses its epoch as too old (FENCED_LEADER_EPOCH).
+    /// What a follower does when the leader rejects its leader epoch as too old (FENCED_LEADER_EPOCH).
     FencedFollower("fenced-follower", Copying) {
-        /// It stops fetching.
+        /// The follower stops fetching the partition after any FENCED_LEADER_EPOCH error.
         Stops("stops", "KIP-320", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// It stops fetching only if it is still in the epoch in which it asked. Otherwise it tries again.
+        /// After FENCED_LEADER_EPOCH, the follower stops fetching only if its epoch is still that of the request.
+        /// Otherwise it retries.
         StopsIfStillInThatEpoch("stops-if-still-in-that-epoch", "KAFKA-9750", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
-/// Whether a follower in `current` stops when a request that it sent in `asked_in` is refused.
+/// Returns whether a follower in epoch `current` stops fetching when its request from epoch `asked_in` is fenced.
 pub fn stops(rule: FencedFollower, asked_in: LeaderEpoch, current: LeaderEpoch) -> bool {
     match rule {
         FencedFollower::Stops => true,
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_of_epoch_3() {
+    fn a_stale_fencing_error_stops_only_older_followers() {
         for (rule, current, expected) in [
             (FencedFollower::Stops, 3, true),
             (FencedFollower::Stops, 4, true),

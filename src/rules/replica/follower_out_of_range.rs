@@ -1,9 +1,11 @@
-//! What a follower does when its log is longer than its leader's log (OFFSET_OUT_OF_RANGE).
+//! A follower that truncates to a shorter leader log may delete the last copy of committed records.
 //!
-//! 1. The leader refuses a fetch: the offset is outside its log. The follower asks for the leader's log end (ListOffsets).
-//! 2. If that is below the follower's own end, the leader lacks what the follower has: it truncates, or, up to 2.0.0 and
-//!    with unclean election off, ends its process, so that an operator can save the data (KAFKA-7414 removed that).
-//! 3. Otherwise the leader has grown meanwhile: rule `overtaken-follower`.
+//! 1. The leader rejects a fetch with OFFSET_OUT_OF_RANGE. The follower requests the leader's log end offset
+//!    (ListOffsets).
+//! 2. If that offset is below the follower's own, the leader lacks records that the follower has. The follower
+//!    truncates. Up to 2.0.0, with unclean election disabled, it exits instead, so that an operator can save the data
+//!    (KAFKA-7414 removed that).
+//! 3. Otherwise the leader's log has grown in the meantime: see rule `overtaken-follower`.
 
 use crate::era::Release;
 use crate::ids::Offset;
@@ -11,25 +13,26 @@ use crate::ids::Offset;
 rule! {
     /// What a follower does when its log is longer than its leader's log (OFFSET_OUT_OF_RANGE).
     FollowerOutOfRange("follower-out-of-range", Copying) {
-        /// Its process ends, unless unclean leader election is enabled. Then it truncates its log.
+        /// A follower whose log is longer than the leader's shuts down its broker. If unclean leader election is
+        /// enabled, it truncates instead.
         HaltsUnlessUnclean("halts-unless-unclean", "before KAFKA-7414", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// It truncates its log to the leader's log end.
+        /// A follower whose log is longer than the leader's truncates to the leader's log end offset.
         Truncates("truncates", "KAFKA-7414", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
-/// What to do once the leader has told its log end.
+/// What a follower does after OFFSET_OUT_OF_RANGE, once it knows the leader's log end offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OutOfRange {
-    /// End the process.
+    /// Shut down the broker process.
     Halt,
-    /// Cut the log to end here.
+    /// Truncate the log to this offset.
     TruncateTo(Offset),
-    /// The leader's log is not shorter: ask where it starts.
+    /// The leader's log is not shorter: request its log start offset.
     AskLeaderStart,
 }
 
-/// The leader's log ends at `leader_end`, the follower's at `own_end`.
+/// Decides what a follower with log end offset `own_end` does when the leader's log end offset is `leader_end`.
 pub fn decide(
     rule: FollowerOutOfRange,
     leader_end: Offset,
@@ -52,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_that_ends_at_10() {
+    fn a_longer_follower_halts_or_truncates() {
         use FollowerOutOfRange::{HaltsUnlessUnclean, Truncates};
         let mut table = String::new();
         for (leader_end, unclean) in [(8, false), (8, true), (10, false), (12, false)] {

@@ -1,21 +1,21 @@
-//! Whether a follower checks the sequence numbers of idempotent producers. Its leader has done so already, and it may
-//! be given the middle of what a producer wrote.
+//! The leader has already validated the sequence numbers of idempotent producers, and a follower may start to replicate
+//! in the middle of a producer's sequence.
 
 use crate::era::Release;
 
 rule! {
-    /// What a follower does with sequence numbers that do not follow those that it knows.
+    /// What a follower does with a fetched batch whose sequence number is out of order for its producer.
     FollowerSequences("follower-sequences", Copying) {
-        /// It refuses them as a leader would: its fetcher thread ends, and nothing that it fetches is replicated any
-        /// more.
+        /// The follower rejects an out-of-order sequence number, as a leader would. The fetcher thread dies, and none
+        /// of its partitions is replicated any more.
         Refuses("refuses", "KIP-98", [(Release::new_0(11, 0, 0), Release::new_0(11, 0, 2))]),
-        /// It takes what its leader has.
+        /// The follower appends the leader's batches without validating their sequence numbers.
         Takes("takes", "KAFKA-6003", [(Release::FIRST, Release::new_0(11, 0, 0)), (Release::new_0(11, 0, 2), Release::NEXT)]),
     }
 }
 
 impl FollowerSequences {
-    /// Whether it refuses them.
+    /// Returns whether a follower rejects out-of-order sequence numbers.
     pub fn refuses(self) -> bool {
         self == FollowerSequences::Refuses
     }
@@ -24,10 +24,13 @@ impl FollowerSequences {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(FollowerSequences::Refuses.refuses());
-        assert!(!FollowerSequences::Takes.refuses());
+    fn only_0_11_0_0_and_0_11_0_1_validate_sequences_on_followers() {
+        assert!(!FollowerSequences::of(Release::new_0(10, 2, 2)).refuses());
+        assert!(FollowerSequences::of(Release::new_0(11, 0, 0)).refuses());
+        assert!(FollowerSequences::of(Release::new_0(11, 0, 1)).refuses());
+        assert!(!FollowerSequences::of(Release::new_0(11, 0, 2)).refuses());
     }
 }

@@ -1,23 +1,23 @@
-//! How a follower ends its process when it must not truncate its log.
+//! In 0.10.2, a follower that shuts down instead of truncating (rule `follower-out-of-range`) always deadlocks.
 //!
-//! Rule `follower-out-of-range` says when. In 0.10.2 the fetcher thread starts the shutdown and waits for its end,
-//! while it holds the lock of its partitions. The shutdown needs that lock, and so does every order of the controller
-//! about a replica. No timing avoids this.
+//! The fetcher thread starts the shutdown and waits for it, while it holds the lock on its partitions. The shutdown
+//! needs that lock, and so does every controller request about a replica. No timing avoids this.
 
 use crate::era::Release;
 
 rule! {
-    /// How a follower ends its process when it must not truncate its log.
+    /// How a follower shuts down its broker when it is not allowed to truncate its log.
     HaltingFollower("halting-follower", Copying) {
-        /// It begins a controlled shutdown, closes its ports, and hangs. It stays registered in ZooKeeper.
+        /// The halting broker starts a controlled shutdown, closes its ports, and deadlocks. It stays registered in
+        /// ZooKeeper.
         Hangs("hangs", "before KAFKA-4039", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// The process ends.
+        /// The process of the halting broker exits.
         Ends("ends", "KAFKA-4039", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl HaltingFollower {
-    /// Whether the shutdown waits for the fetcher that has started it.
+    /// Returns whether the shutdown deadlocks, waiting for the fetcher thread that started it.
     pub fn hangs(self) -> bool {
         self == HaltingFollower::Hangs
     }

@@ -1,4 +1,4 @@
-//! What a replica decides that follows: where it cuts its log, and what it makes of its leader's answers.
+//! Rules for followers: where they truncate their logs, and how they handle the leader's responses.
 
 pub mod batch_below_start;
 pub mod diverging_fetch;

@@ -1,16 +1,14 @@
-//! Whether a follower appends a batch that is larger than its topic now allows.
-//!
-//! The leader appended it while `max.message.bytes` was larger. A follower that checks as a leader does can never copy
-//! it (rule `failed-append`).
+//! A leader may have appended a batch while `max.message.bytes` was larger. A follower that checks the size as a leader
+//! does can never replicate that batch (rule `failed-append`).
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a follower appends a batch that is larger than its topic now allows.
+    /// Whether a follower appends a batch that is larger than the topic's current `max.message.bytes`.
     OversizedBatch("oversized-batch", Copying) {
-        /// No.
+        /// The follower rejects a fetched batch that is larger than `max.message.bytes`.
         Refused("refused", "before KAFKA-9617", [(Release::FIRST, Release::new(2, 6, 0))]),
-        /// Yes. A follower must have what its leader has.
+        /// The follower appends a fetched batch of any size, because its log must match the leader's.
         Appended("appended", "KAFKA-9617", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }

@@ -1,35 +1,39 @@
-//! What a follower does when the leader that refused its offset has since grown past its log.
+//! A leader's log can grow between OFFSET_OUT_OF_RANGE and the follower's next request, which hides the cause of the
+//! error.
 //!
-//! 1. A follower whose log is longer than its leader's is refused: OFFSET_OUT_OF_RANGE. It asks where the leader's log
-//!    ends, and finds that this is no longer below its own end: the leader has been written to in between.
-//! 2. Up to 0.9.0.0 it concludes that it is too far *behind*, empties its log, and copies the leader's from its start:
-//!    hours of work, during which there is one replica less (KAFKA-2143).
-//! 3. Since then it asks where the leader's log starts, and empties its own only if it ends before that; else it goes on
-//!    where it was. Its log may then differ from the leader's below that offset and nobody notices.
+//! 1. A follower whose log is longer than the leader's gets OFFSET_OUT_OF_RANGE. It requests the leader's log end
+//!    offset, which is not below its own any more, because the leader has appended records in between.
+//! 2. Up to 0.9.0.0 the follower concludes that it is too far *behind*, empties its log, and replicates the leader's
+//!    log from the start. That can take hours, during which the partition has one replica less (KAFKA-2143).
+//! 3. Later releases request the leader's log start offset, and empty the log only if it ends before that offset.
+//!    Otherwise the follower continues from its log end offset. Its log may then differ from the leader's below that
+//!    offset, undetected.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// What a follower does when the leader that refused its offset has since grown past its log.
+    /// What a follower does after OFFSET_OUT_OF_RANGE if the leader's log has meanwhile grown past its own.
     OvertakenFollower("overtaken-follower", Copying) {
-        /// It continues from its log end, unless the leader's log starts after that.
+        /// The follower continues from its log end offset, unless the leader's log starts after that offset.
         GoesOn("goes-on", "KAFKA-2143", [(Release::FIRST, Release::NEXT)]),
-        /// It deletes its log and copies the leader's log. Releases older than those listed here did this.
+        /// The follower deletes its log and replicates the leader's log from the start. Only releases older than those
+        /// that Trial models did this.
         WipesItsLog("wipes-its-log", "before KAFKA-2143", []),
     }
 }
 
-/// What to do once the leader has told its log start.
+/// What a follower does after OFFSET_OUT_OF_RANGE, once it knows the leader's log start offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Restart {
-    /// Go on from the own log end.
+    /// Continue to fetch from the follower's log end offset.
     Continue,
-    /// Empty the log and start it here.
+    /// Empty the log and restart it at this offset.
     StartAt(Offset),
 }
 
-/// The leader's log starts at `leader_start` and ends no earlier than the follower's, which ends at `own_end`.
+/// Decides where a follower with log end offset `own_end` resumes. The leader's log starts at `leader_start`, and does
+/// not end before the follower's.
 pub fn decide(rule: OvertakenFollower, leader_start: Offset, own_end: Offset) -> Restart {
     match rule {
         OvertakenFollower::GoesOn if leader_start <= own_end => Restart::Continue,
@@ -42,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_that_ends_at_10() {
+    fn a_follower_keeps_its_log_if_it_reaches_the_leaders_log_start() {
         use OvertakenFollower::{GoesOn, WipesItsLog};
         let mut table = String::new();
         for leader_start in [0, 10, 11] {

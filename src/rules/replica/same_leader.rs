@@ -1,26 +1,30 @@
-//! When a follower ignores the order to follow the leader that it already follows.
+//! A leader can lose and regain leadership between two updates that a follower receives. A follower that just continues
+//! keeps records that the leader has truncated in between.
 //!
-//! A leader can have been deposed and elected again between two things a follower hears. If the follower goes on as
-//! if nothing had happened, it keeps records that its leader has cut meanwhile. Up to 2.0.0 it does (KAFKA-7164);
-//! 2.0.1 lets it go on only if the epoch is the next one, in which nobody else can have led; from 2.1.0 on the
-//! fetcher carries the epoch in its requests (KIP-320) and starts anew with every epoch.
+//! Up to 2.0.0 the follower continues (KAFKA-7164). In 2.0.1 it continues only if the epoch is the next one, so that no
+//! other broker can have led. From 2.1.0 on the fetcher sends the epoch in its requests (KIP-320), and restarts with
+//! every new epoch.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// When a follower ignores the order to follow the leader that it already follows.
+    /// When a follower skips the become-follower transition, and its truncation, because the leader is the same broker
+    /// as before.
     SameLeader("same-leader", Copying) {
-        /// Always.
+        /// The follower skips the become-follower transition whenever the leader is the same broker as before.
         Skips("skips", "before KAFKA-7164", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// Only if the epoch is the same or the next one. Otherwise it has missed a leader.
+        /// The follower skips the become-follower transition only if the leader is unchanged and the epoch is the same
+        /// or the next one. A larger gap may hide another leader.
         SkipsAdjacentEpochs("skips-adjacent-epochs", "KAFKA-7164", [(Release::new(2, 0, 1), Release::new(2, 1, 0))]),
-        /// Only if the epoch is the same. Each new epoch restarts the fetcher.
+        /// The follower skips the become-follower transition only if the leader epoch is unchanged. Each new epoch
+        /// restarts the fetcher.
         SkipsSameEpoch("skips-same-epoch", "KIP-320", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
-/// Whether a follower in epoch `from`, told to follow the same leader in epoch `to`, keeps its fetcher as it is.
+/// Returns whether a follower keeps its fetcher unchanged when its leader stays the same and the epoch goes from `from`
+/// to `to`.
 pub fn keeps_following(rule: SameLeader, from: LeaderEpoch, to: LeaderEpoch) -> bool {
     match rule {
         SameLeader::Skips => true,
@@ -34,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_next_epoch_of_the_same_leader_does() {
+    fn each_value_restarts_the_fetcher_at_a_different_epoch_gap() {
         let mut table = String::new();
         for to in [3, 4, 5] {
             table += &format!("epoch 3 to {to}:");

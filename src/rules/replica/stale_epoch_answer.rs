@@ -1,23 +1,23 @@
-//! What a follower does with the end offset of an epoch that it asked for in an earlier leader epoch.
+//! A leader can lose and regain leadership while an OffsetsForLeaderEpoch request is in flight.
 //!
-//! While the question is under way the controller may depose the leader and elect it again. Up to 2.1.0 the
-//! follower looks only whether it still follows this broker; from 2.1.1 (KAFKA-7786) also whether it still is in the
-//! epoch in which it asked. In between, 2.1.0 already knows FENCED_LEADER_EPOCH (KIP-320), and stops for a stale one.
+//! Up to 2.1.0 the follower checks only that it still follows the same broker. From 2.1.1 on (KAFKA-7786) it also
+//! checks that it is still in the epoch of the request. 2.1.0 already has FENCED_LEADER_EPOCH (KIP-320), and stops
+//! fetching even if that error is stale.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// What a follower does with the end offset of an epoch that it asked for in an earlier leader epoch.
+    /// What a follower does with an OffsetsForLeaderEpoch response to a request from an earlier leader epoch.
     StaleEpochAnswer("stale-epoch-answer", Copying) {
-        /// It truncates its log to that offset.
+        /// The follower truncates its log to the offset in a stale OffsetsForLeaderEpoch response.
         Used("used", "before KAFKA-7786", [(Release::FIRST, Release::new(2, 1, 1))]),
-        /// It ignores the offset, and asks again.
+        /// The follower ignores a stale OffsetsForLeaderEpoch response, and sends the request again.
         Dropped("dropped", "KAFKA-7786", [(Release::new(2, 1, 1), Release::NEXT)]),
     }
 }
 
-/// Whether an answer to a question asked in `asked_in` counts for a follower that is in `current`.
+/// Returns whether a follower in epoch `current` uses the response to a request that it sent in epoch `asked_in`.
 pub fn counts(rule: StaleEpochAnswer, asked_in: LeaderEpoch, current: LeaderEpoch) -> bool {
     match rule {
         StaleEpochAnswer::Used => true,
@@ -31,7 +31,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn an_answer_asked_for_in_epoch_3() {
+    fn a_response_from_an_earlier_epoch_is_ignored_from_2_1_1_on() {
         for (rule, current, expected) in [
             (StaleEpochAnswer::Used, 3, true),
             (StaleEpochAnswer::Used, 5, true),

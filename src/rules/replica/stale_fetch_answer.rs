@@ -1,21 +1,20 @@
-//! What a follower does with the response to a fetch of an earlier leader epoch.
-//!
-//! An answer may be on its way while the leader changes, and changes back. If the follower waits for more from the very offset
-//! that it asked for then, all looks as before. The answer may hold records that nobody has any more, or say, from 2.8 on, that
-//! the logs part at an offset where everybody agrees by now: then a follower in the ISR cuts what is committed.
+//! A fetch response can be in flight while leadership moves away and back. If the follower's fetch offset is the same
+//! as before, the response looks valid. It may contain records that no replica has any more. From 2.8 on it may also
+//! report a divergence at an offset where all logs agree by then, so that a follower in the ISR truncates committed
+//! records.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// What a follower does with the response to a fetch of an earlier leader epoch.
+    /// What a follower does with the response to a fetch that it sent in an earlier leader epoch.
     StaleFetchAnswer("stale-fetch-answer", Copying) {
-        /// It takes the response, if the offset is right.
+        /// The follower applies a fetch response from an earlier leader epoch if the fetch offset still matches.
         Taken("taken", "before KAFKA-18991", [
             (Release::FIRST, Release::new(3, 9, 1)),
             (Release::new(4, 0, 0), Release::new(4, 0, 1)),
         ]),
-        /// It ignores the response.
+        /// The follower ignores a fetch response from an earlier leader epoch.
         Dropped("dropped", "KAFKA-18991", [
             (Release::new(3, 9, 1), Release::new(4, 0, 0)),
             (Release::new(4, 0, 1), Release::NEXT),
@@ -24,7 +23,7 @@ rule! {
 }
 
 impl StaleFetchAnswer {
-    /// Whether an answer counts that was asked for in one epoch and comes in another, or in the same.
+    /// Returns whether a follower in epoch `now` applies the response to a fetch that it sent in epoch `asked_in`.
     pub fn counts(self, asked_in: LeaderEpoch, now: LeaderEpoch) -> bool {
         match self {
             StaleFetchAnswer::Taken => true,
@@ -39,7 +38,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_epoch_counts_from_3_9_1_and_4_0_1_on() {
+    fn the_epoch_is_checked_from_3_9_1_and_4_0_1_on() {
         for (release, asked_in, now, counts) in [
             (Release::new(2, 1, 0), 3, 5, true),
             (Release::new(3, 9, 0), 3, 5, true),

@@ -1,22 +1,24 @@
-//! What a truncation at or beyond the log end does to the leader epoch cache.
+//! A follower can repeat the same truncation forever (KAFKA-10706).
 //!
-//! A leader that was elected and wrote nothing has an entry at its log end (rule `epoch-cache`). When it follows
-//! again and is told to cut at its end, no record goes; up to 2.6.0 the entry does not go either, its owner asks
-//! about the same epoch again, gets the same answer, and so on for ever (KAFKA-10706).
+//! A leader that never appended has a leader epoch cache entry at its log end offset (rule `epoch-cache`). When it
+//! becomes a follower and truncates to that offset, no record is removed. Up to 2.6.0 the entry is not removed either,
+//! so the follower requests the same epoch again and gets the same response.
 
 use crate::era::Release;
 
 rule! {
-    /// What a truncation at or beyond the log end does to the leader epoch cache.
+    /// Whether a follower trims its leader epoch cache when it truncates at or beyond its log end offset.
     TruncateAtLogEnd("truncate-at-log-end", Copying) {
-        /// Nothing. The entry of an epoch without records stays, and the follower asks the same question forever.
+        /// A truncation that removes no record leaves the leader epoch cache unchanged. The entry of an epoch without
+        /// records stays, and the follower repeats the same request forever.
         KeepsEpochs("keeps-epochs", "before KAFKA-10706", [(Release::FIRST, Release::new(2, 6, 1))]),
-        /// It removes the entries at or beyond the log end.
+        /// A truncation that removes no record still removes the leader epoch cache entries at or beyond the log end
+        /// offset.
         TrimsEpochs("trims-epochs", "KAFKA-10706", [(Release::new(2, 6, 1), Release::NEXT)]),
     }
 }
 
-/// Whether a cut that drops no record still drops the entries at or beyond the log end.
+/// Returns whether a truncation that removes no record still removes the epoch entries at or beyond the log end offset.
 pub fn trims_epochs(rule: TruncateAtLogEnd) -> bool {
     match rule {
         TruncateAtLogEnd::KeepsEpochs => false,
@@ -30,7 +32,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_endless_question_ends_with_2_6_1() {
+    fn the_epoch_cache_is_trimmed_from_2_6_1_on() {
         assert!(!trims_epochs(TruncateAtLogEnd::of(Release::new(2, 6, 0))));
         assert!(trims_epochs(TruncateAtLogEnd::of(Release::new(2, 6, 1))));
     }

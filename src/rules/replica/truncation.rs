@@ -1,15 +1,16 @@
-//! Where a follower of a new leader truncates its log before it fetches.
+//! A follower that truncates too much can lose committed records. One that truncates too little diverges from its
+//! leader.
 //!
-//! 1. The replica begins to follow ([`begin`]): it cuts at once at its high watermark, or asks its leader where its
-//!    newest epoch ended, or simply fetches and lets the answer tell.
-//! 2. The leader has answered ([`decide`]): cut there, or cut and ask again about an older epoch.
+//! 1. The replica becomes a follower ([`begin`]). It truncates to its high watermark immediately, or requests the end
+//!    offset of its newest epoch from the leader, or just fetches and lets the response report any divergence.
+//! 2. The leader responds ([`decide`]). The follower truncates, and may send another request for an older epoch.
 //!
-//! What each rule gets wrong stands in the table of the tests: `to-high-watermark` cuts what is committed, or keeps
-//! what the new leader has overwritten (KIP-101); `to-epoch-end` trusts the end of an epoch that the leader never had
-//! (KIP-279).
+//! The table in the tests shows where each value fails. `to-high-watermark` truncates committed records, or keeps
+//! records that the new leader has overwritten (KIP-101). `to-epoch-end` trusts the end offset of an epoch that the
+//! leader never had (KIP-279).
 //!
-//! A rule can be swapped for another one in a release whose protocol cannot carry it. The functions on versions at
-//! the end see to it that the two sides then speak what the rule needs.
+//! A scenario can override this rule in a release whose protocol does not support the new value. The version functions
+//! at the end of this file then raise the request versions of both brokers as far as the value needs.
 
 use crate::era::{Era, Release};
 use crate::ids::{LeaderEpoch, Offset};
@@ -22,50 +23,52 @@ use crate::rules::empty_epoch_cache::{self, EmptyEpochCache};
 rule! {
     /// Where a follower of a new leader truncates its log before it fetches.
     Truncation("truncation", Copying) {
-        /// At its own high watermark, which is one fetch behind the leader's.
+        /// The follower truncates to its own high watermark, which lags one fetch behind the leader's.
         ToHighWatermark("to-high-watermark", "before KIP-101", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// At the end offset that the leader returns for the follower's last epoch.
+        /// The follower truncates to the end offset that the leader returns for the follower's last epoch.
         ToEpochEnd("to-epoch-end", "KIP-101", [(Release::new_0(11, 0, 0), Release::new(2, 0, 0))]),
-        /// The same, but the leader also returns the epoch that its answer is about. The follower asks again until both
-        /// know that epoch.
+        /// The leader returns an end offset and the epoch that it belongs to. The follower truncates and repeats the
+        /// request until it reaches an epoch that both replicas have.
         ToCommonEpoch("to-common-epoch", "KIP-279", [(Release::new(2, 0, 0), Release::new(2, 8, 0))]),
-        /// At the offset from which on, says a fetch response, the logs differ. There is no separate request any more.
+        /// The follower truncates when a fetch response reports a diverging epoch. It needs no OffsetsForLeaderEpoch
+        /// request.
         OnFetch("on-fetch", "KIP-595", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
 
-/// What a replica does first when it begins to follow.
+/// What a replica does first when it becomes a follower.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Beginning {
-    /// Cut the log at the high watermark, then fetch.
+    /// Truncate the log to the high watermark, then fetch.
     CutAtHighWatermark,
-    /// Ask the leader where this epoch ended.
+    /// Request the end offset of this epoch from the leader.
     Ask(LeaderEpoch),
     /// Fetch from the log end.
     Fetch,
 }
 
-/// What a replica does when the leader has told where an epoch ended.
+/// What a follower does when the leader has returned the end offset of an epoch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Cut {
-    /// Cut to this offset, then fetch.
+    /// Truncate to this offset, then fetch.
     To(Offset),
-    /// The leader speaks of an epoch that the replica lacks: cut to this offset and ask about the newest epoch left.
+    /// The leader returned an epoch that the follower does not have. Truncate to this offset, then request the end
+    /// offset of the newest remaining epoch.
     ToAndAskAgain(Offset),
 }
 
-/// A replica's log as the decision sees it.
+/// The state of a follower's log that the truncation decision uses.
 #[derive(Copy, Clone, Debug)]
 pub struct FollowerLog<'a> {
-    /// Its high watermark when it began to follow.
+    /// The replica's high watermark when it became a follower.
     pub high_watermark: Offset,
-    /// Its log end.
+    /// The follower's log end offset.
     pub end: Offset,
-    /// Its leader epoch cache, oldest first.
+    /// The entries of the follower's leader epoch cache, oldest first.
     pub epochs: &'a [EpochEntry],
 }
 
-/// Whether becoming follower itself cuts the log at the high watermark, before anything is asked or fetched.
+/// Returns whether the become-follower transition itself truncates to the high watermark, before any request is sent.
 pub fn cuts_on_becoming_follower(rule: Truncation) -> bool {
     match rule {
         Truncation::ToHighWatermark => true,
@@ -73,8 +76,8 @@ pub fn cuts_on_becoming_follower(rule: Truncation) -> bool {
     }
 }
 
-/// What a replica whose newest epoch is `newest` does first. `questions`: whether its leader answers
-/// OffsetsForLeaderEpoch; `diverging`: whether its leader finds divergence in a fetch.
+/// Returns the first step of a new follower whose newest epoch is `newest`. `questions`: the leader supports
+/// OffsetsForLeaderEpoch. `diverging`: the leader detects divergence in Fetch requests.
 pub fn begin(
     rule: Truncation,
     empty: EmptyEpochCache,
@@ -92,7 +95,7 @@ pub fn begin(
     }
 }
 
-/// Where to cut, now that the leader has answered.
+/// Returns where the follower truncates, given the epoch end offset that the leader has returned.
 pub fn decide(
     rule: Truncation,
     earliest: EarliestEpoch,
@@ -110,7 +113,7 @@ pub fn decide(
     if leader_end == Offset::NONE {
         return Cut::To(follower.high_watermark.min(follower.end));
     }
-    // A leader that does not say which epoch it means (before KIP-279) is taken at its word.
+    // Before KIP-279 the response has no epoch, so the follower trusts the end offset.
     let Some(leader_epoch) = leader_epoch else {
         return Cut::To(leader_end.min(follower.end));
     };
@@ -121,7 +124,8 @@ pub fn decide(
     }
 }
 
-/// Whether, once a cut is made, the replica fetches even if it would have to ask again: the next fetch will tell.
+/// Returns whether the follower fetches after this truncation. It needs no further OffsetsForLeaderEpoch request if the
+/// next fetch can detect the remaining divergence.
 pub fn fetches_after_cut(rule: Truncation, cut: Cut, diverging: bool) -> bool {
     match (rule, cut) {
         (_, Cut::To(_)) => true,
@@ -138,14 +142,14 @@ pub fn cuts_on_fetch(rule: Truncation) -> bool {
     }
 }
 
-/// Whether leaders of this era stamp their epoch into batches: always from 0.11 on, earlier only if the rule was
-/// swapped for one that needs it.
+/// Returns whether leaders of this era write their epoch into batches: always from 0.11 on, and earlier only if the
+/// rule is overridden with a value that needs epochs.
 #[inline]
 pub fn batches_carry_epochs(era: &Era) -> bool {
     epoch_api(era).is_some()
 }
 
-/// The version of OffsetsForLeaderEpoch between two brokers; `None` if one of them does not know it.
+/// Returns the version of OffsetsForLeaderEpoch between two brokers, or `None` if either does not support the request.
 pub fn questions_version(own: &Era, peer: &Era) -> Option<i16> {
     Some(epoch_api(own)?.min(epoch_api(peer)?))
 }
@@ -155,7 +159,8 @@ pub fn fetch_version(own: &Era, peer: &Era) -> i16 {
     fetch_api(own).min(fetch_api(peer))
 }
 
-/// Whether fetches at this version carry the epoch that finds divergence.
+/// Returns whether a Fetch request of this version has the last fetched epoch, which the leader uses to detect
+/// divergence.
 pub fn fetch_finds_divergence(version: i16) -> bool {
     version >= 12
 }
@@ -185,7 +190,8 @@ mod tests {
     const RULES: [Truncation; 4] =
         [Truncation::ToHighWatermark, Truncation::ToEpochEnd, Truncation::ToCommonEpoch, Truncation::OnFetch];
 
-    /// A log as the epochs of its records, and the epoch cache that belongs to it.
+    /// Builds the leader epoch cache of a log, given the epoch of each record. `elected` is a last epoch without
+    /// records.
     fn cache(log: &[i32], elected: Option<i32>) -> Vec<EpochEntry> {
         let mut epochs: Vec<EpochEntry> = Vec::new();
         let end = log.len() as i64;
@@ -203,8 +209,9 @@ mod tests {
         elected: Option<i32>,
     }
 
-    /// Follows the protocol to its end: how many records the follower keeps, in how many questions.
-    fn keeps(
+    /// Runs the truncation protocol to completion. Returns how many records the follower keeps, and how many requests
+    /// it needed.
+    fn run_truncation(
         rule: Truncation,
         leader: &Replica<'_>,
         follower: &Replica<'_>,
@@ -215,7 +222,7 @@ mod tests {
         let leader_end = Offset(leader.log.len() as i64);
         let mut log = follower.log.to_vec();
         let mut elected = follower.elected;
-        for questions in 0..9 {
+        for requests in 0..9 {
             let epochs = cache(&log, elected);
             let state = FollowerLog {
                 high_watermark: Offset(high_watermark),
@@ -225,16 +232,16 @@ mod tests {
             let newest = epochs.last().map(|entry| entry.epoch);
             let asked = match (rule, begin(rule, empty, newest, true, true)) {
                 (Truncation::ToHighWatermark, _) | (_, Beginning::CutAtHighWatermark) => {
-                    return (high_watermark.min(log.len() as i64), questions);
+                    return (high_watermark.min(log.len() as i64), requests);
                 }
                 (_, Beginning::Ask(epoch)) => epoch,
-                // The leader looks at the epoch of the follower's last record, as it would in a fetch.
-                (_, Beginning::Fetch) => newest.expect("it has one"),
+                // The leader checks the epoch of the follower's last record, as it would in a fetch.
+                (_, Beginning::Fetch) => newest.expect("the follower has an epoch"),
             };
             let found = end_offset_for(earliest, &leader_epochs, leader_end, asked);
             let (epoch, end_offset) = found.unwrap_or((LeaderEpoch::NONE, Offset::NONE));
             if rule == Truncation::OnFetch && epoch == asked && end_offset >= state.end {
-                return (state.end.0, questions);
+                return (state.end.0, requests);
             }
             let answer = EpochEndOffset { leader_epoch: Some(epoch), end_offset };
             let cut = decide(rule, earliest, answer, state);
@@ -242,10 +249,10 @@ mod tests {
             log.truncate(to.0 as usize);
             elected = None;
             if matches!(cut, Cut::To(_)) && rule != Truncation::OnFetch {
-                return (to.0, questions + 1);
+                return (to.0, requests + 1);
             }
         }
-        panic!("asks for ever");
+        panic!("the truncation protocol does not terminate");
     }
 
     fn text(replica: &Replica<'_>) -> String {
@@ -305,7 +312,7 @@ mod tests {
             let mut line =
                 format!("{situation:<49} {:<9} {:<9} {high_watermark:>2}", text(leader), text(follower));
             for rule in RULES {
-                let (kept, questions) = keeps(rule, leader, follower, *high_watermark);
+                let (kept, requests) = run_truncation(rule, leader, follower, *high_watermark);
                 let common =
                     leader.log.iter().zip(follower.log).take_while(|(one, other)| one == other).count()
                         as i64;
@@ -314,7 +321,7 @@ mod tests {
                     std::cmp::Ordering::Equal => "ok",
                     std::cmp::Ordering::Greater => "DIVERGED",
                 };
-                line += &format!(" | {:<19}", format!("{kept} {verdict}, {questions} asked"));
+                line += &format!(" | {:<19}", format!("{kept} {verdict}, {requests} asked"));
             }
             table += line.trim_end();
             table += "\n";
@@ -332,7 +339,7 @@ follower is empty                                 0 0                  0 | 0 ok,
     }
 
     #[test]
-    fn a_swapped_rule_brings_the_protocol_it_needs() {
+    fn an_overridden_rule_raises_the_request_versions_that_it_needs() {
         let swapped = |release: &str, rule: Truncation| {
             let mut era = Era::parse(release).expect("a release");
             era.rules.truncation = rule;

@@ -1,22 +1,21 @@
-//! When a coordinator in a cluster without ZooKeeper reads a partition again that it leads already.
-//!
-//! With ZooKeeper only a broker that did not lead before reads the log. A coordinator that reads it again sends all markers of prepared
-//! transactions again, and takes the leader epoch of that moment as its own.
+//! A transaction coordinator that reloads its partition resends the markers of all prepared transactions, and adopts
+//! the current leader epoch as its coordinator epoch. With ZooKeeper, only a broker that was not already the leader
+//! loads the log.
 
 use crate::era::Release;
 
 rule! {
-    /// When a coordinator in a cluster without ZooKeeper reads a partition again that it leads already.
+    /// When a transaction coordinator in a KRaft cluster reloads a partition that it already leads.
     CoordinatorReload("coordinator-reload", Transactions) {
-        /// At every change of the partition, also when only its ISR changes.
+        /// The transaction coordinator reloads its partition after every change to it, even if only the ISR changes.
         EveryChange("every-change", "KIP-631", [(Release::FIRST, Release::new(3, 8, 0))]),
-        /// When the leader epoch changes.
+        /// The transaction coordinator reloads its partition only when the leader epoch changes.
         NewEpoch("new-epoch", "KAFKA-15468", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }
 
 impl CoordinatorReload {
-    /// Whether it reads the partition again.
+    /// Returns whether the coordinator reloads the partition after a change to it.
     pub fn reloads(self, is_new_epoch: bool) -> bool {
         is_new_epoch || self == CoordinatorReload::EveryChange
     }

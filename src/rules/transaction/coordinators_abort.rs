@@ -1,25 +1,29 @@
-//! What it costs in epochs that the coordinator aborts a transaction by itself: for a successor, or because its time is over.
+//! The coordinator aborts a transaction itself when it times out, or when a new producer takes over the transactional
+//! id.
 //!
-//! With `transaction.version` 2 a producer may go on after a time-out: its own abort comes late, and names the epoch before the new
-//! one. If two epochs are gone it is taken for a zombie.
+//! With `transaction.version` 2 a producer may continue after a timeout: its own abort arrives late, with the epoch
+//! before the current one. If the coordinator has bumped the epoch twice, it treats the producer as a zombie.
 
 use crate::era::Release;
 
 rule! {
-    /// How many epochs it costs that a coordinator aborts a transaction of `transaction.version` 2 by itself.
+    /// How often the transaction coordinator bumps the producer epoch when it aborts a transaction itself, with
+    /// `transaction.version` 2.
     CoordinatorsAbort("coordinators-abort", Transactions) {
-        /// One, as with older versions.
+        /// The coordinator bumps the producer epoch once when it aborts a transaction, as with older transaction
+        /// versions.
         OneEpoch("one-epoch", "KAFKA-19367", [
             (Release::FIRST, Release::new(4, 0, 0)),
             (Release::new(4, 0, 1), Release::NEXT),
         ]),
-        /// Two: one to fence the producer, and one because the transaction ends. A producer whose time is over is fenced for good.
+        /// The coordinator bumps the producer epoch twice when it aborts a transaction: once to fence the producer, and
+        /// once to end the transaction. A producer whose transaction timed out is fenced permanently.
         TwoEpochs("two-epochs", "KIP-890", [(Release::new(4, 0, 0), Release::new(4, 0, 1))]),
     }
 }
 
 impl CoordinatorsAbort {
-    /// The epoch in which it is written down, where `fenced` is the one that fences the producer.
+    /// Returns the producer epoch with which the abort is written. `fenced` is the epoch that fences the producer.
     pub fn epoch(self, fenced: i16, transaction_version: i16) -> i16 {
         if self == CoordinatorsAbort::TwoEpochs && transaction_version >= 2 {
             fenced.saturating_add(1)
@@ -39,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_4_0_0_takes_two_and_only_with_version_2() {
+    fn only_4_0_0_bumps_the_epoch_twice_and_only_with_version_2() {
         let epochs = |rule: CoordinatorsAbort| [0, 1, 2].map(|version| rule.epoch(4, version));
         assert_eq!(epochs(CoordinatorsAbort::OneEpoch), [4, 4, 4]);
         assert_eq!(epochs(CoordinatorsAbort::TwoEpochs), [4, 4, 5]);

@@ -1,22 +1,23 @@
-//! What a coordinator does if a transaction begins earlier than the last one, by its wall clock.
-//!
-//! The clock of the coordinator was set back, or the last coordinator had a clock that is ahead.
+//! A transaction can have an earlier start time than the previous one if the coordinator's clock was set back, or if
+//! the previous coordinator's clock was ahead.
 
 use crate::era::Release;
 use crate::time::Timestamp;
 
 rule! {
-    /// What a coordinator does if a transaction begins earlier than the last one, by its wall clock.
+    /// What the transaction coordinator does if a transaction has an earlier start time than the previous one.
     EarlierStart("earlier-start", Transactions) {
-        /// It throws after the append. The change stays pending, and blocks the id until the coordinator moves.
+        /// The coordinator throws an exception after it has appended a transaction with an earlier start time. The
+        /// transition stays pending, and blocks the transactional id until the coordinator moves.
         Blocks("blocks", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// It accepts that.
+        /// The coordinator accepts a transaction whose start time is earlier than that of the previous one.
         Accepted("accepted", "KAFKA-8803", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl EarlierStart {
-    /// Whether a transaction that begins at `next` blocks an id whose last one began at `last`.
+    /// Returns whether a transaction that starts at `next` blocks a transactional id whose previous transaction started
+    /// at `last`.
     pub fn blocks(self, last: Timestamp, next: Timestamp) -> bool {
         self == EarlierStart::Blocks && next < last
     }

@@ -1,20 +1,22 @@
-//! What a leader tells a producer whose transaction has ended while its records were being verified.
-//!
-//! The coordinator has said that the transaction is open, but the marker was quicker than that answer.
+//! The coordinator can confirm that a transaction is open, and the transaction's marker can still reach the partition
+//! leader before that confirmation.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader tells a producer whose transaction has ended while its records were being verified.
+    /// Which error a partition leader returns to a producer whose transaction ended while its records were being
+    /// verified.
     EndedMeanwhile("ended-meanwhile", Transactions) {
-        /// INVALID_TXN_STATE, which applications take for final.
+        /// If a transaction ends during verification, the leader returns INVALID_TXN_STATE, which applications treat as
+        /// fatal.
         InvalidState("invalid-state", "KIP-890", [
             (Release::FIRST, Release::new(3, 9, 2)),
             (Release::new(4, 0, 0), Release::new(4, 0, 2)),
             (Release::new(4, 1, 0), Release::new(4, 1, 1)),
         ]),
-        /// INVALID_PRODUCER_EPOCH, if the marker had a newer epoch.
+        /// If a transaction ends during verification, and its marker has a newer epoch, the leader returns
+        /// INVALID_PRODUCER_EPOCH.
         StaleEpoch("stale-epoch", "KAFKA-19690", [
             (Release::new(3, 9, 2), Release::new(4, 0, 0)),
             (Release::new(4, 0, 2), Release::new(4, 1, 0)),
@@ -24,7 +26,7 @@ rule! {
 }
 
 impl EndedMeanwhile {
-    /// The error, where the epoch of the records `is_stale` by now, or not.
+    /// Returns the error for the producer. `is_stale`: the producer epoch of the records is outdated.
     pub fn error(self, is_stale: bool) -> KafkaError {
         match self {
             EndedMeanwhile::StaleEpoch if is_stale => KafkaError::InvalidProducerEpoch,

@@ -1,21 +1,20 @@
-//! What becomes of an expired transactional id if the log refuses its tombstone.
-//!
-//! While the tombstone is on its way, every request about the id gets CONCURRENT_TRANSACTIONS.
+//! While the tombstone of an expired transactional id is being written, every request for that id gets
+//! CONCURRENT_TRANSACTIONS.
 
 use crate::era::Release;
 
 rule! {
-    /// What becomes of an expired transactional id if the log refuses its tombstone.
+    /// What the transaction coordinator does with an expired transactional id if writing its tombstone fails.
     FailedExpiry("failed-expiry", Transactions) {
-        /// It stays blocked until the coordinator moves.
+        /// After a failed tombstone write, the transactional id stays blocked until the coordinator moves.
         Blocked("blocked", "KIP-98", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// Producers can use it again.
+        /// After a failed tombstone write, producers can use the transactional id again.
         Free("free", "KAFKA-7519", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl FailedExpiry {
-    /// Whether the id stays blocked.
+    /// Returns whether the transactional id stays blocked.
     pub fn blocks(self) -> bool {
         self == FailedExpiry::Blocked
     }
@@ -24,9 +23,11 @@ impl FailedExpiry {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(FailedExpiry::Blocked.blocks() && !FailedExpiry::Free.blocks());
+    fn the_transactional_id_stays_blocked_only_before_2_0_1() {
+        assert!(FailedExpiry::of(Release::new(2, 0, 0)).blocks());
+        assert!(!FailedExpiry::of(Release::new(2, 0, 1)).blocks());
     }
 }

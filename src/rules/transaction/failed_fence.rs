@@ -1,22 +1,22 @@
-//! What a failed try to fence a producer costs.
-//!
-//! To take a transactional id over, the coordinator writes down that the open transaction is aborted in the next epoch. If the log
-//! refuses, the next try begins anew.
+//! When a new producer takes over a transactional id, the coordinator writes an abort of the open transaction with the
+//! next epoch. If that write fails, the next attempt starts over, which can exhaust the epochs.
 
 use crate::era::Release;
 
 rule! {
-    /// What a failed try to fence a producer costs.
+    /// Whether the transaction coordinator bumps the producer epoch again after a failed attempt to fence a producer.
     FailedFence("failed-fence", Transactions) {
-        /// An epoch each time, until there are none left.
+        /// The coordinator bumps the producer epoch for every attempt to fence a producer, until the epochs are
+        /// exhausted.
         AnEpochEach("an-epoch-each", "KIP-98", [(Release::FIRST, Release::new(2, 6, 0))]),
-        /// One epoch, however often it fails.
+        /// The coordinator bumps the producer epoch only once, however often the attempt to fence the producer fails.
         OneEpoch("one-epoch", "KAFKA-9666", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }
 
 impl FailedFence {
-    /// The epoch of the next try, where the last one is `epoch` and has `failed` or not.
+    /// Returns the epoch for the next attempt to fence the producer. `epoch` is the current epoch, and `failed` says
+    /// whether the last attempt failed.
     pub fn next(self, epoch: i16, failed: bool) -> i16 {
         if failed && self == FailedFence::OneEpoch { epoch } else { epoch.saturating_add(1) }
     }

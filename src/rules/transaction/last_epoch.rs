@@ -1,17 +1,20 @@
-//! What happens when a coordinator aborts a transaction whose producer has the last epoch, 32766.
+//! A transaction that is open in the largest producer epoch may never end.
 //!
-//! The abort fences the producer with epoch 32767, the largest that the protocol can carry. Up to 4.2 a transaction can still be open
-//! in that epoch, in two ways. With `transaction.version` 2 the producer's own abort returns 32767, and the producer goes on with it.
-//! With older versions the coordinator keeps 32767 in memory if it could not write the abort to its log.
+//! The coordinator's abort fences a producer of epoch 32766 with epoch 32767, the largest that the protocol can carry.
+//! Up to 4.2 a transaction can still be open in that epoch, in two ways. With `transaction.version` 2 the producer's
+//! own abort returns 32767, and the producer continues with it. With older versions the coordinator keeps 32767 in
+//! memory if it could not write the abort to its log.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens when a coordinator aborts a transaction whose producer has the last epoch, 32766.
+    /// What the transaction coordinator does when it aborts a transaction whose producer has the last epoch, 32766.
     LastEpoch("last-epoch", Transactions) {
-        /// The producer id stays, with epoch 32767. The coordinator cannot end a transaction that is open in that epoch.
+        /// The coordinator keeps the producer id, with epoch 32767. It cannot end a transaction that is open in that
+        /// epoch.
         KeepsId("keeps-id", "KIP-98", [(Release::FIRST, Release::new(4, 3, 0))]),
-        /// With `transaction.version` 2 the transactional id gets a new producer id. A transaction in epoch 32767 can be aborted.
+        /// With `transaction.version` 2, the coordinator assigns a new producer id when the epochs are exhausted. It
+        /// can abort a transaction in epoch 32767.
         NewId("new-id", "KAFKA-20090", [(Release::new(4, 3, 0), Release::NEXT)]),
     }
 }

@@ -1,30 +1,33 @@
-//! Whether a leader tells a late marker from a new one (KIP-1228).
+//! A delayed transaction marker can end the wrong transaction (KIP-1228).
 //!
-//! A coordinator that gets no answer sends a marker again. The first copy may arrive when the producer's next transaction is open.
-//! With `transaction.version` 2 a marker has the epoch after that of its transaction: the one that the next transaction has.
+//! A coordinator that gets no response resends a marker, and the first copy may arrive when the producer's next
+//! transaction is open. With `transaction.version` 2, a marker has its transaction's epoch plus one, which is the epoch
+//! of the next transaction.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader does with a marker that comes when its transaction has ended, and the next one is open.
+    /// What a partition leader does with a transaction marker that arrives when the producer's next transaction is
+    /// open.
     LateMarker("late-marker", Transactions) {
-        /// It ends the next one: its records are committed or aborted before their producer has decided.
+        /// The leader applies a late marker to the next transaction, whose records are committed or aborted before the
+        /// producer has decided.
         EndsTheNext("ends-the-next", "KIP-98", [(Release::FIRST, Release::new(4, 2, 0))]),
-        /// It refuses it, if both transactions are of `transaction.version` 2.
+        /// The leader rejects a late marker if both transactions use `transaction.version` 2.
         Refused("refused", "KIP-1228", [(Release::new(4, 2, 0), Release::NEXT)]),
     }
 }
 
 impl LateMarker {
-    /// The version of WriteTxnMarkers that tells a leader all it needs for this.
+    /// Returns the lowest version of WriteTxnMarkers that has the fields that this value needs.
     pub fn needs_version(self) -> i16 {
         if self == LateMarker::Refused { 2 } else { 0 }
     }
 
-    /// Whether a marker of `epoch` is refused, where the producer has a transaction `open` in that epoch. `version`: the
-    /// `transaction.version` of the marker's transaction.
+    /// Returns whether the leader rejects a marker with producer epoch `epoch`. `open` is the epoch of the producer's
+    /// open transaction, if any. `version` is the `transaction.version` of the marker's transaction.
     pub fn refuses(self, version: i16, epoch: i16, open: Option<i16>) -> bool {
-        // The largest epoch cannot be raised, so a marker with that epoch is never taken for a late one.
+        // The largest epoch cannot be bumped, so a marker with that epoch is never treated as late.
         let is_late = |open: i16| epoch <= open && epoch < i16::MAX;
         self == LateMarker::Refused && version >= 2 && open.is_some_and(is_late)
     }
@@ -36,7 +39,7 @@ mod tests {
 
     #[test]
     fn situations() {
-        // A transaction is open in epoch 3, or none.
+        // `open` is the epoch of the open transaction, if there is one.
         for (version, epoch, open, refused) in [
             (2, 3, Some(3), true),
             (2, 4, Some(3), false),

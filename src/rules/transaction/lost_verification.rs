@@ -1,22 +1,23 @@
-//! What a leader tells a producer when it loses its connection to the coordinator while it verifies a transaction.
-//!
-//! Older producers take NETWORK_EXCEPTION for final when they send offsets (rule `refused-offsets`).
+//! Older producers treat NETWORK_EXCEPTION as fatal when they commit offsets in a transaction (rule `refused-offsets`).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader tells a producer when it loses its connection to the coordinator while it verifies a transaction.
+    /// Which error a partition leader returns to a producer if it loses its connection to the coordinator while it
+    /// verifies a transaction.
     LostVerification("lost-verification", Transactions) {
-        /// NETWORK_EXCEPTION.
+        /// The leader returns NETWORK_EXCEPTION if it loses its connection during a verification.
         NetworkError("network-error", "KIP-890", [(Release::FIRST, Release::new(3, 7, 1))]),
-        /// An error after which every producer tries again.
+        /// If it loses its connection during a verification, the leader returns an error that every producer retries:
+        /// NOT_ENOUGH_REPLICAS for records, and COORDINATOR_LOAD_IN_PROGRESS for offsets.
         PassingError("passing-error", "KAFKA-16386", [(Release::new(3, 7, 1), Release::NEXT)]),
     }
 }
 
 impl LostVerification {
-    /// The error for offsets of a group, or for records.
+    /// Returns the error for the producer. `of_offsets`: the request commits group offsets instead of producing
+    /// records.
     pub fn error(self, of_offsets: bool) -> KafkaError {
         match self {
             LostVerification::NetworkError => KafkaError::NetworkException,

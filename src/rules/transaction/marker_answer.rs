@@ -1,21 +1,22 @@
-//! What a coordinator makes of an answer to markers that it has sent before it lost its partition and got it back.
-//!
-//! Then the end of the transaction was read from the log again, and its markers are to be sent anew.
+//! A coordinator that loses and regains its partition reloads prepared transactions from the log, and must send their
+//! markers again. Responses to the markers of its previous epoch can still arrive.
 
 use crate::era::Release;
 
 rule! {
-    /// What a coordinator makes of an answer to markers that it has sent in an earlier epoch.
+    /// What the transaction coordinator does with a response to markers that it sent in an earlier coordinator epoch.
     MarkerAnswer("marker-answer", Transactions) {
-        /// It forgets the markers of this transactional id, also the new ones: the transaction never ends.
+        /// On a stale marker response, the coordinator drops all pending markers of the transactional id, including the
+        /// new ones. The transaction never completes.
         ForgetsTheNew("forgets-the-new", "KIP-98", [(Release::FIRST, Release::new(3, 8, 0))]),
-        /// It forgets those of that epoch alone.
+        /// On a stale marker response, the coordinator drops only the pending markers of that response's coordinator
+        /// epoch.
         ForgetsTheOld("forgets-the-old", "KAFKA-16352", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }
 
 impl MarkerAnswer {
-    /// Whether markers of `epoch` are forgotten because of an answer to those of `answered`.
+    /// Returns whether a response to the markers of coordinator epoch `answered` drops the pending markers of `epoch`.
     pub fn forgets(self, epoch: i32, answered: i32) -> bool {
         self == MarkerAnswer::ForgetsTheNew || epoch == answered
     }
@@ -26,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn from_3_8_on_only_markers_of_that_epoch_go() {
+    fn only_markers_of_the_same_epoch_are_dropped_from_3_8_on() {
         assert!(MarkerAnswer::ForgetsTheNew.forgets(3, 1));
         assert!(!MarkerAnswer::ForgetsTheOld.forgets(3, 1) && MarkerAnswer::ForgetsTheOld.forgets(1, 1));
     }

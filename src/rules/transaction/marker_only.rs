@@ -1,25 +1,27 @@
-//! What a leader tells a producer that goes on counting, if it knows nothing of it but a marker.
-//!
-//! Up to 2.3 a leader forgets a producer whose records are deleted. The marker of its transaction then brings back the epoch alone.
+//! Up to 2.3 a leader drops the state of a producer whose records were deleted. The marker of its transaction then
+//! restores the producer epoch, but no sequence number.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader tells a producer that goes on counting, if it knows nothing of it but a marker.
+    /// Which error a partition leader returns for a non-zero sequence number if it knows the producer only from a
+    /// transaction marker.
     MarkerOnly("marker-only", Transactions) {
-        /// OUT_OF_ORDER_SEQUENCE_NUMBER: the batch fails.
+        /// The leader returns OUT_OF_ORDER_SEQUENCE_NUMBER to a producer that it knows only from a marker, and the
+        /// batch fails.
         Gap("gap", "KIP-98", [
             (Release::FIRST, Release::new(2, 0, 1)),
             (Release::new(2, 5, 0), Release::NEXT),
         ]),
-        /// UNKNOWN_PRODUCER_ID: the producer begins with 0 again.
+        /// The leader returns UNKNOWN_PRODUCER_ID to a producer that it knows only from a marker, and the producer
+        /// restarts at sequence 0.
         Unknown("unknown", "KAFKA-7298", [(Release::new(2, 0, 1), Release::new(2, 5, 0))]),
     }
 }
 
 impl MarkerOnly {
-    /// The error.
+    /// Returns the error for a producer that the leader knows only from a marker.
     pub fn error(self) -> KafkaError {
         match self {
             MarkerOnly::Gap => KafkaError::OutOfOrderSequenceNumber,
@@ -31,10 +33,13 @@ impl MarkerOnly {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(MarkerOnly::Gap.error(), KafkaError::OutOfOrderSequenceNumber);
-        assert_eq!(MarkerOnly::Unknown.error(), KafkaError::UnknownProducerId);
+    fn the_error_is_unknown_producer_id_from_2_0_1_to_2_4() {
+        assert_eq!(MarkerOnly::of(Release::new(2, 0, 0)).error(), KafkaError::OutOfOrderSequenceNumber);
+        assert_eq!(MarkerOnly::of(Release::new(2, 0, 1)).error(), KafkaError::UnknownProducerId);
+        assert_eq!(MarkerOnly::of(Release::new(2, 4, 1)).error(), KafkaError::UnknownProducerId);
+        assert_eq!(MarkerOnly::of(Release::new(2, 5, 0)).error(), KafkaError::OutOfOrderSequenceNumber);
     }
 }

@@ -1,4 +1,4 @@
-//! What the coordinator of transactions decides, and who asks it.
+//! Rules for transactions: the decisions of the transaction coordinator, and of the brokers and producers that use it.
 
 pub mod coordinator_reload;
 pub mod coordinators_abort;

@@ -1,21 +1,21 @@
-//! Who may commit offsets of a group in a transaction (KIP-447).
-//!
-//! A consumer that was silent for too long is out of its group, and another one has its partitions. Its producer may not know.
+//! A consumer can be removed from its group, and its partitions reassigned, without its transactional producer
+//! noticing. That producer must not commit the offsets (KIP-447).
 
 use crate::era::Release;
 
 rule! {
-    /// Who may commit offsets of a group in a transaction.
+    /// Whether the group coordinator checks group membership when offsets are committed in a transaction.
     OffsetsOfMembers("offsets-of-members", Transactions) {
-        /// Everybody who has a transaction.
+        /// The group coordinator accepts offsets from any producer with a transaction, without a membership check.
         Anybody("anybody", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// Who says which member it is must be one, in this generation.
+        /// If a transactional offset commit has a member id, the group coordinator requires it to be a member of the
+        /// current generation.
         Members("members", "KIP-447", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl OffsetsOfMembers {
-    /// Whether it is looked whether the member is one.
+    /// Returns whether the group coordinator validates the member of a transactional offset commit.
     pub fn is_checked(self) -> bool {
         self == OffsetsOfMembers::Members
     }
@@ -24,9 +24,11 @@ impl OffsetsOfMembers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
     fn members_are_checked_from_2_5_on() {
-        assert!(!OffsetsOfMembers::Anybody.is_checked() && OffsetsOfMembers::Members.is_checked());
+        assert!(!OffsetsOfMembers::of(Release::new(2, 4, 1)).is_checked());
+        assert!(OffsetsOfMembers::of(Release::new(2, 5, 0)).is_checked());
     }
 }

@@ -1,22 +1,21 @@
-//! What a loading coordinator of groups tells a producer older than 2.1 that sends the offsets of a transaction.
-//!
-//! Producers up to 2.0.0 take COORDINATOR_LOAD_IN_PROGRESS for final there (rule `refused-offsets`).
+//! Producers up to 2.0.0 treat COORDINATOR_LOAD_IN_PROGRESS in a TxnOffsetCommit response as fatal (rule
+//! `refused-offsets`).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a loading coordinator of groups tells a producer older than 2.1 that sends the offsets of a transaction.
+    /// Which error a loading group coordinator returns for TxnOffsetCommit from a producer older than 2.1.
     OffsetsWhileLoading("offsets-while-loading", Transactions) {
-        /// What it tells every producer.
+        /// A loading group coordinator returns COORDINATOR_LOAD_IN_PROGRESS to producers of every version.
         Loading("loading", "KIP-98", [(Release::FIRST, Release::new(2, 6, 0))]),
-        /// COORDINATOR_NOT_AVAILABLE, after which it tries again.
+        /// A loading group coordinator returns COORDINATOR_NOT_AVAILABLE to producers older than 2.1, which then retry.
         NotAvailable("not-available", "KAFKA-9656", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }
 
 impl OffsetsWhileLoading {
-    /// What an answer to this version of TxnOffsetCommit says in the place of `error`.
+    /// Returns the error that replaces `error` in a TxnOffsetCommit response of this version.
     pub fn told(self, error: KafkaError, version: i16) -> KafkaError {
         match (self, error, version) {
             (OffsetsWhileLoading::NotAvailable, KafkaError::CoordinatorLoadInProgress, 0 | 1) => {

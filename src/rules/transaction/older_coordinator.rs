@@ -1,21 +1,22 @@
-//! What a leader does that wants to verify a transaction whose coordinator is too old for the question.
+//! During an upgrade from 3.5 or earlier, a transaction coordinator may not support verification yet.
 //!
-//! That happens during an upgrade from 3.5 or before. Left out: the request itself, for which the coordinator closes the connection.
+//! Not modelled: the verification request itself, on which the old coordinator closes the connection.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader does that wants to verify a transaction whose coordinator is too old for the question.
+    /// What a partition leader does when the transaction coordinator is too old to verify a transaction.
     OlderCoordinator("older-coordinator", Transactions) {
-        /// It asks all the same, loses the connection, and refuses the records.
+        /// The leader sends the verification request to an old coordinator anyway, loses the connection, and rejects
+        /// the records.
         Fails("fails", "KIP-890", [(Release::FIRST, Release::new(3, 7, 1))]),
-        /// It takes the records without asking.
+        /// The leader appends the records without verification if the coordinator is too old for it.
         Skips("skips", "KAFKA-16992", [(Release::new(3, 7, 1), Release::NEXT)]),
     }
 }
 
 impl OlderCoordinator {
-    /// Whether it takes the records.
+    /// Returns whether the leader skips the verification and appends the records.
     pub fn skips(self) -> bool {
         self == OlderCoordinator::Skips
     }
@@ -24,9 +25,11 @@ impl OlderCoordinator {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!OlderCoordinator::Fails.skips() && OlderCoordinator::Skips.skips());
+    fn verification_is_skipped_from_3_7_1_on() {
+        assert!(!OlderCoordinator::of(Release::new(3, 7, 0)).skips());
+        assert!(OlderCoordinator::of(Release::new(3, 7, 1)).skips());
     }
 }

@@ -1,24 +1,25 @@
-//! After which passing errors of a group's coordinator a producer sends the offsets of its transaction again.
-//!
-//! Every producer tries again if the coordinator is another one, is not available, has timed out, or does not know the partition.
+//! A retriable TxnOffsetCommit error that a producer does not expect is fatal for it. Every producer retries
+//! NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, REQUEST_TIMED_OUT and UNKNOWN_TOPIC_OR_PARTITION.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// After which passing errors of a group's coordinator a producer sends the offsets of its transaction again.
+    /// After which retriable errors from the group coordinator a producer retries TxnOffsetCommit.
     RefusedOffsets("refused-offsets", Transactions) {
-        /// After four of them. Any other ends the producer, also that the coordinator is loading.
+        /// The producer retries TxnOffsetCommit after only four retriable errors. Any other is fatal, including
+        /// COORDINATOR_LOAD_IN_PROGRESS.
         Few("few", "KIP-98", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// Also if the coordinator is loading.
+        /// The producer retries TxnOffsetCommit after five retriable errors, including COORDINATOR_LOAD_IN_PROGRESS.
+        /// Any other is fatal.
         LoadingToo("loading-too", "KAFKA-7296", [(Release::new(2, 0, 1), Release::new(3, 8, 0))]),
-        /// After all of them.
+        /// The producer retries TxnOffsetCommit after every retriable error.
         All("all", "PR 15266", [(Release::new(3, 8, 0), Release::NEXT)]),
     }
 }
 
 impl RefusedOffsets {
-    /// Whether this error ends the producer although it would pass.
+    /// Returns whether `error` is retriable, but fatal for this producer.
     pub fn ends(self, error: KafkaError) -> bool {
         match error {
             KafkaError::NotCoordinator

@@ -1,22 +1,22 @@
-//! What a coordinator does with its transactional ids when its replica of their partition is deleted.
-//!
-//! A reassignment tells a leader that leaves only to stop its replica. If it keeps its ids, it answers producers from an old memory. If it is
-//! elected again before it has followed anybody, that memory ends the loading with an exception.
+//! A reassignment sends only StopReplica to a leader that it removes. A coordinator that keeps its transactional ids
+//! then serves producers from stale state. If it is elected again before it has been a follower, that state makes
+//! loading fail with an exception.
 
 use crate::era::Release;
 
 rule! {
-    /// What a coordinator does with its transactional ids when its replica of their partition is deleted.
+    /// What the transaction coordinator does with its transactional ids when its replica of their partition is deleted.
     RemovedCoordinator("removed-coordinator", Transactions) {
-        /// It keeps them and answers for them, although it cannot write any more.
+        /// The coordinator keeps serving its transactional ids after its replica is deleted, although it cannot write
+        /// any more.
         KeepsIds("keeps-ids", "KIP-98", [(Release::FIRST, Release::new(2, 4, 1))]),
-        /// It forgets them, and producers look for the new coordinator.
+        /// The coordinator resigns when its replica is deleted, and producers look up the new coordinator.
         Resigns("resigns", "KAFKA-9235", [(Release::new(2, 4, 1), Release::NEXT)]),
     }
 }
 
 impl RemovedCoordinator {
-    /// Whether it forgets them.
+    /// Returns whether the coordinator unloads its transactional ids.
     pub fn resigns(self) -> bool {
         self == RemovedCoordinator::Resigns
     }
@@ -25,9 +25,11 @@ impl RemovedCoordinator {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!RemovedCoordinator::KeepsIds.resigns() && RemovedCoordinator::Resigns.resigns());
+    fn the_coordinator_resigns_from_2_4_1_on() {
+        assert!(!RemovedCoordinator::of(Release::new(2, 4, 0)).resigns());
+        assert!(RemovedCoordinator::of(Release::new(2, 4, 1)).resigns());
     }
 }

@@ -1,22 +1,22 @@
-//! What becomes of the epoch of a producer whose transaction has taken too long.
-//!
-//! The coordinator aborts it. A producer that does not know goes on writing: if its epoch still stands, its next record begins a
-//! transaction of which no coordinator knows.
+//! A producer may not know that the coordinator has aborted its transaction after a timeout, and keeps writing. If its
+//! epoch is still valid, its next record starts a transaction that no coordinator knows of.
 
 use crate::era::Release;
 
 rule! {
-    /// What becomes of the epoch of a producer whose transaction has taken too long.
+    /// Whether the transaction coordinator bumps the producer epoch when it aborts a transaction that has timed out.
     TimedOutTransaction("timed-out-transaction", Transactions) {
-        /// It stays: the producer may write on, into a transaction that nobody ends.
+        /// The coordinator keeps the producer epoch after a transaction timeout. The producer can keep writing, which
+        /// leaves a hanging transaction.
         KeepsEpoch("keeps-epoch", "KIP-98", [(Release::FIRST, Release::new_0(11, 0, 2))]),
-        /// The next one begins: whatever the producer writes is refused.
+        /// The coordinator bumps the producer epoch after a transaction timeout, so the producer's further writes are
+        /// rejected.
         NextEpoch("next-epoch", "KAFKA-6119", [(Release::new_0(11, 0, 2), Release::NEXT)]),
     }
 }
 
 impl TimedOutTransaction {
-    /// Whether the producer is fenced.
+    /// Returns whether a transaction timeout fences the producer.
     pub fn fences(self) -> bool {
         self == TimedOutTransaction::NextEpoch
     }
@@ -25,13 +25,11 @@ impl TimedOutTransaction {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn a_slow_producer_is_fenced_from_0_11_0_2_on() {
-        assert_eq!(
-            [TimedOutTransaction::KeepsEpoch, TimedOutTransaction::NextEpoch]
-                .map(TimedOutTransaction::fences),
-            [false, true]
-        );
+    fn a_timeout_fences_the_producer_from_0_11_0_2_on() {
+        assert!(!TimedOutTransaction::of(Release::new_0(11, 0, 1)).fences());
+        assert!(TimedOutTransaction::of(Release::new_0(11, 0, 2)).fences());
     }
 }

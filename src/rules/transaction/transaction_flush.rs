@@ -1,23 +1,21 @@
-//! For how long a producer ignores `linger.ms` when a transaction ends.
-//!
-//! Old producers begin a flush for it that nobody ends.
+//! Older producers start a flush at the end of a transaction and never finish it, which disables `linger.ms`.
 
 use crate::era::Release;
 
 rule! {
     /// For how long a producer ignores `linger.ms` when a transaction ends.
     TransactionFlush("transaction-flush", Transactions) {
-        /// For ever, once a transaction was to end while batches were waiting.
+        /// The producer ignores `linger.ms` forever, once it has ended a transaction while batches were waiting.
         AfterBatches("after-batches", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// For ever, from the end of its first transaction on.
+        /// The producer ignores `linger.ms` forever after the end of its first transaction.
         ForEver("for-ever", "before KAFKA-12870", [(Release::new(2, 5, 0), Release::new(2, 8, 1))]),
-        /// Until that transaction has ended.
+        /// The producer ignores `linger.ms` only while it commits or aborts a transaction.
         WhileEnding("while-ending", "KAFKA-12870", [(Release::new(2, 8, 1), Release::NEXT)]),
     }
 }
 
 impl TransactionFlush {
-    /// Whether batches are sent at once now, where they `were` so far.
+    /// Returns whether the producer sends batches without lingering. `were`: it has done so until this call.
     pub fn flushes(self, were: bool, is_ending: bool, has_batches: bool) -> bool {
         match self {
             TransactionFlush::AfterBatches => were || is_ending && has_batches,

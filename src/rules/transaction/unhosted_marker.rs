@@ -1,21 +1,20 @@
-//! What a broker answers to a marker for a partition that it does not host, or not yet.
-//!
-//! A broker that has just restarted is named as a leader before the controller has told it of its partitions.
+//! A broker that has just restarted can be listed as a leader before the controller has sent it its partitions.
 
 use crate::era::Release;
 
 rule! {
-    /// What a broker answers to a marker for a partition that it does not host yet.
+    /// How a broker responds to a transaction marker for a partition that it does not host yet.
     UnhostedMarker("unhosted-marker", Transactions) {
-        /// That all is well: the marker is lost, and readers of committed records stop there.
+        /// The broker acknowledges a marker for a partition that it does not host. The marker is lost, and
+        /// `read_committed` consumers cannot read past the transaction.
         Accepted("accepted", "KIP-98", [(Release::FIRST, Release::new_0(11, 0, 1))]),
-        /// An error, so that the coordinator sends it again.
+        /// The broker rejects a marker for a partition that it does not host, so the coordinator resends the marker.
         Refused("refused", "KAFKA-5610", [(Release::new_0(11, 0, 1), Release::NEXT)]),
     }
 }
 
 impl UnhostedMarker {
-    /// Whether it is lost.
+    /// Returns whether the broker acknowledges the marker without writing it.
     pub fn is_lost(self) -> bool {
         self == UnhostedMarker::Accepted
     }
@@ -24,9 +23,11 @@ impl UnhostedMarker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn only_0_11_0_0_loses_it() {
-        assert!(UnhostedMarker::Accepted.is_lost() && !UnhostedMarker::Refused.is_lost());
+    fn the_marker_is_rejected_from_0_11_0_1_on() {
+        assert!(UnhostedMarker::of(Release::new_0(11, 0, 0)).is_lost());
+        assert!(!UnhostedMarker::of(Release::new_0(11, 0, 1)).is_lost());
     }
 }

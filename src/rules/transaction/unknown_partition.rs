@@ -1,23 +1,24 @@
-//! What a coordinator makes of a partition of a transaction that its broker's metadata do not have.
+//! A partition that is missing from the coordinator's metadata may not be deleted, and may still need a marker.
 //!
-//! It has been deleted, and needs no marker. Or the broker has only just started: it is told what it leads first, reads the transactions
-//! there, and hears of all other partitions a moment later. Then the transaction is complete before anybody was told of its end, and
-//! readers of committed records stop there. That has no number.
+//! A broker that has just started learns first which partitions it leads, and loads their transactions. It learns of
+//! all other partitions a moment later. A transaction can then complete without its markers, and `read_committed`
+//! consumers cannot read past it. This bug has no KAFKA number.
 
 use crate::era::Release;
 
 rule! {
-    /// What a coordinator makes of a partition of a transaction that its broker has not heard of.
+    /// What the transaction coordinator does with a partition of a transaction that is missing from its broker's
+    /// metadata.
     UnknownPartition("unknown-partition", Transactions) {
-        /// It takes it for deleted: nobody there is told how the transaction has ended.
+        /// The coordinator assumes that an unknown partition was deleted, and sends it no transaction marker.
         Deleted("deleted", "KAFKA-5202", [(Release::FIRST, Release::NEXT)]),
-        /// It waits until it hears of it. No release does this.
+        /// The coordinator waits until an unknown partition appears in its metadata. No release does this.
         Awaited("awaited", "no release", []),
     }
 }
 
 impl UnknownPartition {
-    /// Whether it needs no marker.
+    /// Returns whether the coordinator treats the partition as deleted, and sends it no marker.
     pub fn is_gone(self) -> bool {
         self == UnknownPartition::Deleted
     }
@@ -26,9 +27,13 @@ impl UnknownPartition {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn every_release_takes_it_for_deleted() {
-        assert!(UnknownPartition::Deleted.is_gone() && !UnknownPartition::Awaited.is_gone());
+    fn every_release_treats_an_unknown_partition_as_deleted() {
+        for release in crate::era::RELEASES {
+            assert!(UnknownPartition::of(*release).is_gone(), "{release}");
+        }
+        assert!(!UnknownPartition::Awaited.is_gone());
     }
 }

@@ -1,23 +1,25 @@
-//! Whether the leader of a partition asks if a transaction is still open before it takes the first records of it (KIP-890).
-//!
-//! Records may be late: their transaction was aborted meanwhile. Appended, they begin a transaction that nobody will end.
+//! Records can arrive after their transaction was aborted. If the leader appends them, they start a hanging transaction
+//! that no coordinator will end (KIP-890).
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a leader asks if a transaction is still open before it takes the first records of it.
+    /// Whether a partition leader verifies with the coordinator that a transaction is open before it appends its first
+    /// records.
     Verification("transaction-verification", Transactions) {
-        /// It takes whatever has the right epoch and sequence number.
+        /// The leader does not verify transactions. It appends any batch with a valid producer epoch and sequence
+        /// number.
         Nothing("nothing", "KIP-98", [(Release::FIRST, Release::new(3, 6, 0))]),
-        /// It asks about records of producers, and not about offsets of groups.
+        /// The leader verifies the transaction for produced records, but not for transactional offset commits.
         Records("records", "KAFKA-14561", [(Release::new(3, 6, 0), Release::new(3, 7, 0))]),
-        /// It asks about both.
+        /// The leader verifies the transaction both for produced records and for transactional offset commits.
         RecordsAndOffsets("records-and-offsets", "KAFKA-15449", [(Release::new(3, 7, 0), Release::NEXT)]),
     }
 }
 
 impl Verification {
-    /// Whether it asks, about offsets of a group or about records.
+    /// Returns whether the leader verifies the transaction. `about_offsets`: the write is an offset commit, not a
+    /// Produce request.
     pub fn asks(self, about_offsets: bool) -> bool {
         match self {
             Verification::Nothing => false,

@@ -1,21 +1,21 @@
-//! With which sequence number a verified transaction may begin if the leader does not know its producer.
-//!
-//! If a leader takes the second batch of a producer first, it has to refuse the first one for ever.
+//! If a leader accepts a producer's second batch first, it must reject the first batch forever.
 
 use crate::era::Release;
 
 rule! {
-    /// With which sequence number a verified transaction may begin if the leader does not know its producer.
+    /// Which first sequence number a partition leader accepts in a verified transaction of a producer that it does not
+    /// know.
     VerifiedSequence("verified-sequence", Transactions) {
-        /// With the lowest that this leader has tried to verify.
+        /// From an unknown producer, the leader accepts the lowest sequence number that it has tried to verify.
         LowestSeen("lowest-seen", "KAFKA-14920", [(Release::FIRST, Release::new(4, 1, 0))]),
-        /// The same, but only with 0 under `transaction.version` 2.
+        /// From an unknown producer with `transaction.version` 2, the leader accepts only sequence 0. With older
+        /// versions it accepts the lowest sequence number that it has tried to verify.
         Zero("zero", "KAFKA-18202", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl VerifiedSequence {
-    /// Whether it may begin with `sequence`. `has_own_epoch`: whether it is of `transaction.version` 2.
+    /// Returns whether the transaction may start with `sequence`. `has_own_epoch`: it uses `transaction.version` 2.
     pub fn accepts(self, sequence: i32, lowest_seen: i32, has_own_epoch: bool) -> bool {
         if self == VerifiedSequence::Zero && has_own_epoch { sequence == 0 } else { sequence <= lowest_seen }
     }
