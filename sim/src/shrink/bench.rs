@@ -1,18 +1,18 @@
-//! The bench that candidates are put on: whether one still fails, and for the same reason.
+//! Tests the shrinker's candidates: whether a candidate plan still fails, and for the same reason.
 //!
-//! What is held is a plan that fails, with a fork before each of its steps, once as it is and once mended: a candidate
-//! that begins like it starts where it differs.
+//! The current failing plan is kept with a fork before each of its steps, both without and with the fix. A candidate
+//! that starts with the same steps is run from the point where it differs.
 //!
-//! A candidate is taken if
+//! A candidate is accepted if
 //!
-//! 1. it can be, and its run reaches its end: every condition that it waits for is met;
+//! 1. it is valid, and its run reaches its end: every condition that it waits for is met;
 //! 2. it fails in the same way;
-//! 3. it does not fail when it is mended, by a rule or by keeping a known flaw away, where it waits for no more in vain than
-//!    before, and it fails with every rule that earlier releases brought; where nothing mends it, no rule may, and what
-//!    removes the last copy must be the same;
-//! 4. if it fails by never coming to rest, it has the time of the first plan for that, with no fault in force;
-//! 5. it still fails from every seed in [`Bench::seeds`], in the end with the same verdict: what a plan has won of
-//!    robustness is not given away.
+//! 3. it passes with the fix (a rule, or the prevention of a known flaw) and has no more unmet waits there than before,
+//!    and it still fails with every rule that earlier releases introduced. If no fix is known, no rule may fix it, and
+//!    the last copy of the record must be removed in the same way;
+//! 4. for a liveness failure, it ends with as much time to recover as the original plan, and with no fault active;
+//! 5. it still fails for every seed in [`Bench::seeds`], in the last passes with the same verdict, so that the plan
+//!    does not become less reproducible.
 
 use super::{Crew, Progress};
 use crate::scenario::file::{Scenario, Verdict};
@@ -30,38 +30,38 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A candidate that is as it must be.
+/// A candidate plan that was accepted.
 #[derive(Clone, Debug)]
 pub struct Tried {
     /// The steps that were carried out.
     pub realised: Scenario,
-    /// What came out.
+    /// The verdict of the candidate's run.
     pub verdict: Verdict,
 }
 
-/// The bench.
+/// The state of a shrink: the current failing plan, and the requirements that a candidate must meet to replace it.
 pub struct Bench<'a, C> {
-    /// How it fails.
+    /// The failure that every candidate must have.
     pub failure: Failure,
-    /// Why.
+    /// The cause of the failure, which every candidate must share.
     pub reason: Reason,
-    /// Seeds from which it must go on failing.
+    /// The seeds for which every candidate must still fail.
     pub seeds: Vec<u64>,
-    /// Whether from those it must also come to the same verdict.
+    /// Whether a candidate must also have the same verdict for all of `seeds`.
     pub same_verdict: bool,
-    /// Who runs candidates.
+    /// The executor that runs the candidates.
     pub crew: &'a C,
-    /// Candidates tried.
+    /// The number of candidates tried so far.
     pub tries: u64,
-    /// Whether to stop: tries or time have run out.
+    /// Whether shrinking must stop, because the limit on tries or time is reached.
     pub stopped: bool,
     release: Release,
     held: Held,
     budget: Budget,
     last_copy: Option<Arc<str>>,
-    /// How long the cluster has in the end to come to rest, without faults; zero where nobody asks for that.
+    /// For a liveness failure, the fault-free time that the cluster gets at the end to recover. Zero otherwise.
     rest: Micros,
-    /// Rules that come before the one that mends it, and must not.
+    /// Rule changes from releases before the fix. None of them may fix a candidate.
     before: Vec<Change>,
     most_tries: u64,
     go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
@@ -69,34 +69,35 @@ pub struct Bench<'a, C> {
     run: AtomicU64,
 }
 
-/// The plan that is held.
+/// The current plan, with its runs without and with the fix.
 struct Held {
     plan: Scenario,
     itself: Past,
     mended: Option<Past>,
-    /// What comes out.
+    /// The verdict of the plan's run.
     verdict: Verdict,
-    /// Paths of the waits whose condition is not met when it is mended: eras that mend it cannot run them.
+    /// The paths of the waits whose condition is not met with the fix. Releases that have the fix cannot run these
+    /// waits.
     unmet: BTreeSet<String>,
 }
 
-/// A run of it, and forks of that.
+/// A validated plan, and forks from its run.
 struct Past {
     ready: Ready,
     forks: Vec<Fork>,
 }
 
-/// So many candidates are tried before anybody is asked whether to go on.
+/// The number of candidates that are tried between two calls of the progress callback.
 const AT_ONCE: usize = 16;
 
-/// Most forks that are kept of a run.
+/// The maximum number of forks that are kept from a run with the fix.
 const MOST_FORKS: usize = 64;
 
 impl<'a, C: Crew> Bench<'a, C> {
-    /// Puts a failing case on the bench.
+    /// Prepares to shrink a failing case.
     ///
     /// # Errors
-    /// If it cannot be.
+    /// If the case is invalid.
     pub fn new(
         case: Case,
         failure: Failure,
@@ -107,18 +108,19 @@ impl<'a, C: Crew> Bench<'a, C> {
         go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
     ) -> Result<Bench<'a, C>, Problem> {
         let mut before = later(&case);
-        // Where several are needed, or a whole release, none of them does it alone. Another rule of the release that mends it
-        // may mend it, too.
-        if let Some(mender) = reason.one_rule() {
-            let first = before.iter().position(|change| change.since == mender.since);
+        // If the fix is several rules or a whole release, no single rule may fix a candidate. If it is one rule, other
+        // rules of the same release may fix a candidate too.
+        if let Some(fix) = reason.one_rule() {
+            let first = before.iter().position(|change| change.since == fix.since);
             before.truncate(first.unwrap_or(0));
         }
-        // A rule with which the plan holds already was rejected as its cause: it must not reject every candidate.
+        // A rule that already makes the plan pass was rejected as its cause, and must not cause every candidate to be
+        // rejected.
         before.retain(|change| {
             case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
         });
         let mut plan = case.plan.clone();
-        // Rules of the asker become the plan's own.
+        // The caller's rule overrides become part of the plan.
         for (rule, value) in &case.rules {
             plan.rules.0.retain(|(known, _)| known != rule);
             plan.rules.0.push((rule.clone(), value.clone()));
@@ -151,49 +153,49 @@ impl<'a, C: Crew> Bench<'a, C> {
             skipped: AtomicU64::new(0),
             run: AtomicU64::new(0),
         };
-        let gone = bench.go(&bare, None, Keep::Nothing).expect("it has just been checked");
+        let gone = bench.go(&bare, None, Keep::Nothing).expect("the case has just been validated");
         bench.last_copy = bench.failure.last_copy(&gone.result);
         if bench.failure.is_of_liveness() && gone.result.world.is_undisturbed() {
             bench.rest = rest_of(&bench.held.plan);
         }
-        // Conditions that are not met are waits for so long.
+        // Replace each wait whose condition was not met with a wait for the same duration.
         let mut plan = gone.realised.clone();
         super::waits::give_up_on(&mut plan, &bench.held.plan, &gone.unmet);
         bench.hold(plan);
         Ok(bench)
     }
 
-    /// The plan as it is now.
+    /// Returns the current plan.
     pub fn plan(&self) -> &Scenario {
         &self.held.plan
     }
 
-    /// The case as it is now.
+    /// Returns the current plan as a case.
     pub fn case(&self) -> Case {
         self.case_of(self.held.plan.clone())
     }
 
-    /// The world before each step of the plan as it is now, and after the last.
+    /// Returns the forks of the current plan's run: one before each step, and one after the last.
     pub fn forks(&self) -> &[Fork] {
         &self.held.itself.forks
     }
 
-    /// What comes out of the plan as it is now.
+    /// Returns the verdict of the current plan.
     pub fn verdict(&self) -> &Verdict {
         &self.held.verdict
     }
 
-    /// Paths of the waits whose condition is not met when the plan is mended.
+    /// Returns the paths of the waits whose condition is not met when the plan runs with the fix.
     pub fn unmet_when_mended(&self) -> &BTreeSet<String> {
         &self.held.unmet
     }
 
-    /// The names of the plan as it is now.
+    /// Returns the validated form of the current plan.
     pub fn ready(&self) -> &Ready {
         &self.held.itself.ready
     }
 
-    /// Events that forks have saved, and events of runs.
+    /// Returns the number of events that were skipped by starting from forks, and the number that were simulated.
     pub fn saved(&self) -> (u64, u64) {
         (self.skipped.load(Ordering::Relaxed), self.run.load(Ordering::Relaxed))
     }
@@ -207,7 +209,7 @@ impl<'a, C: Crew> Bench<'a, C> {
         self.reason.cure()?.given_to(case)
     }
 
-    /// Runs a case from the latest fork of `past` that fits.
+    /// Runs a case, starting from the latest fork of `past` that it shares.
     fn go(&self, case: &Case, past: Option<&Past>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
         let fork = past
@@ -221,7 +223,7 @@ impl<'a, C: Crew> Bench<'a, C> {
         Some(gone)
     }
 
-    /// Tries one candidate.
+    /// Tests one candidate. Returns `None` if it is rejected.
     pub fn try_one(&self, plan: &Scenario) -> Option<Tried> {
         if *plan == self.held.plan {
             return None;
@@ -261,8 +263,8 @@ impl<'a, C: Crew> Bench<'a, C> {
         Some(Tried { realised: gone.realised, verdict })
     }
 
-    /// Whether a case whose own seed comes to this verdict fails from another seed, every condition met, and does not when
-    /// it is mended.
+    /// Returns whether a case fails for `seed` with every condition met, and passes with the fix. With `same_verdict`,
+    /// the run must also end with `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
         let case = case.from_seed(seed);
         let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
@@ -273,13 +275,13 @@ impl<'a, C: Crew> Bench<'a, C> {
             && self.mended(&case).is_none_or(|mended| mended.fails(&self.failure, self.budget) == Some(false))
     }
 
-    /// From how many of the seeds up to `seeds` a candidate fails.
+    /// Returns how many of the seeds below `seeds` make a candidate fail.
     pub fn score(&self, tried: &Tried, seeds: u64) -> u64 {
         let case = self.case_of(tried.realised.clone());
         (0..seeds).filter(|seed| self.fails_from(&case, *seed, &tried.verdict)).count() as u64
     }
 
-    /// Tries candidates in order and goes on with the first that is as it must be. Returns which.
+    /// Tries candidates in order, and makes the first accepted one the current plan. Returns its index.
     pub fn first(&mut self, pass: &'static str, candidates: &[Scenario]) -> Option<usize> {
         for (number, some) in candidates.chunks(AT_ONCE).enumerate() {
             if self.stopped {
@@ -297,19 +299,20 @@ impl<'a, C: Crew> Bench<'a, C> {
         None
     }
 
-    /// Notes that so much was tried.
+    /// Adds `tries` to the count, reports progress, and checks whether shrinking must stop.
     pub fn count(&mut self, pass: &'static str, tries: u64) {
         self.tries = self.most_tries.min(self.tries + tries);
         let progress = Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() };
         self.stopped |= self.tries >= self.most_tries || !(self.go_on)(&progress);
     }
 
-    /// Says what is done now; it is done in any case.
+    /// Reports progress for a pass that runs even if the callback asks to stop.
     pub fn say(&mut self, pass: &'static str) {
         (self.go_on)(&Progress { pass, tries: self.tries, steps: self.held.plan.steps.len() });
     }
 
-    /// Goes on with a plan. Says whether it is one that fails: what was carried out of a plan may name fewer clients.
+    /// Makes `plan` the current plan if it fails, and returns whether it does. A plan reduced to its executed steps may
+    /// name fewer clients, and so may not fail.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
         let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };
@@ -329,7 +332,7 @@ impl<'a, C: Crew> Bench<'a, C> {
     }
 }
 
-/// How long nothing happens at the end of a plan.
+/// Returns the duration of the `run_for` step at the end of a plan, or zero if there is none.
 fn rest_of(plan: &Scenario) -> Micros {
     match plan.steps.last() {
         Some(Step::RunFor(span)) => span.0,
@@ -337,14 +340,14 @@ fn rest_of(plan: &Scenario) -> Micros {
     }
 }
 
-/// Whether a fork of the one could fit the other at all: the same world.
+/// Returns whether two plans have the same seed, cluster and timing options, which is required for sharing forks.
 fn same_world(one: &Scenario, other: &Scenario) -> bool {
     one.seed == other.seed
         && one.cluster == other.cluster
         && (one.ties, one.phases) == (other.ties, other.phases)
 }
 
-/// Some of many, evenly spread.
+/// Keeps at most [`MOST_FORKS`] forks, evenly spaced.
 fn spread(forks: Vec<Fork>) -> Vec<Fork> {
     let every = forks.len().div_ceil(MOST_FORKS).max(1);
     forks.into_iter().step_by(every).collect()

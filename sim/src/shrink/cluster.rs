@@ -1,5 +1,6 @@
-//! A smaller, plainer cluster: fewer clients, topics, partitions, brokers and replicas; settings, network and disks as they
-//! are by default. Whoever goes takes the steps that mention him along, and those who stay are numbered anew.
+//! Shrinker passes that simplify the cluster: fewer clients, topics, partitions, brokers and replicas, and default
+//! settings, network and disks. Removing something also removes the steps that mention it, and the remaining brokers
+//! and partitions are renumbered.
 
 use crate::scenario::cluster::{Cluster, Disks, Network, broker_id};
 use crate::scenario::edit::{mentions, renamed, without};
@@ -8,7 +9,7 @@ use crate::scenario::step::Step;
 use crate::scenario::words::{Partition, Table};
 use kafka::ids::TopicPartition;
 
-/// Without a client: one that nobody mentions, or one with all that it does.
+/// Returns candidates that each lack one client and the steps that mention it, or merge two identical clients.
 pub fn fewer_clients(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (name, _)) in plan.cluster.clients.0.iter().enumerate() {
@@ -18,7 +19,7 @@ pub fn fewer_clients(plan: &Scenario) -> Vec<Scenario> {
         fewer.steps = without(&plan.steps, &|mentioned| mentioned == name);
         candidates.push(fewer);
     }
-    // Two clients with the same settings may be one.
+    // Two clients with the same settings can be merged.
     for (index, (name, spec)) in plan.cluster.clients.0.iter().enumerate() {
         let same = plan.cluster.clients.0[..index].iter().find(|(_, other)| other == spec);
         if let Some((other, _)) = same {
@@ -36,7 +37,7 @@ fn of_topic(name: &str, topic: &str) -> bool {
     name == topic || Partition::parse(name).is_ok_and(|partition| partition.0.topic.name() == topic)
 }
 
-/// Without a topic.
+/// Returns candidates that each lack one topic.
 pub fn fewer_topics(plan: &Scenario) -> Vec<Scenario> {
     let topics = &plan.cluster.topics.0;
     let without_topic = |index: usize| {
@@ -50,7 +51,7 @@ pub fn fewer_topics(plan: &Scenario) -> Vec<Scenario> {
     (0..topics.len()).filter(|_| topics.len() > 1).map(without_topic).collect()
 }
 
-/// Takes partitions from consumers.
+/// Removes the matching partitions from the consumers' manual assignments.
 fn unassign(cluster: &mut Cluster, is: &dyn Fn(&TopicPartition) -> bool) {
     for (_, client) in &mut cluster.clients.0 {
         if let Some(assign) = &mut client.assign {
@@ -62,7 +63,7 @@ fn unassign(cluster: &mut Cluster, is: &dyn Fn(&TopicPartition) -> bool) {
     }
 }
 
-/// Without a partition; those behind it move up.
+/// Returns candidates that each lack one partition. The partitions after it are renumbered.
 pub fn fewer_partitions(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (topic, spec)) in plan.cluster.topics.0.iter().enumerate() {
@@ -90,7 +91,8 @@ pub fn fewer_partitions(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Without a broker. Where it held a replica another takes its place, or nobody. In the end the brokers are numbered from 0.
+/// Returns candidates that each lack one broker, whose replicas are moved to another broker or dropped. The last
+/// candidate renumbers the brokers from 0.
 pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
     let brokers: Vec<&str> = plan.cluster.brokers.0.names().collect();
     let mut candidates = Vec::new();
@@ -136,7 +138,7 @@ pub fn fewer_brokers(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// The brokers numbered from 0, if they are not.
+/// Returns the plan with its brokers renumbered from 0, or `None` if they already are.
 fn numbered(plan: &Scenario) -> Option<Scenario> {
     let mut ids: Vec<i32> = plan.cluster.brokers.0.names().filter_map(broker_id).collect();
     ids.sort_unstable();
@@ -148,7 +150,7 @@ fn numbered(plan: &Scenario) -> Option<Scenario> {
     renamed(plan, &name, &new)
 }
 
-/// Without a replica of a topic's partitions.
+/// Returns candidates in which one topic has one replica fewer per partition.
 pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, (_, topic)) in plan.cluster.topics.0.iter().enumerate() {
@@ -169,7 +171,7 @@ pub fn fewer_replicas(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Without settings: all of a place, or one.
+/// Returns candidates with fewer settings: without any, or without all, half or one of those of one settings table.
 pub fn fewer_settings(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let places = places(&plan.cluster);
@@ -202,7 +204,7 @@ fn places(cluster: &Cluster) -> Vec<Settings> {
     places_mut(&mut cluster.clone()).into_iter().map(|settings| settings.clone()).collect()
 }
 
-/// Everywhere that settings stand.
+/// Returns every settings table of a cluster: the cluster-wide one, and those of each broker, topic and client.
 fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     let Cluster { settings, brokers, topics, clients, .. } = cluster;
     let mut places = vec![settings];
@@ -212,8 +214,8 @@ fn places_mut(cluster: &mut Cluster) -> Vec<&mut Settings> {
     places
 }
 
-/// Nothing, or less, in force that the era does not promise. First of all: a plan that is cut short breaks what it was given
-/// the time for, in every release.
+/// Returns candidates without some or all of the `in_force` properties, which the release does not guarantee. This pass
+/// runs first: a shortened plan would violate such a property in every release, just for lack of time.
 pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     let without = |index: usize| {
         let mut less = plan.clone();
@@ -225,7 +227,8 @@ pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
     all.into_iter().chain((0..plan.in_force.len()).map(without)).collect()
 }
 
-/// Network and disks as they are by default, no other releases, no rules decided otherwise; without a word on the controller.
+/// Returns candidates with the default network or disks, or without per-node releases, rule overrides, the controller's
+/// placement or a consumer's redundant assignment.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut with = |change: &dyn Fn(&mut Scenario)| {
@@ -258,7 +261,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// From a calm seed, without drawn ties and phases.
+/// Returns candidates with less randomness: seed 0, and no random tie-breaks or timer phases.
 pub fn calmer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (seed, ties, phases) in [

@@ -1,8 +1,9 @@
-//! Times become conditions: what a wait of so long is waiting for.
+//! Shrinker pass that replaces a wait for a duration with a wait for a condition.
 //!
-//! Candidates are conditions that hold when the wait is over and not when it begins: a record is acknowledged, somebody
-//! leads, the ISR is another, a session is gone, a log has grown. Of those with which the plan still fails so, and from no
-//! fewer seeds, the one that fails from most is taken; of equals the one that reads best.
+//! The candidates are conditions that hold at the end of the wait but not at its start: a record is acknowledged, a
+//! broker leads, the ISR has changed, a session has expired, a log has grown. The plan must still fail in the same way,
+//! and for no fewer seeds. The condition that fails for the most seeds is chosen, and among equals the most readable
+//! one.
 
 use super::Crew;
 use super::bench::Bench;
@@ -19,7 +20,7 @@ use crate::why::case::era_of;
 use kafka::broker::view::Role as ReplicaRole;
 use kafka::ids::TopicPartition;
 
-/// All waits of the plan.
+/// Tries to replace every timed wait of the plan with a condition.
 pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
@@ -32,7 +33,8 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Conditions that claim less: fewer of several, less of a replica or of a partition's state.
+/// Returns candidates with weaker conditions: fewer parts of a compound condition, or fewer fields of a replica's or
+/// partition's state.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -78,7 +80,7 @@ fn less(condition: &Condition) -> Vec<Condition> {
         }
         Condition::Any(any) => any.clone(),
         Condition::InEra(table) => table.0.iter().flat_map(|(_, own)| own.0.clone()).collect(),
-        // What may be left out is left out key by key; what must not be read then is no condition.
+        // Remove one key at a time. A result that does not deserialize is not a valid condition and is skipped.
         Condition::Replica(_) | Condition::State(_) | Condition::Leader(_) | Condition::Controller(_) => {
             let value = serde_json::to_value(condition).expect("a condition is JSON");
             let (claim, keys) = value.as_object().and_then(|entry| entry.iter().next()).expect("one claim");
@@ -108,7 +110,7 @@ fn wait<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
     if best(bench, "conditions", &single, false) {
         return;
     }
-    // Two things that have to be so.
+    // No single condition works, so try pairs of conditions.
     conditions.truncate(6);
     let pairs = conditions.iter().enumerate().flat_map(|(place, one)| {
         conditions[place + 1..].iter().map(move |other| Condition::All(vec![one.clone(), other.clone()]))
@@ -117,7 +119,7 @@ fn wait<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
     best(bench, "conditions", &pairs, false);
 }
 
-/// Whether a condition counts records: fewer of them would never meet it.
+/// Returns whether a condition depends on the number of records, so that a plan with fewer records could never meet it.
 fn counts(condition: &Condition) -> bool {
     match condition {
         Condition::Replica(is) => {
@@ -131,7 +133,7 @@ fn counts(condition: &Condition) -> bool {
     }
 }
 
-/// A wait for so many records, as one for the acknowledgement of a record.
+/// Tries to replace a wait for a number of records with a wait for the acknowledgement of one record.
 fn acknowledged<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
     let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
     let (Some(before), Some(after)) = (before, after) else { return };
@@ -143,7 +145,7 @@ fn acknowledged<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
     best(bench, "conditions", &candidates, false);
 }
 
-/// The plan with each of these conditions instead of a wait.
+/// Returns one candidate per condition, in which the step at `index` waits for that condition.
 fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Condition>) -> Vec<Scenario> {
     let with = |condition| {
         let mut plan = plan.clone();
@@ -153,7 +155,7 @@ fn plans(plan: &Scenario, index: usize, conditions: impl Iterator<Item = Conditi
     conditions.map(with).collect()
 }
 
-/// What can be said of this moment, what reads best first.
+/// Returns candidate conditions that describe the state at a fork, the most readable first.
 fn conditions<'a>(values: impl IntoIterator<Item = &'a String>, now: &Fork) -> Vec<Condition> {
     let look = Look(&now.world);
     let nodes = &now.world.nodes;

@@ -1,7 +1,8 @@
-//! Defaults that changed from release to release: where one matters, it is written down as the failing release has it.
+//! Makes defaults explicit in a shrunk scenario if they differ between releases and affect a verdict. The values are
+//! those of the failing release.
 //!
-//! The verdicts of a scenario are to tell of the rule that the failure hangs on. Left to defaults, they would tell of
-//! those, too: a producer that says nothing has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
+//! A scenario's verdicts should show the effect of the rule that the failure depends on. Otherwise they would also show
+//! changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
 
 use super::Crew;
 use super::tell::came;
@@ -11,14 +12,15 @@ use crate::scenario::words::{Setting, Table};
 use kafka::config::{ConfigKind, DefaultValue, default_of, has_an_effect, names};
 use kafka::era::{Era, Release};
 
-/// A setting that is not given: of all brokers, or of the client of this number.
+/// A setting that the scenario leaves at its default: for all brokers, or for the client with index `client`.
 struct Default {
     client: Option<usize>,
     name: &'static str,
     value: &'static str,
 }
 
-/// The scenario with the defaults that matter to a verdict. It comes to the same in the failing release.
+/// Returns the scenario with the defaults that affect a verdict set explicitly. Its result in the failing release is
+/// unchanged.
 pub fn written_down<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
     let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();
@@ -39,7 +41,8 @@ pub fn written_down<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) ->
     with(scenario, &chosen)
 }
 
-/// What is not given and differs among the releases, all of which have it.
+/// Returns the settings that the scenario leaves unset, that exist in all releases, and whose default differs between
+/// releases.
 fn changing(scenario: &Scenario, failing: Release) -> Vec<Default> {
     let clients = scenario.cluster.clients.0.iter().enumerate().map(|(index, (name, client))| {
         let kind = if name.starts_with("consumer-") { ConfigKind::Consumer } else { ConfigKind::Producer };

@@ -1,17 +1,19 @@
-//! The shrinker: from a plan that fails to the smallest scenario that fails *so*, for the same reason.
+//! The shrinker: reduces a failing plan to the smallest scenario that fails in the same way and for the same reason.
 //!
-//! 1. [`crate::why::search`] finds the reason: the rule that mends it, or the known flaw. It is kept throughout: a candidate
-//!    must break the same property, hold when it is mended, and break with every earlier rule ([`mod@bench`]). What nothing
-//!    mends must lose its last copy by the same kind of event.
-//! 2. Big pieces first, to a fixpoint ([`reduce`]): what follows the failure, chunks of steps ([`steps`]), brokers, topics,
-//!    partitions, replicas, clients, settings, the shape of network and disks ([`cluster`]), records ([`records`]), waits
-//!    ([`waits`]). Every candidate runs leniently, and what is kept is what was carried out.
-//! 3. Times become conditions ([`conditions`]) and names roles ([`roles`]), where it still fails so, and from no fewer seeds.
-//! 4. [`tell`] makes a scenario of it: labels in the story's words, a title, the verdicts of all eras.
+//! 1. [`crate::why::search`] finds the reason: the rule that fixes the failure, or the known flaw. The reason is
+//!    preserved throughout: a candidate must violate the same property, pass with the fix, and fail with every earlier
+//!    rule ([`mod@bench`]). If there is no fix, the last copy of the record must be removed by the same kind of event.
+//! 2. Large parts are removed first, until nothing changes ([`reduce`]): the steps after the failure, chunks of steps
+//!    ([`steps`]), brokers, topics, partitions, replicas, clients, settings, network and disk options ([`cluster`]),
+//!    records ([`records`]) and waits ([`waits`]). Candidates run leniently, and only the steps that were carried out
+//!    are kept.
+//! 3. Durations are replaced with conditions ([`conditions`]) and node names with roles ([`roles`]), if the plan still
+//!    fails in the same way and for no fewer seeds.
+//! 4. [`tell`] turns the plan into a scenario: remarks taken from the story, a title, and verdicts for all releases.
 //!
-//! Candidates are pure functions of the plan, and of several that fail the first is taken, however many are run side by
-//! side: the same input gives the same output. What may be spent is counted in tries; only a wall clock that runs out
-//! first would cut it short elsewhere.
+//! Shrinking is deterministic. Candidates are pure functions of the plan, and the first one that fails is taken,
+//! however many run in parallel. The budget is counted in tries, so only a wall-clock limit can make two runs stop at
+//! different points.
 
 pub mod bench;
 pub mod cluster;
@@ -37,59 +39,59 @@ use crate::why::failure::{Failure, NEVER_ENDS};
 use crate::why::search::Search;
 use bench::Bench;
 
-/// How far the shrinker has come.
+/// The progress of the shrinker.
 #[derive(Clone, Debug)]
 pub struct Progress {
-    /// What it tries.
+    /// The name of the current pass.
     pub pass: &'static str,
-    /// How many candidates it has tried.
+    /// The number of candidates tried so far.
     pub tries: u64,
-    /// Steps of the plan as it is now.
+    /// The number of steps in the current plan.
     pub steps: usize,
 }
 
-/// What is to be shrunk, and how.
+/// The input and the limits for the shrinker.
 pub struct Order<'a> {
-    /// A scenario that fails.
+    /// The failing case to shrink.
     pub case: Case,
-    /// How it must fail; the strongest of its failures if left out.
+    /// The failure to preserve. If `None`, the most severe failure of the case is used.
     pub failure: Option<Failure>,
-    /// So many candidates at most.
+    /// The maximum number of candidates to try.
     pub most_tries: u64,
-    /// Told now and then; says whether to go on.
+    /// A callback that receives progress reports and returns whether to continue.
     pub go_on: &'a mut (dyn FnMut(&Progress) -> bool + Send + Sync),
 }
 
-/// What came of it.
+/// The result of shrinking.
 #[derive(Clone, Debug)]
 pub struct Shrunk {
-    /// The scenario.
+    /// The shrunk scenario, with its title, remarks and verdicts.
     pub scenario: Scenario,
-    /// The case that it tells of.
+    /// The shrunk case from which the scenario was made.
     pub case: Case,
-    /// How it fails.
+    /// The failure that the shrunk scenario has.
     pub failure: Failure,
-    /// Why.
+    /// The cause of the failure, if one was found.
     pub reason: Reason,
-    /// Candidates tried.
+    /// The number of candidates that were tried.
     pub tries: u64,
-    /// Events of runs that forks have saved, and events of runs.
+    /// The number of events that were skipped by starting from forks, and the number that were simulated.
     pub saved: (u64, u64),
-    /// From how many seeds it comes to its verdicts.
+    /// The number of seeds for which the failing release has the scenario's verdict.
     pub seeds: u64,
-    /// Of how many, from 0 on: [`SEEDS`], or [`FEW_SEEDS`] if it was cut short.
+    /// The number of seeds tested, starting at 0: [`SEEDS`], or [`FEW_SEEDS`] if shrinking was stopped early.
     pub of_seeds: u64,
-    /// Whether it was ended before there was nothing more to try.
+    /// Whether shrinking was stopped before it ran out of candidates.
     pub cut_short: bool,
 }
 
 impl Shrunk {
-    /// What it is, in two lines. `before`: how many steps there were.
+    /// Summarizes the result in two lines. `before` is the number of steps in the original plan.
     pub fn in_words(&self, before: usize) -> Vec<String> {
         let Shrunk { scenario, case, failure, reason, .. } = self;
         let steady = match (self.seeds, self.of_seeds) {
-            (seeds, all) if seeds == all => format!("from every seed, 0 to {}", all - 1),
-            (seeds, all) => format!("it hangs on its seed: {seeds} of {all} come to this"),
+            (seeds, all) if seeds == all => format!("every seed from 0 to {} fails this way", all - 1),
+            (seeds, all) => format!("the failure depends on the seed: {seeds} of {all} seeds fail this way"),
         };
         vec![
             format!(
@@ -107,30 +109,30 @@ impl Shrunk {
     }
 }
 
-/// Seeds from which the result is run.
+/// The number of seeds with which the shrunk scenario is tested.
 pub const SEEDS: u64 = 100;
-/// The same where somebody waits who has already said that it is enough.
+/// The number of seeds with which the shrunk scenario is tested if shrinking was stopped early.
 pub const FEW_SEEDS: u64 = 20;
 
-/// Why a case fails, and how it went.
+/// Runs a case and returns its failure, the cause of that failure, and the number of events in the run.
 ///
 /// # Errors
-/// If it does not fail, or not so.
+/// If the case does not fail, or does not have the failure `asked`.
 pub fn diagnose(case: &Case, asked: Option<&Failure>) -> Result<(Failure, Reason, u64), Problem> {
     diagnosis(case, asked).map(|Diagnosis { failure, reason, events, .. }| (failure, reason, events))
 }
 
-/// How a case fails, and why.
+/// The failure of a case, and its cause.
 pub(crate) struct Diagnosis {
     pub failure: Failure,
     pub reason: Reason,
     /// The test that the cause has passed, if one was found.
     pub support: Option<Support>,
-    /// The events of the failing run.
+    /// The number of events in the failing run.
     pub events: u64,
 }
 
-/// The same as [`diagnose`], with the support for the cause.
+/// Like [`diagnose`], but also returns the test that confirmed the cause.
 pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosis, Problem> {
     let gone = case.first(false)?;
     let all = Failure::all(&gone.result);
@@ -140,15 +142,17 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
             let problem = Problem::new(format!("this run does not fail by {asked}"));
             let names: Vec<&str> = all.iter().map(Failure::name).collect();
             return Err(match names.is_empty() {
-                true => problem.help("nothing is violated and nothing lost"),
-                false => problem.help(format!("it fails so: {}", names.join(", "))),
+                true => problem.help("no property is violated and no record is lost"),
+                false => problem.help(format!("it fails by: {}", names.join(", "))),
             });
         }
         None => all.first().cloned().ok_or_else(|| {
-            let problem = Problem::new("it does not fail: nothing is violated and nothing lost");
+            let problem =
+                Problem::new("this run does not fail: no property is violated and no record is lost");
             match &gone.result.unmet {
-                Some(unmet) => problem.help(format!("it did not reach its end: {}", unmet.what)),
-                None => problem.help("another era or seed may: `--era`, `--seed`"),
+                Some(unmet) => problem.help(format!("the run did not reach its end: {}", unmet.what)),
+                None => problem
+                    .help("it may fail in another release or with another seed: try `--era` or `--seed`"),
             }
         })?,
     };
@@ -162,16 +166,16 @@ pub(crate) fn diagnosis(case: &Case, asked: Option<&Failure>) -> Result<Diagnosi
     Ok(Diagnosis { failure, reason, support, events: gone.result.events })
 }
 
-/// What a run fails by.
+/// Returns the names of a run's failures.
 fn names(result: &RunResult) -> Vec<&'static str> {
     let ends = result.unmet.is_none();
     Failure::all(result).iter().map(Failure::name).chain((!ends).then_some(NEVER_ENDS)).collect()
 }
 
-/// Shrinks.
+/// Shrinks a failing case to a minimal scenario that fails for the same reason.
 ///
 /// # Errors
-/// If there is nothing to shrink: it does not fail, or not so.
+/// If the case does not fail, or does not have the requested failure.
 pub fn shrink<C: Crew>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
@@ -181,6 +185,6 @@ pub fn shrink<C: Crew>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
     if bench.reason.cure().is_none() && !bench.stopped {
         bench.reason = diagnosis(&bench.case(), Some(&bench.failure))?.reason;
     }
-    bench.say("every era, and other seeds");
+    bench.say("all releases and other seeds");
     Ok(tell::tell(bench))
 }

@@ -1,11 +1,11 @@
-//! Fewer records, and such that have names: a record that is lost is to be called something.
+//! Shrinker pass that sends fewer records, and named ones, so that the story can name a record that is lost.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Produce, Step, Workload};
 use crate::scenario::words::Many;
 use std::collections::BTreeSet;
 
-/// Each step that sends, made smaller.
+/// Returns candidates in which one `produce` or `workload` step sends less.
 pub fn fewer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -63,7 +63,7 @@ fn smaller_produce(plan: &Scenario, produce: &Produce) -> Vec<Produce> {
     all
 }
 
-/// One record with a name instead of nameless ones.
+/// Returns a `produce` step that sends one named record instead of unnamed ones.
 fn named(plan: &Scenario, produce: &Produce) -> Produce {
     let value = Some(free_name(plan));
     Produce { value, values: None, count: None, size: None, every: None, ..produce.clone() }
@@ -107,7 +107,7 @@ fn smaller_workload(plan: &Scenario, workload: &Workload) -> Vec<Step> {
     all
 }
 
-/// A name that no record has: `m1`, `m2`.
+/// Returns the first of the names `m1`, `m2`, ... that no record in the plan has.
 fn free_name(plan: &Scenario) -> String {
     let mut taken = BTreeSet::new();
     fn collect(steps: &[Step], taken: &mut BTreeSet<String>) {

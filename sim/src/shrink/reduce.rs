@@ -1,21 +1,21 @@
-//! The order of passes, each to its own fixpoint, all of them until none finds anything more.
+//! The order of the shrinker's passes. Each pass repeats until it finds nothing, and so does the whole sequence.
 //!
-//! What fails from every seed must go on doing so. What hangs on its seed is first made less, as far as it fails from that
-//! one; then conditions make it fail from more, and those are kept.
+//! A plan that fails for every seed must keep doing so. A plan whose failure depends on the seed is first reduced with
+//! that one seed. Then conditions make it fail for more seeds, and those seeds are preserved.
 
 use super::bench::Bench;
 use super::{Crew, cluster, conditions, records, roles, steps, waits};
 use crate::scenario::file::Scenario;
 
-/// Seeds that tell how robust a plan is.
+/// The number of seeds used to measure how reliably a plan fails.
 pub const ROBUST: u64 = 20;
 
-/// All passes.
+/// Runs all passes of the shrinker.
 pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     bench.seeds = failing(bench);
     let is_robust = bench.seeds.len() as u64 == ROBUST;
     if !is_robust {
-        // What fails from some seeds fails from them by luck.
+        // A plan that fails for only some seeds does so by chance, so those seeds need not be preserved.
         bench.seeds.clear();
     }
     each(bench, "in force", cluster::less_in_force);
@@ -36,12 +36,13 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
         bench.seeds = failing(bench);
         calm(bench);
         smaller(bench);
-        // A role makes a plan hang on what it is about: not before all that can go has gone.
+        // Roles come last: a role makes the plan depend on its partition, which could then not be removed.
         roles::all(bench);
     });
 }
 
-/// Less of everything, but nothing that makes what is left less certain: settings, holds and waits stay as they are.
+/// Removes steps, cluster parts and records, but keeps what makes the failure reproducible: settings, holds and wait
+/// durations.
 fn fewer<C: Crew>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
@@ -49,7 +50,7 @@ fn fewer<C: Crew>(bench: &mut Bench<'_, C>) {
     });
 }
 
-/// What only makes a plan smaller, until nothing does.
+/// Runs the passes that only make a plan smaller, until none of them changes it.
 fn smaller<C: Crew>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
@@ -72,7 +73,7 @@ fn big_pieces<C: Crew>(bench: &mut Bench<'_, C>) {
     each(bench, "brokers", cluster::fewer_brokers);
 }
 
-/// Passes again and again, until they change nothing or the search is stopped.
+/// Repeats `passes` until they leave the plan unchanged or shrinking is stopped.
 fn to_a_fixpoint<'b, C: Crew>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Bench<'b, C>)) {
     loop {
         let before = bench.plan().clone();
@@ -83,12 +84,12 @@ fn to_a_fixpoint<'b, C: Crew>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Ben
     }
 }
 
-/// Seed 0 and no drawn ties, where it still fails: then nothing hangs on chance.
+/// Switches to seed 0 and no random tie-breaks if the plan still fails, so that the failure does not depend on chance.
 fn calm<C: Crew>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
 }
 
-/// The seeds from which the plan fails.
+/// Returns the seeds below [`ROBUST`] for which the current plan fails.
 pub fn failing<C: Crew>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     let (case, held) = (bench.case(), &*bench);
     let verdict = held.verdict();
@@ -97,7 +98,7 @@ pub fn failing<C: Crew>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     (0..ROBUST).zip(all).filter_map(|(seed, fails)| fails.then_some(seed)).collect()
 }
 
-/// Takes the first of the candidates that is as it must be, makes new ones of that, until none is.
+/// Adopts the first accepted candidate and generates new candidates from it, until none is accepted.
 pub fn each<C: Crew>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

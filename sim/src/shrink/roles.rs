@@ -1,4 +1,4 @@
-//! Names become roles: whoever is killed because he leads is called the leader.
+//! Shrinker pass that replaces node names with roles: a broker that is killed because it leads becomes "the leader".
 
 use super::Crew;
 use super::bench::Bench;
@@ -9,7 +9,7 @@ use crate::scenario::run::Fork;
 use crate::scenario::step::Step;
 use crate::scenario::words::Role;
 
-/// All steps that do something to a node.
+/// Tries to replace the node name with a role in every step that acts on a node.
 pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     for index in 0..bench.plan().steps.len() {
         let mut step = bench.plan().steps[index].clone();
@@ -20,7 +20,7 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
         let plan = bench.plan();
         let with = |role: Role| {
             let mut plan = plan.clone();
-            *role_of(&mut plan.steps[index]).expect("it has one") = role;
+            *role_of(&mut plan.steps[index]).expect("the step names a node") = role;
             plan
         };
         let candidates: Vec<Scenario> = roles.into_iter().map(with).collect();
@@ -28,7 +28,7 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// The node that a step is about, if a role may stand for it: one that is up.
+/// Returns the node that a step acts on, if a role can replace its name. That is the case for steps on a running node.
 fn role_of(step: &mut Step) -> Option<&mut Role> {
     match step {
         Step::Kill(role)
@@ -41,7 +41,7 @@ fn role_of(step: &mut Step) -> Option<&mut Role> {
     }
 }
 
-/// The roles that a node plays: leader first, then controller.
+/// Returns the roles that a node has at a fork: partition leader first, then controller.
 fn roles(name: &str, now: &Fork) -> Vec<Role> {
     let look = Look(&now.world);
     let Some(node) = now.world.nodes.find(name) else { return Vec::new() };

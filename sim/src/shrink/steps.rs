@@ -1,12 +1,13 @@
-//! Fewer steps: what follows the failure, chunks of them (ddmin), single ones, also in triggers; and steps that say less.
+//! Shrinker passes for steps: drop the steps after the failure, chunks of steps (ddmin) and single steps, also inside
+//! triggers, and simplify the rest.
 
 use super::Crew;
 use super::bench::Bench;
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Messages, RunUntil, Step, SurvivesWord, When};
 
-/// Drops what follows the failure: the shortest beginning that still fails, by bisection. From a fork it costs no more
-/// than what is left to run.
+/// Drops the steps after the failure: finds the shortest prefix that still fails, by bisection. Each try starts from a
+/// fork, so it runs only the remaining part.
 pub fn cut_the_end<C: Crew>(bench: &mut Bench<'_, C>) {
     let (mut fails, mut holds) = (bench.plan().steps.len(), 0);
     while holds + 1 < fails && !bench.stopped {
@@ -23,7 +24,7 @@ fn prefix(plan: &Scenario, length: usize) -> Scenario {
     Scenario { steps: plan.steps[..length.min(plan.steps.len())].to_vec(), ..plan.clone() }
 }
 
-/// Drops chunks of steps, halves first.
+/// Drops chunks of steps, starting with halves of the plan.
 pub fn drop_chunks<C: Crew>(bench: &mut Bench<'_, C>) {
     let mut size = bench.plan().steps.len() / 2;
     while size > 0 && !bench.stopped {
@@ -46,7 +47,8 @@ pub fn drop_chunks<C: Crew>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Steps that say less, or do less; triggers with fewer steps, or none; two steps that only make sense together.
+/// Returns candidates with a simpler step, with a shorter or inlined trigger, or without a pair of steps that cancel
+/// each other out.
 pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut replaced = |index: usize, steps: Vec<Step>| {
@@ -114,7 +116,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
         }
     }
     candidates.extend(awaited(plan));
-    // What one does and another takes back.
+    // Pairs in which the second step undoes the first.
     let undoes = |one: &Step, other: &Step| {
         matches!(
             (one, other),
@@ -137,7 +139,8 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// A trigger becomes a wait for its condition in one of the waits that follow it, and its steps come after that.
+/// Returns candidates in which a trigger becomes a `run_until` for its condition, followed by its steps, placed before
+/// one of the later `run_for` steps.
 fn awaited(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, step) in plan.steps.iter().enumerate() {
@@ -158,7 +161,7 @@ fn awaited(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// A link between fewer nodes.
+/// Returns the variants of a network cut that have one node fewer on either side.
 fn fewer_pairs<T: Clone>(from: &[T], to: &[T]) -> Vec<(Vec<T>, Vec<T>)> {
     let mut pairs = Vec::new();
     let less = |all: &[T], index: usize| {
@@ -175,7 +178,7 @@ fn fewer_pairs<T: Clone>(from: &[T], to: &[T]) -> Vec<(Vec<T>, Vec<T>)> {
     pairs
 }
 
-/// A choice of messages in fewer words.
+/// Returns the variants of a message filter that lack its count or its name.
 fn with_less(messages: &Messages) -> Vec<Messages> {
     let mut all = Vec::new();
     if messages.count.is_some() {

@@ -1,12 +1,13 @@
-//! From a small plan to a scenario that can be read and committed.
+//! Turns a shrunk plan into a scenario that can be read and committed.
 //!
-//! 1. Records are called `m1`, `m2`, in the order in which they are sent.
-//! 2. Two labels in the story's words, for the failing era: at the moment that decided, and at the end what came of it.
-//! 3. A title, what it teaches and what to read, from the property and the rule.
-//! 4. The verdicts of all eras, by running them: both sides of every boundary, the failing era first. Defaults on which they
-//!    hang are written down ([`super::defaults`]).
-//! 5. From how many seeds it comes to these verdicts. An era in which that hangs on the seed is left out; if the failing
-//!    one does, the scenario says so.
+//! 1. Records are renamed `m1`, `m2`, ... in the order in which they are sent.
+//! 2. Two remarks for the failing release are taken from the story: one at the deciding event, and one with the outcome
+//!    at the end.
+//! 3. The title, the lesson and the reading list are derived from the property and the rule.
+//! 4. Verdicts are found by running all releases. Both sides of every change of verdict are listed, the failing release
+//!    first. Defaults that affect the verdicts are made explicit ([`super::defaults`]).
+//! 5. The verdicts are tested with many seeds. A release whose verdict depends on the seed is left out. If that is the
+//!    failing release, the scenario's description says so instead.
 
 use super::bench::Bench;
 use super::defaults::written_down;
@@ -30,7 +31,7 @@ use crate::why::failure::Failure;
 use crate::why::slice::{Part, Slice, slice};
 use kafka::era::{Era, Release};
 
-/// Tells it.
+/// Turns the shrinker's final plan into a complete scenario.
 pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
@@ -49,7 +50,7 @@ pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
     if seeds < of_seeds {
         let (seed, last) = (scenario.seed.unwrap_or(0), of_seeds - 1);
         scenario.about.push(format!(
-            "It hangs on its seed: {seeds} of the seeds 0 to {last} come to this, seed {seed} does."
+            "The failure depends on the seed: {seeds} of the seeds 0 to {last} fail this way, including seed {seed}."
         ));
     }
     Shrunk {
@@ -65,7 +66,7 @@ pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
     }
 }
 
-/// Records by short names, in order.
+/// Returns the plan with its records renamed `m1`, `m2`, ... in order.
 fn called(plan: &Scenario) -> Scenario {
     fn collect(steps: &[Step], names: &mut Vec<String>) {
         for step in steps {
@@ -81,7 +82,7 @@ fn called(plan: &Scenario) -> Scenario {
     }
     let mut names = Vec::new();
     collect(&plan.steps, &mut names);
-    // In a log it stands with its epoch: `m1@0`.
+    // In a condition on a log, a record name can be followed by its epoch: `m1@0`.
     let new = |text: &str| {
         let (name, epoch) = text.split_once('@').map_or((text, None), |(name, epoch)| (name, Some(epoch)));
         let place = names.iter().position(|known| known == name)? + 1;
@@ -90,7 +91,7 @@ fn called(plan: &Scenario) -> Scenario {
     renamed(plan, &new, &|id| id).unwrap_or_else(|| plan.clone())
 }
 
-/// Without moments, which differ from seed to seed: ` at 5514 ms`, ` at 5018 and 12064 ms`.
+/// Removes times, which differ from seed to seed, from a sentence: ` at 5514 ms`, ` at 5018 and 12064 ms`.
 fn timeless(text: &str) -> String {
     let words: Vec<&str> = text.split(' ').collect();
     let is_number = |word: &str| {
@@ -117,7 +118,7 @@ fn timeless(text: &str) -> String {
     left
 }
 
-/// Labels in the story's words.
+/// Adds remarks, taken from the story, for the deciding event and for the outcome.
 fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     let only_here = |text: String| Sentence::InEra(Table(vec![(name_of(release), text)]));
     let decided = slice.told.iter().find(|told| told.part == Part::Removal && told.decided.is_some());
@@ -127,7 +128,7 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
         scenario.steps.push(Step::Say(only_here(end)));
     }
     if let Some(told) = decided {
-        // Before the first step that begins when it has happened.
+        // Insert the remark before the first step that starts after the event.
         let after = slice.entries.iter().position(|entries| *entries > told.entry);
         let place = after.unwrap_or(slice.entries.len() - 1).min(scenario.steps.len());
         let text = timeless(&format!("{} {}.", told.who, told.text.trim_end_matches('.')));
@@ -136,7 +137,7 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     }
 }
 
-/// Title, lesson, what it is about and what to read.
+/// Sets the scenario's title, lesson, description and reading list.
 fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: Release) {
     let here = name_of(release);
     scenario.title = match failure {
@@ -168,7 +169,8 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
     scenario.read = read;
 }
 
-/// What a rule's value says, to go on with after a colon: `Nothing.` as `nothing`, but `LeaderAndIsr ...` as it is.
+/// Adapts the description of a rule value to follow a colon: `Nothing.` becomes `nothing`, but `LeaderAndIsr ...` keeps
+/// its capital.
 fn answer(about: &str) -> String {
     let about = about.trim().trim_end_matches('.');
     let first = about.split(' ').next().unwrap_or_default();
@@ -185,7 +187,7 @@ fn is_number(source: &str) -> bool {
     digits.is_some_and(|digits| !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-/// A release as files name it: by its line, if it is the last of that.
+/// Returns the name of a release for a scenario file: the name of its release line, if it is the latest of that line.
 fn name_of(release: Release) -> String {
     match Era::parse(&release.line()) {
         Ok(era) if era.release == release => release.line(),
@@ -193,7 +195,7 @@ fn name_of(release: Release) -> String {
     }
 }
 
-/// The scenario as a file says it, checked for one release.
+/// Writes the scenario as a file would hold it, parses it again, and validates it for one release.
 fn ready(scenario: &Scenario, release: Release) -> Option<Ready> {
     let mut scenario = scenario.clone();
     if scenario.verdicts.0.is_empty() || scenario.verdicts.0.len() == 1 {
@@ -203,21 +205,23 @@ fn ready(scenario: &Scenario, release: Release) -> Option<Ready> {
     validate(parsed, Some(&Era::of(release)), &[]).ok()
 }
 
-/// What comes out in a release, if it is anything that a file can demand.
+/// Returns the verdict of the scenario in a release, or `None` if the outcome cannot be expressed as a verdict in a
+/// file.
 fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> {
     let ready = ready(scenario, release)?;
-    let era = ready.asked.as_ref().expect("it is asked for");
+    let era = ready.asked.as_ref().expect("the scenario was validated for a release");
     let result = run(&ready, era, seed, false).ok()?;
     (result.unmet.is_none() && result.nameless_losses == 0).then_some(result.verdict)
 }
 
-/// What comes out in each of these releases.
+/// Returns the verdict of the scenario in each of `releases`.
 pub(super) fn came<C: Crew>(scenario: &Scenario, releases: &[Release], crew: &C) -> Vec<Option<Verdict>> {
     let seed = scenario.seed.unwrap_or(0);
     crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
-/// The verdicts of all releases, both sides of every boundary.
+/// Returns the verdicts to list: those of the failing release, the newest release, and both sides of every change of
+/// verdict.
 fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
     let came = came(scenario, &all, crew);
@@ -236,7 +240,8 @@ fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(St
     told
 }
 
-/// From how many seeds the failing era comes to its verdict. Other eras that do not from all are left out.
+/// Returns the number of seeds for which the failing release has its verdict. Removes the verdicts of other releases
+/// that hold for fewer seeds.
 fn steady<C: Crew>(scenario: &mut Scenario, failing: Release, of_seeds: u64, crew: &C) -> u64 {
     let eras: Vec<Release> =
         scenario.verdicts.names().filter_map(|name| Era::parse(name).ok().map(|era| era.release)).collect();
@@ -245,7 +250,7 @@ fn steady<C: Crew>(scenario: &mut Scenario, failing: Release, of_seeds: u64, cre
         let ready = ready(held, release);
         let as_demanded = crew.all(of_seeds as usize, &|seed| {
             let Some(ready) = &ready else { return false };
-            let era = ready.asked.as_ref().expect("it is asked for");
+            let era = ready.asked.as_ref().expect("the scenario was validated for a release");
             run(ready, era, seed as u64, false)
                 .is_ok_and(|result| result.unmet.is_none() && differences(Some(verdict), &result).is_empty())
         });
@@ -262,7 +267,7 @@ fn steady<C: Crew>(scenario: &mut Scenario, failing: Release, of_seeds: u64, cre
 #[cfg(test)]
 mod tests {
     #[test]
-    fn answers_go_on_after_a_colon() {
+    fn descriptions_are_adapted_to_follow_a_colon() {
         assert_eq!(super::answer(" Nothing."), "nothing");
         assert_eq!(super::answer("LeaderAndIsr says it."), "LeaderAndIsr says it");
         assert_eq!(super::answer("A part. Then all."), "a part. Then all");
@@ -270,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_taken_out_of_sentences() {
+    fn times_are_removed_from_sentences() {
         let said = super::timeless(
             "m2 was acked to producer-1 at 5514 ms with acks=all, read at 7 ms, gone at 12 ms.",
         );

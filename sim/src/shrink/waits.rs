@@ -1,4 +1,4 @@
-//! Waits: fewer, shorter, round; and longer, where that makes a plan fail from more seeds.
+//! Shrinker passes for waits: merge, shorten and round them, or lengthen them if the plan then fails for more seeds.
 
 use super::Crew;
 use super::bench::Bench;
@@ -10,7 +10,7 @@ use crate::scenario::words::Span;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// Spans that read well, in milliseconds, ascending.
+/// Round durations in milliseconds, in ascending order.
 const ROUND: &[i64] =
     &[1, 5, 10, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 15_000, 20_000, 30_000, 60_000, 120_000];
 
@@ -18,13 +18,14 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
     ROUND.iter().map(|millis| Span(Micros::from_millis(*millis)))
 }
 
-/// So many candidates are run from all seeds before anybody is asked whether to go on.
+/// The number of candidates that are run with all seeds between two calls of the progress callback.
 const AT_ONCE: usize = 4;
 
-/// What `run_until` waits at most unless it says otherwise.
+/// The default time limit of a `run_until` step.
 const PATIENCE: Span = Span(Micros(60_000_000));
 
-/// Conditions that are not met become waits for as long as they waited. `unmet`: their paths in `original`.
+/// Replaces each `run_until` whose condition was not met with a `run_for` of the same duration. `unmet` holds the paths
+/// of those steps in `original`.
 pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<String>) {
     let path = Path::default().key("steps");
     for (index, step) in original.steps.iter().enumerate() {
@@ -37,8 +38,8 @@ pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<Str
     }
 }
 
-/// Waits for a condition that is not met when the plan is mended: for as long as it took. A release that mends it could not
-/// run them.
+/// Replaces each wait whose condition is not met with the fix by a `run_for` of at least the time it took. A release
+/// that has the fix could not run the original wait.
 pub fn not_met<C: Crew>(bench: &mut Bench<'_, C>) {
     let path = Path::default().key("steps");
     let mut index = 0;
@@ -61,7 +62,7 @@ pub fn not_met<C: Crew>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Two waits as one, a wait that is shorter, a wait that is round.
+/// Returns candidates in which two adjacent waits are merged, or one wait is shortened or rounded.
 pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     for (index, pair) in plan.steps.windows(2).enumerate() {
@@ -92,7 +93,7 @@ pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// Longer waits, where a plan then fails from more seeds.
+/// Lengthens waits if the plan then fails for more seeds.
 pub fn longer<C: Crew>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped && (bench.seeds.len() as u64) < ROBUST {
@@ -113,7 +114,8 @@ pub fn longer<C: Crew>(bench: &mut Bench<'_, C>) {
     }
 }
 
-/// Goes on with the candidate that fails from most seeds, if those are no fewer than now, or more if `only_more`.
+/// Adopts the candidate that fails for the most seeds, if it fails for at least as many as the current plan (more, with
+/// `only_more`). Returns whether a candidate was adopted.
 pub fn best<C: Crew>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,

@@ -1,8 +1,8 @@
-//! A plan, an era and a seed: a case that can be run again and again, and otherwise.
+//! A case: a plan, a release and a seed, which can be run repeatedly and with changes.
 //!
-//! Runs are lenient: a step that cannot be carried out is passed over, and where it is said so also a condition that is
-//! not met, as it may well be when a rule has decided otherwise. What is said to the reader and what is only expected
-//! changes nothing and is left out.
+//! Runs of a case are lenient. A step that cannot be carried out is skipped, and optionally so is a condition that is
+//! not met, which is common when a rule has been overridden. Remarks for the reader and expectations do not affect a
+//! run, so they are removed.
 
 use super::failure::Failure;
 use crate::scenario::condition::Condition;
@@ -18,24 +18,24 @@ use crate::scenario::words::Table;
 use kafka::era::{Era, Release};
 use std::sync::Arc;
 
-/// A plan, an era and a seed.
+/// A plan, a release and a seed: everything needed to repeat a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Case {
-    /// The plan.
+    /// The scenario to run.
     pub plan: Scenario,
-    /// The release.
+    /// The Kafka release to simulate.
     pub release: Release,
-    /// Rules that decide otherwise, beside those of the plan.
+    /// Rule overrides, in addition to those in the plan.
     pub rules: Vec<Override>,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
 }
 
-/// A run may take so many times the events that the first one took, and so many more.
+/// The event budget of a rerun: a factor on the events of the first run, and a constant that is added.
 const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl Case {
-    /// The case of a file: without what is only said or expected, and without its verdicts.
+    /// Creates a case from a scenario, without its remarks, expectations and verdicts.
     pub fn of(scenario: &Scenario, era: &Era, seed: u64) -> Case {
         let mut plan = silent(scenario);
         plan.phases = scenario.phases_from(seed);
@@ -44,7 +44,7 @@ impl Case {
         Case { plan, release: era.release, rules: Vec::new(), seed }
     }
 
-    /// The same case with rules decided otherwise.
+    /// Returns a copy of the case with additional rule overrides.
     #[must_use]
     pub fn with(&self, rules: &[Override]) -> Case {
         let mut case = self.clone();
@@ -52,7 +52,7 @@ impl Case {
         case
     }
 
-    /// The same case in another release.
+    /// Returns a copy of the case for another release.
     #[must_use]
     pub fn in_release(&self, release: Release) -> Case {
         let mut case = self.clone();
@@ -61,16 +61,16 @@ impl Case {
         case
     }
 
-    /// The same case from another seed.
+    /// Returns a copy of the case with another seed.
     #[must_use]
     pub fn from_seed(&self, seed: u64) -> Case {
         Case { seed, ..self.clone() }
     }
 
-    /// The case, checked.
+    /// Validates the case.
     ///
     /// # Errors
-    /// If it cannot be.
+    /// If the plan is not valid with the case's release and rule overrides.
     pub fn ready(&self) -> Result<Ready, Problem> {
         let source = Source::of("plan", "");
         let positions = Arc::new(Positions::of(""));
@@ -78,7 +78,7 @@ impl Case {
         validate(parsed, Some(&Era::of(self.release)), &self.rules)
     }
 
-    /// Runs the case from its beginning. `None` if it cannot be.
+    /// Runs the case from the start. Returns `None` if the case is invalid.
     pub fn run(&self, going: Going<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
         let Going { record, budget, forgiving, keep, .. } = going;
@@ -90,12 +90,13 @@ impl Case {
         ))
     }
 
-    /// Runs the case from its beginning on a budget, while somebody looks on, who may end it. `None` if it cannot be.
+    /// Runs the case from the start within `budget`, calling `onlooker` after every event; the callback can stop the
+    /// run. Returns `None` if the case is invalid.
     pub fn watched(&self, budget: Budget, onlooker: Onlooker<'_>) -> Option<Gone> {
         self.go(Going { budget, ..Going::default() }, onlooker)
     }
 
-    /// The same with more options, such as a fork of this case to begin at.
+    /// Like [`Case::watched`], with more options, such as a fork of this case to start from.
     pub(super) fn go(&self, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
         let ready = self.ready().ok()?;
         let Going { record, count_notes, budget, from, reseed, keep, .. } = going;
@@ -112,21 +113,21 @@ impl Case {
         Some(go(&ready, era_of(&ready), self.seed, going))
     }
 
-    /// Whether it fails so. A case that cannot be, or cannot end, does not say.
+    /// Returns whether the case fails with `failure`, or `None` if it is invalid or cannot run to its end.
     pub fn fails(&self, failure: &Failure, budget: Budget) -> Option<bool> {
         let gone = self.run(Going { budget, forgiving: true, ..Going::default() })?;
         (gone.result.unmet.is_none()).then(|| failure.is_in(&gone.result))
     }
 
-    /// What runs like this one may spend, if this one took so many events.
+    /// Returns the budget for reruns of a case whose first run took `events` events.
     pub fn budget(events: u64) -> Budget {
         Budget { events: events * PATIENCE.0 + PATIENCE.1, ..Budget::default() }
     }
 
-    /// Runs it once, for what its own budget allows, with a fork before each step.
+    /// Runs the case once with the default budget. `record` enables recording of the story.
     ///
     /// # Errors
-    /// If it cannot be.
+    /// If the case is invalid.
     pub fn first(&self, record: bool) -> Result<Gone, Problem> {
         let ready = self.ready()?;
         let going = Going { record, forgiving: true, keep: Keep::Nothing, ..Going::default() };
@@ -134,12 +135,12 @@ impl Case {
     }
 }
 
-/// The era of a checked case.
+/// Returns the era for which a case was validated.
 pub fn era_of(ready: &Ready) -> &Era {
-    ready.asked.as_ref().expect("a case is checked for its era")
+    ready.asked.as_ref().expect("a case is validated with its era")
 }
 
-/// A scenario without what changes nothing: words, expectations, snapshots.
+/// Returns the scenario without the parts that do not affect a run: remarks, expectations and snapshot settings.
 fn silent(scenario: &Scenario) -> Scenario {
     Scenario {
         schema: None,
@@ -156,10 +157,10 @@ fn silent(scenario: &Scenario) -> Scenario {
 fn silent_steps(steps: &[Step]) -> Vec<Step> {
     let mut left = Vec::new();
     for step in steps {
-        // Here every step may come to nothing.
+        // Any step of a case may be without effect, so the wrapper that marks a step as optional is dropped.
         match step.bare() {
             step if step.kind() == Kind::Words => {}
-            // Without demands it is met at once.
+            // An empty condition is met at once.
             Step::RunUntil(until) if until.condition == Condition::All(Vec::new()) => {}
             Step::When(when) => {
                 let steps = silent_steps(&when.steps);

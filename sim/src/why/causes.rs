@@ -6,7 +6,7 @@
 //! next, and so on. If the strongest failure has no cause, the one that occurred first is tried: a late consequence
 //! recurs less reliably.
 //!
-//! A pure function of the trial: nothing is remembered from one to the next, so the answer depends on nothing else.
+//! The result is a pure function of the trial: no state is kept from one trial to the next.
 
 use super::case::Case;
 use super::cure::{Cause, Cure};
@@ -16,15 +16,15 @@ use super::scope::Scope;
 use super::search::{Judge, Search};
 use std::fmt;
 
-/// So many flaws of one trial are told apart.
+/// The maximum number of searches for a cause in one trial.
 const ROUNDS: usize = 5;
 
-/// Failures that go together.
+/// A set of failures of one trial that have the same causes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Explained {
-    /// Properties, and what else a trial fails by.
+    /// The names of the violated properties, and of any other ways in which the trial fails.
     pub fails_by: Vec<&'static str>,
-    /// What makes it fail so; nothing if that is not known.
+    /// The causes of these failures. Empty if no cause was found.
     pub causes: Vec<Cause>,
     /// In how many runs with other seeds or timings the failure recurred.
     pub alike: usize,
@@ -35,12 +35,12 @@ pub struct Explained {
 pub struct Attribution(pub Vec<Explained>);
 
 impl Attribution {
-    /// Whether every failure has a cause.
+    /// Returns whether every failure has a cause.
     pub fn is_complete(&self) -> bool {
         self.0.iter().all(|explained| !explained.causes.is_empty())
     }
 
-    /// Every cause once, in order.
+    /// Returns all causes, sorted and without duplicates.
     pub fn causes(&self) -> Vec<&Cause> {
         let mut all: Vec<&Cause> = self.0.iter().flat_map(|explained| &explained.causes).collect();
         all.sort();
@@ -61,7 +61,7 @@ impl fmt::Display for Attribution {
     }
 }
 
-/// The causes of a trial that fails by `fails_by`.
+/// Finds the causes of a trial whose failures are named in `fails_by`.
 pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attribution {
     let mut all = Attribution::default();
     let mut pending = vec![(case.clone(), strongest_first(fails_by))];
@@ -84,7 +84,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
         };
         let fixed = cure.given_to(&base).expect("the fix was tested");
         let names = search.fails_by(&fixed).expect("the fix was tested");
-        // The strongest failure is among these if something else causes it again much later.
+        // The strongest failure remains with the fix if something else causes it again much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
         let (consequences, unrelated) = consequences(&base, left[0], &cure, gone);
@@ -100,7 +100,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
     all
 }
 
-/// Divides the failures that are gone with the fix of the `strongest` into its consequences and the others.
+/// Splits the failures that the fix for `strongest` prevents into consequences of `strongest` and unrelated failures.
 fn consequences(
     case: &Case,
     strongest: &str,

@@ -1,8 +1,9 @@
-//! How likely the failure was, at each moment of the run.
+//! Estimates how likely the failure was at each point of a run.
 //!
-//! The world is copied at every so many events of the steps that wait. From each copy a number of futures is run: what is
-//! still to come is drawn from other seeds, latencies and ties alike, and the steps that are left are carried out as planned.
-//! The share that fails is the chance of the failure, given what had happened by then. Where it jumps it was decided.
+//! The simulation is forked at regular event intervals during the steps that wait. Several continuations ("futures")
+//! are run from each fork: latencies and tie-breaks come from other seeds, and the remaining steps are carried out as
+//! planned. The fraction that fails is the probability of the failure, given what had happened up to the fork. A jump
+//! in the probability shows where the outcome was decided.
 
 use super::case::{Case, era_of};
 use super::crew::Crew;
@@ -11,32 +12,32 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Fork, Going, Keep, go};
 use kafka::time::Time;
 
-/// The chance at one moment.
+/// The estimated probability of the failure at one point of a run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Chance {
-    /// When.
+    /// The time of the fork.
     pub at: Time,
-    /// After so many events.
+    /// The number of events before the fork.
     pub events: u64,
-    /// The step that waits.
+    /// The index of the step that was waiting at the fork.
     pub step: usize,
-    /// Futures that failed.
+    /// The number of continuations from the fork that failed.
     pub failed: u32,
-    /// Futures that were run.
+    /// The number of continuations that were run from the fork.
     pub futures: u32,
 }
 
 impl Chance {
-    /// In hundredths.
+    /// Returns the probability of the failure in percent.
     pub fn percent(&self) -> u32 {
         self.failed * 100 / self.futures.max(1)
     }
 }
 
-/// The chances at `moments` moments or so, from `futures` futures each.
+/// Estimates the probability of `failure` at about `moments` points of the run, with `futures` continuations from each.
 ///
 /// # Errors
-/// If the case cannot be.
+/// If the case is invalid.
 pub fn chances<C: Crew>(
     case: &Case,
     failure: &Failure,
@@ -51,7 +52,7 @@ pub fn chances<C: Crew>(
         case.seed,
         Going { forgiving: true, budget, keep: Keep::Steps, ..Going::default() },
     );
-    // What the making of the cluster took is no moment of the story.
+    // The events of cluster startup are not part of the story, so no forks are taken there.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());
     let told = first.result.events - from;
     let every = (told / moments.max(1)).max(1);
@@ -64,7 +65,7 @@ pub fn chances<C: Crew>(
             forgiving: true,
             budget,
             from: Some(fork),
-            // Seed 0 is calm: a future is not.
+            // Seed 0 has no jitter, so continuations start at seed 1.
             reseed: Some(1 + future),
             ..Going::default()
         };
@@ -82,12 +83,13 @@ pub fn chances<C: Crew>(
     Ok(forks.iter().zip(failed.chunks(futures.max(1) as usize)).map(chance).collect())
 }
 
-/// Where the chance rises most, if it rises by a quarter or more: its place, and from what to what.
+/// Finds the largest rise in probability, if it is at least 25 percentage points. Returns its index and the percentages
+/// before and after.
 pub fn jump(chances: &[Chance]) -> Option<(usize, u32, u32)> {
     let rises =
         chances.windows(2).enumerate().map(|(index, pair)| (index + 1, pair[0].percent(), pair[1].percent()));
     let most = rises.filter(|(_, from, to)| to >= &(from + 25));
-    // Of equals the first.
+    // Of equal rises, take the first.
     most.min_by_key(|(index, from, to)| (100 - (to - from), *index))
 }
 

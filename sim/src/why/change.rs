@@ -1,4 +1,4 @@
-//! What later releases decide otherwise: the rules with which a case is run again.
+//! The rule values that later releases change. A failing case is run again with them to find its fix.
 
 use super::case::Case;
 use crate::scenario::eras::{self, Override, can_run};
@@ -7,57 +7,57 @@ use kafka::rules::{RuleInfo, RuleValue, Rules, Subject, quorum};
 use std::fmt;
 use std::sync::LazyLock;
 
-/// A rule that a later release decides otherwise.
+/// A rule whose value differs in a later release.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Change {
-    /// The rule.
+    /// The name of the rule.
     pub rule: &'static str,
-    /// What it is in the failing era.
+    /// The rule's value in the failing release.
     pub from: &'static str,
-    /// What it is later.
+    /// The rule's value in the later release.
     pub to: &'static str,
     /// The KIP or KAFKA number.
     pub source: &'static str,
-    /// The first release of the ladder after the failing one that has it.
+    /// The first simulated release after the failing one that has the new value.
     pub since: Release,
 }
 
 impl Change {
-    /// As an override.
+    /// Returns the change as a rule override.
     pub fn as_override(&self) -> Override {
         (self.rule.to_owned(), self.to.to_owned())
     }
 
-    /// What its rule is about.
+    /// Returns the subject area of the changed rule.
     pub(super) fn subject(&self) -> Subject {
         info(self.rule).subject
     }
 
-    /// What its rule decides, in a sentence.
+    /// Returns the sentence that describes what the changed rule decides.
     pub(crate) fn question(&self) -> &'static str {
         info(self.rule).about.trim()
     }
 
-    /// Whether its rule is about transactions, or about what a producer sends.
+    /// Returns whether the changed rule is about transactions or producing.
     pub(super) fn is_about_writing(&self) -> bool {
         matches!(self.subject(), Subject::Transactions | Subject::Producing)
     }
 
-    /// What is known of the later value.
+    /// Returns the description of the rule's value in the later release.
     pub fn value(&self) -> RuleValue {
         value_of(self.rule, self.to)
     }
 
-    /// What is known of the value of the failing era.
+    /// Returns the description of the rule's value in the failing release.
     pub fn value_before(&self) -> RuleValue {
         value_of(self.rule, self.from)
     }
 }
 
-/// What is known of a value of a rule.
+/// Returns the description of the value `name` of a rule.
 ///
 /// # Panics
-/// If there is none.
+/// If the rule or the value does not exist.
 pub fn value_of(rule: &str, name: &str) -> RuleValue {
     *info(rule).values.iter().find(|value| value.name == name).expect("the value exists")
 }
@@ -73,7 +73,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// Every value that a rule has in a later release and not in this case, in the ladder's order.
+/// Returns every rule value that a later release has and this case does not, in release order.
 pub fn later(case: &Case) -> Vec<Change> {
     let own = rules_of(case).values();
     let mut changes: Vec<Change> = Vec::new();
@@ -94,33 +94,34 @@ pub fn later(case: &Case) -> Vec<Change> {
     changes
 }
 
-/// The rules of a case: its release's, but for those that are decided otherwise.
+/// Returns the rules of a case: those of its release, with its overrides applied.
 pub fn rules_of(case: &Case) -> Rules {
     let mut rules = Rules::of(case.release);
     for (rule, value) in case.plan.rules.0.iter().chain(&case.rules) {
-        rules.set(rule, value).expect("rules are checked before");
+        rules.set(rule, value).expect("rule overrides were validated earlier");
     }
     rules
 }
 
-/// Whether a quorum of controllers keeps the metadata of a case.
+/// Returns whether the case uses a KRaft metadata quorum.
 pub(super) fn has_quorum(case: &Case) -> bool {
     eras::has_quorum(&case.plan, &Era::of(case.release))
 }
 
-/// The releases from that of a case on in which it can run, in the ladder's order: with ZooKeeper, if it has one.
+/// Returns the case's release and all later ones, in order. For a ZooKeeper cluster, only releases that support
+/// ZooKeeper.
 pub fn rungs(case: &Case) -> impl Iterator<Item = Release> + Clone + use<> {
     let (from, has_quorum) = (case.release, has_quorum(case));
     let later = can_run().skip_while(move |release| *release != from);
     later.filter(move |release| has_quorum || Era::of(*release).has_zookeeper())
 }
 
-/// Changes as overrides.
+/// Converts rule changes to rule overrides.
 pub fn overrides(changes: &[Change]) -> Vec<Override> {
     changes.iter().map(Change::as_override).collect()
 }
 
-/// Of these, what the newest release has.
+/// Returns those of `changes` whose values still apply in the newest release that can run the case.
 pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
     let newest = rungs(case).last().expect("a case can run");
     let values = Rules::of(newest).values();

@@ -32,29 +32,30 @@ const RECURRENCES: usize = 8;
 const PENALTY: usize = 4;
 /// How often the failure may recur with the fix.
 const MOST_WITH_FIX: usize = 6;
-/// Every kind of [`Timing`] is tried at least so often.
+/// Every kind of [`Timing`] is tried in at least this many rounds.
 const LEAST_ROUNDS: u64 = 3;
-/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least so many rounds. Such a fix can
-/// shift every later event in one direction, whatever the seed.
+/// A fix that changes a run from its start is tried with [`Timing::Delays`] in at least this many rounds. Such a fix
+/// can shift every later event in one direction, whatever the seed.
 const LEAST_DELAYS: u64 = 8;
-/// A failure that has not recurred in so many rounds is not looked for any longer.
+/// After this many rounds, the test stops early if the failure recurs too rarely to reach the required count.
 const PATIENT_ROUNDS: u64 = 8;
-/// No kind of [`Timing`] is tried more often.
+/// The maximum number of rounds for each kind of [`Timing`].
 const MOST_ROUNDS: u64 = 48;
 /// The jitter that [`Timing::Delays`] adds to every link, by round: as much as random plans have.
 const JITTERS: [Micros; 3] = [Micros::from_millis(50), Micros::from_millis(100), Micros::from_millis(20)];
-/// How long before the first decision [`Timing::Delays`] begins.
+/// [`Timing::Delays`] starts this long before the rule's first decision.
 const LEAD: Micros = Micros::from_millis(1_000);
 
 /// The latency that is added between one broker and the controllers: as long as a fetch of the metadata log may wait.
 const METADATA_DELAY: Micros = Micros::from_millis(500);
-/// So many brokers get their metadata late, one in each run.
+/// The maximum number of brokers whose metadata is delayed, one broker per run.
 const LATE_BROKERS: usize = 5;
 
 /// A way to change the timing of a run.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Timing {
-    /// Other latencies from the first decision on. This repeats a rare race that the run has already led up to.
+    /// Different latencies from the rule's first decision on. This repeats a rare race that the run has already led up
+    /// to.
     Latencies,
     /// Much more jitter, from shortly before the first decision on. This undoes a fix that only makes a window shorter.
     Delays,
@@ -62,7 +63,7 @@ pub(super) enum Timing {
     Seed,
 }
 
-/// One pair of runs.
+/// The change of timing for one pair of runs, one with the fix and one without.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Variation {
     timing: Timing,
@@ -71,10 +72,10 @@ pub(super) struct Variation {
     after: Option<u64>,
 }
 
-/// Why a fix is believed.
+/// The evidence that a fix prevents a failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Support {
-    /// Until when the runs with and without the fix are the same.
+    /// The time up to which the runs with and without the fix are identical.
     pub same_until: Time,
     /// How many pairs of runs were compared.
     pub pairs: usize,
@@ -89,22 +90,22 @@ pub(crate) struct Support {
 /// The time of each event of a run, with the number of events up to it.
 pub(super) type Schedule = Vec<(Time, u64)>;
 
-/// The runs without and with a fix at one moment at which they have not diverged yet.
+/// Forks of the runs without and with a fix, taken at a point where the runs have not diverged yet.
 type Forks = Option<[Fork; 2]>;
 
-/// The two cases of a test, and the moments from which their timing is changed.
+/// The cases without and with a fix, and the forks from which their timing is changed.
 struct Pair<'a> {
     cases: [&'a Case; 2],
     at_decision: Forks,
     before_decision: Forks,
 }
 
-/// Places in [`Pair::cases`] and in [`Forks`].
+/// Indexes into [`Pair::cases`] and [`Forks`].
 const WITHOUT_FIX: usize = 0;
 const WITH_FIX: usize = 1;
 
 impl Search<'_> {
-    /// The schedule of the case with a fix, as far as it is that of the failing run.
+    /// Returns the events of the fixed case, up to the first one whose time differs from the failing run.
     pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
         fixed.watched(self.budget, &mut |world: &World| {
@@ -117,7 +118,7 @@ impl Search<'_> {
         common
     }
 
-    /// Tests a fix with which the failing run holds. `all_fixes` is the case with every fix that is known.
+    /// Tests a fix that makes the failing run pass. `all_fixes` returns the case with every known fix applied.
     pub(super) fn test(&self, cure: &Cure, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
         let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
         let fixed = cure.given_to(self.base)?;
@@ -206,8 +207,8 @@ impl Search<'_> {
         brokers.into_iter().take(LATE_BROKERS).any(|broker| fails(fixed, &start, broker) && remains(broker))
     }
 
-    /// Both runs at the end of a schedule that they have in common, or before the step that is carried out then. `None`
-    /// while the cluster starts.
+    /// Forks both runs at the end of their common schedule, or else before the step that is running at that point.
+    /// Returns `None` if the runs diverge during cluster startup.
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
@@ -222,7 +223,8 @@ impl Search<'_> {
         both(Keep::Events).or_else(|| both(|_| Keep::Steps))
     }
 
-    /// These runs do not depend on the fix, so the tests of several fixes share them.
+    /// Returns whether the failure recurs without the fix. The result is cached, because the tests of several fixes
+    /// share these runs.
     fn recurs_without_fix(&self, pair: &Pair<'_>, variation: Variation) -> bool {
         let mut known = self.recurrences.borrow_mut();
         *known.entry(variation).or_insert_with(|| self.recurs(pair, WITHOUT_FIX, variation))
@@ -252,7 +254,7 @@ impl Pair<'_> {
 }
 
 impl Variation {
-    /// Never 0, the seed without jitter.
+    /// Returns the seed for this variation. It is never 0, the seed without jitter.
     fn seed(self, case: &Case) -> u64 {
         case.seed.wrapping_add(1 + self.round).max(1)
     }
@@ -262,10 +264,10 @@ impl Variation {
     }
 }
 
-/// A case whose timing differs from the start.
+/// Returns a copy of the case whose timing differs from the start of the run.
 fn varied(case: &Case, variation: Variation) -> Case {
     let (seed, more) = match variation.timing {
-        // Latencies are drawn by the time of sending, so a few microseconds change all of them, and no other draw.
+        // Random latencies depend on the send time, so a few microseconds change all of them and no other random value.
         Timing::Latencies if case.seed != 0 => (case.seed, Micros(10 * (1 + variation.round))),
         Timing::Latencies => (variation.seed(case) + MOST_ROUNDS, Micros::ZERO),
         Timing::Delays => (variation.seed(case), variation.jitter()),

@@ -1,14 +1,14 @@
-//! Who runs candidates: one after the other, or side by side with the same answer.
+//! Executors for candidate runs: sequential or parallel, with identical results.
 
-/// Whoever runs candidates, one after the other or side by side. The answer is the same.
+/// An executor that runs jobs sequentially or in parallel. The results do not depend on which.
 pub trait Crew: Sync {
-    /// The first of `count` jobs that gives something, and what.
+    /// Returns the index and result of the lowest-numbered of `count` jobs that returns `Some`.
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)>;
-    /// What every job gives, in order.
+    /// Returns the results of all `count` jobs, in order.
     fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T>;
 }
 
-/// One after the other.
+/// An executor that runs jobs sequentially on the calling thread.
 pub struct Alone;
 
 impl Crew for Alone {

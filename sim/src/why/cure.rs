@@ -1,4 +1,4 @@
-//! What mends a case: rules of later releases, known flaws kept away, or a later release as a whole.
+//! Fixes for a failing case: rule values of later releases, prevention of known flaws, or a later release as a whole.
 
 use super::case::Case;
 use super::change::{Change, overrides};
@@ -8,19 +8,19 @@ use kafka::era::Release;
 use std::fmt;
 use std::sync::Arc;
 
-/// What makes a case fail.
+/// The cause of a failure.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Cause {
-    /// A later release decides this otherwise.
+    /// A rule whose value a later release changes.
     Rule(Change),
-    /// Something else that this release changed.
+    /// A change in the given release that is not a rule, such as a new default setting.
     Release(Release),
-    /// A flaw that no release with ZooKeeper mends, by its name.
+    /// The name of a known flaw: a design flaw or bug that no release fixes.
     Known(&'static str),
 }
 
 impl Cause {
-    /// The KIP or KAFKA number; of a release its version.
+    /// Returns the KIP or KAFKA number of the cause, or the version if the cause is a release.
     pub fn source(&self) -> String {
         match self {
             Cause::Rule(change) => change.source.to_owned(),
@@ -38,11 +38,11 @@ impl Cause {
         }
     }
 
-    /// What it is, in a sentence.
+    /// Returns a sentence that describes the cause.
     pub fn about(&self) -> &'static str {
         match self {
             Cause::Rule(change) => change.value_before().about,
-            Cause::Release(_) => "Something that this release changed beside the rules.",
+            Cause::Release(_) => "A change in this release that is not one of the rules.",
             Cause::Known(name) => known(name).about,
         }
     }
@@ -58,30 +58,31 @@ impl fmt::Display for Cause {
     }
 }
 
-/// What mends a case.
+/// The changes that prevent the failure of a case.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Cure {
-    /// Rules decided as a later release decides them.
+    /// The rules that take their values from a later release.
     pub rules: Vec<Change>,
-    /// Known flaws that are kept away.
+    /// The known flaws that are prevented.
     pub known: Vec<&'static Known>,
-    /// A later release as a whole; its rules are those that decide there. There may be none: then it is something else that
-    /// the release changed, such as the default of a setting.
+    /// A later release to run the case in. `rules` then lists the rules that make the difference there. If it is empty,
+    /// the fix is another change in that release, such as the default of a setting.
     pub release: Option<Release>,
 }
 
 impl Cure {
-    /// This rule alone.
+    /// Returns a fix that changes only `rule`.
     pub fn rule(rule: &Change) -> Cure {
         Cure { rules: vec![rule.clone()], ..Cure::default() }
     }
 
-    /// These rules.
+    /// Returns a fix that changes all of `rules`.
     pub fn rules(rules: &[Change]) -> Cure {
         Cure { rules: rules.to_vec(), ..Cure::default() }
     }
 
-    /// The case, mended; `None` if there is nothing in it that could be.
+    /// Returns the case with this fix applied, or `None` if the case contains nothing that one of the known flaws
+    /// needs.
     pub fn given_to(&self, case: &Case) -> Option<Case> {
         let mut case = case.clone();
         for known in &self.known {
@@ -94,7 +95,7 @@ impl Cure {
         Some(case)
     }
 
-    /// What makes it fail, then.
+    /// Returns the causes that this fix removes, sorted.
     pub fn causes(&self) -> Vec<Cause> {
         let mut causes: Vec<Cause> = self.rules.iter().cloned().map(Cause::Rule).collect();
         if let (Some(release), true) = (self.release, self.rules.is_empty()) {
@@ -111,7 +112,7 @@ impl fmt::Display for Cure {
         let Cure { rules, known, release } = self;
         let mut parts: Vec<String> = rules.iter().map(Change::to_string).collect();
         if let (Some(release), true) = (release, rules.is_empty()) {
-            parts.push(format!("something that {release} changed beside the rules"));
+            parts.push(format!("a change in {release} that is not a rule"));
         }
         parts.extend(
             known.iter().map(|known| format!("the known flaw {} ({}) prevented", known.name, known.source)),
@@ -124,17 +125,17 @@ impl fmt::Display for Cure {
     }
 }
 
-/// Why something fails.
+/// The result of the search for a failure's cause.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reason {
-    /// This makes it hold.
+    /// This fix prevents the failure.
     MendedBy(Cure),
     /// No cause was found. The text says what removed the last copy of the record, if the failure is about one.
     Unattributed(Option<Arc<str>>),
 }
 
 impl Reason {
-    /// What mends it.
+    /// Returns the fix, if one was found.
     pub fn cure(&self) -> Option<&Cure> {
         match self {
             Reason::MendedBy(cure) => Some(cure),
@@ -142,7 +143,7 @@ impl Reason {
         }
     }
 
-    /// The one rule that mends it alone.
+    /// Returns the rule change if the fix consists of exactly one rule.
     pub fn one_rule(&self) -> Option<&Change> {
         match self.cure() {
             Some(Cure { rules, known, release: None }) if known.is_empty() => match &rules[..] {
@@ -153,7 +154,7 @@ impl Reason {
         }
     }
 
-    /// The rules that decide, as they are later.
+    /// Returns the rule changes of the fix. Empty if no fix was found.
     pub fn changes(&self) -> &[Change] {
         self.cure().map_or(&[], |cure| &cure.rules)
     }

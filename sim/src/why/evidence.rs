@@ -20,7 +20,7 @@ use kafka::time::Time;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The observation that shows a known flaw at work.
+/// The observation that shows that a known flaw was triggered.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Evidence {
     /// The flaw is one value of a rule. The evidence is its decision, which [`super::confirm`] finds.
@@ -49,8 +49,8 @@ pub(super) enum Evidence {
 const OF_A_MISSING_RECORD: &[&str] = &["acked-durable", "leader-completeness", "candidate-completeness"];
 
 impl Evidence {
-    /// Looks for the evidence in a failing run, and describes it in a sentence. `violation` is `None` if the failure is
-    /// no violation of a property.
+    /// Searches a failing run for the evidence, and describes it in a sentence. `violation` is `None` if the failure is
+    /// not a property violation.
     pub(super) fn find(self, case: &Case, violation: Option<&Violation>, budget: Budget) -> Option<String> {
         let run = Run { case, until: violation.map_or(Time::NEVER, |violation| violation.at), budget };
         match self {
@@ -90,8 +90,8 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// The first answer of `look`, which is called after every event. A violation can also occur in a step, such as
-    /// a restart. The world with that violation is first seen after the next event, so `look` is called then too.
+    /// Calls `look` after every event and returns its first `Some`. A violation can also occur in a step, such as a
+    /// restart. That state is first visible after the next event, so `look` is called then too.
     fn first(&self, mut look: impl FnMut(&World) -> Option<String>) -> Option<String> {
         let (mut found, mut was_seen) = (None, false);
         self.case.watched(self.budget, &mut |world: &World| {
@@ -103,7 +103,7 @@ impl Run<'_> {
         found
     }
 
-    /// The world just after the violation, with the names of all notes so far.
+    /// Returns the simulation state just after the violation, with the names of all notes so far.
     fn end(&self) -> Option<World> {
         let mut onlooker = |world: &World| world.now() <= self.until;
         let going = Going { budget: self.budget, count_notes: true, ..Going::default() };
@@ -148,10 +148,11 @@ fn transaction_end_lost(world: &World, violation: &Violation) -> Option<String> 
     })
 }
 
-/// `counts` is given the controller just after its restart.
+/// Searches for a controller that restarted without committed metadata. `counts` is called with the controller just
+/// after its restart, and returns whether the loss is evidence.
 fn metadata_lost(run: &Run<'_>, counts: impl Fn(&RaftClient) -> bool) -> Option<String> {
     let mut committed = Offset::ZERO;
-    // For each controller: which of its processes was seen last, and where its log ended.
+    // For each controller: the incarnation that was seen last, and its log end offset.
     let mut ends: BTreeMap<NodeId, (u32, Offset)> = BTreeMap::new();
     run.first(|world| {
         world.nodes.controllers().find_map(|(node, name)| {

@@ -8,16 +8,16 @@ use super::known::{End, Known};
 /// The page of the manual that has a section for every known flaw.
 pub(crate) const KNOWN_FLAWS_PAGE: &str = "docs/known-flaws.md";
 
-/// What is said of every failure for which no cause was found.
+/// The message for every failure for which no cause was found.
 pub(crate) const NO_CAUSE: &str = "no cause was found: this may be a bug in Trial";
 
 impl Known {
-    /// Its section in the manual.
+    /// Returns the link to the flaw's section in the manual.
     pub(crate) fn link(&self) -> String {
         format!("{KNOWN_FLAWS_PAGE}#{}", self.name)
     }
 
-    /// What it is, which clusters do not have it, and where its evidence is.
+    /// Returns sentences that describe the flaw, say which clusters do not have it, and link to its evidence.
     pub(crate) fn sentences(&self) -> Vec<String> {
         let end = match self.end {
             End::Never => "The newest release that Trial simulates has it.".to_owned(),
@@ -31,7 +31,7 @@ impl Known {
     }
 }
 
-/// The cause of a failure, a paragraph in each element. `here` names the failing release.
+/// Describes the cause of a failure, one paragraph per element. `here` names the failing release.
 pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<String> {
     match (reason, failure) {
         (Reason::MendedBy(cure), _) => of_cure(cure, here),

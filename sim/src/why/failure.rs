@@ -1,8 +1,8 @@
-//! What is wrong with a run.
+//! The ways in which a run can fail, ranked by severity.
 //!
-//! A run may break several properties, one after the other: a replica in the ISR lacks a record, then leads without it, then
-//! the last copy goes. They are one failure, and the strongest of them stands for it: what users were promised before what
-//! the protocol promises itself, a lost record before anything else.
+//! A run may violate several properties in sequence: a replica in the ISR lacks a record, then becomes leader without
+//! it, then the last copy is removed. These count as one failure, represented by the most severe ("strongest")
+//! violation. Lost records rank first, then other guarantees to users, then internal invariants of the protocol.
 
 use crate::checkers::{PROPERTIES, PropertyKind};
 use crate::scenario::file::DeclaredLoss;
@@ -13,28 +13,28 @@ use kafka::time::Micros;
 use std::fmt;
 use std::sync::Arc;
 
-/// What no trial exceeds: a cluster that is still busy then never comes to rest.
+/// The limits for one trial. A cluster that is still busy at these limits is considered never to become idle.
 pub const BUDGET: Budget = Budget { events: 400_000, time: Micros(900_000_000), bytes: Budget::MEMORY };
 
-/// The name under which a trial fails that spends its budget.
+/// The failure name of a trial that exhausts its budget.
 pub const NEVER_ENDS: &str = "never-ends";
-/// The name under which a trial fails that loses what it must not, with no property to say so.
+/// The failure name of a trial that loses records which it must keep, without violating any property.
 pub const UNDECLARED_LOSS: &str = "undeclared-loss";
 
-/// One thing that is wrong.
+/// One way in which a run fails.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Failure {
     /// A property is violated.
     Violates(&'static str),
-    /// Records are lost, as the operator had declared.
+    /// Records are lost in a way that the operator had declared acceptable.
     Loses(DeclaredLoss),
 }
 
 impl Failure {
-    /// The property of this name, or the declared loss.
+    /// Returns the failure for the name of a property or of a declared loss.
     ///
     /// # Errors
-    /// If there is neither; if it is a name by which trials fail that break no property.
+    /// If `name` is neither. This includes the failure names of trials that violate no property, such as `never-ends`.
     pub fn named(name: &str) -> Result<Failure, Problem> {
         if let Some(loss) = DeclaredLoss::parse(name) {
             return Ok(Failure::Loses(loss));
@@ -43,20 +43,20 @@ impl Failure {
             return Ok(Failure::Violates(property.name));
         }
         let why = match name {
-            UNDECLARED_LOSS => "no property is violated, and nothing was declared that allows the loss",
-            NEVER_ENDS => "such a run spends its budget, and no property is violated",
+            UNDECLARED_LOSS => "such a run violates no property, and no declaration allows its loss",
+            NEVER_ENDS => "such a run exhausts its budget without violating a property",
             _ => {
                 let losses = DeclaredLoss::ALL.map(DeclaredLoss::name);
                 let known = PROPERTIES.iter().map(|property| property.name).chain(losses);
                 return Err(Problem::new(format!("there is no property `{name}`")).near_or_list(name, known));
             }
         };
-        Err(Problem::new(format!("`{name}` can be explored and replayed, neither shrunk nor explained"))
+        Err(Problem::new(format!("`{name}` can be explored and replayed, but not shrunk or explained"))
             .help(why)
-            .help("`trial replay` tells the run"))
+            .help("`trial replay` prints the story of the run"))
     }
 
-    /// Its name: the property's, or the declaration's.
+    /// Returns the name of the property or of the declared loss.
     pub fn name(&self) -> &'static str {
         match self {
             Failure::Violates(property) => property,
@@ -64,7 +64,7 @@ impl Failure {
         }
     }
 
-    /// All that is wrong with a run, the strongest first.
+    /// Returns all failures of a run, the most severe first.
     pub fn all(result: &RunResult) -> Vec<Failure> {
         let mut all = Vec::new();
         for violation in &result.violations {
@@ -85,13 +85,13 @@ impl Failure {
         all
     }
 
-    /// Whether it is about coming to rest in the end.
+    /// Returns whether the failure is the violation of a liveness property.
     pub fn is_of_liveness(&self) -> bool {
         let Failure::Violates(name) = self else { return false };
         PROPERTIES.iter().any(|property| property.name == *name && property.kind == PropertyKind::Liveness)
     }
 
-    /// Whether a run fails so.
+    /// Returns whether the run has this failure.
     pub fn is_in(&self, result: &RunResult) -> bool {
         match self {
             Failure::Violates(property) => {
@@ -101,7 +101,8 @@ impl Failure {
         }
     }
 
-    /// What removed the last copy of what this is about: a rule's value, a loss of power. `None` if nothing was removed.
+    /// Describes what removed the last copy of the batch that this failure is about, such as a rule's value or a power
+    /// failure. Returns `None` if no copy was removed.
     pub fn last_copy(&self, result: &RunResult) -> Option<Arc<str>> {
         let history = &result.world.checks.history;
         let (partition, batch) = self.about(result)?;
@@ -109,7 +110,7 @@ impl Failure {
         ghost.last_drop(&batch).map(|drop| Arc::clone(&drop.why))
     }
 
-    /// The batch that this is about, if it is about one that was thrown away or lost.
+    /// Returns the batch that this failure is about, if it is about a batch that was removed or lost.
     pub fn about(&self, result: &RunResult) -> Option<(kafka::ids::TopicPartition, BatchInfo)> {
         let of_audit = || {
             let mut lost = result.audit.lost();
@@ -140,7 +141,8 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Lost records first, then other promises, then mechanisms; in each in the order of the properties.
+/// Returns the sort key of a failure: lost records first, then other guarantees to users, then internal invariants.
+/// Ties follow the order of the properties.
 fn strength(failure: &Failure) -> (u8, usize) {
     let Failure::Violates(name) = failure else { return (4, 0) };
     let info = PROPERTIES.iter().find(|property| property.name == *name).expect("properties are listed");
@@ -153,7 +155,8 @@ fn strength(failure: &Failure) -> (u8, usize) {
     (class, info.number)
 }
 
-/// Names by which a trial fails, the strongest first; what is no property is a loss that nobody explains, or comes last.
+/// Sorts the failure names of a trial, the most severe first. Of the names that are not properties, an undeclared loss
+/// comes first and the others last.
 pub fn strongest_first(names: &[&'static str]) -> Vec<&'static str> {
     let mut names = names.to_vec();
     names.sort_by_key(|name| match PROPERTIES.iter().any(|property| property.name == *name) {

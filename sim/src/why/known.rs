@@ -1,12 +1,13 @@
-//! Known flaws: failures of Kafka that no rule of a later release prevents, or none with ZooKeeper.
+//! Known flaws: design flaws and bugs of Kafka that no release fixes, or that only some KRaft clusters avoid (see
+//! [`End`]).
 //!
-//! Each entry has a counterfactual: the same case with one change that prevents the flaw. That is a value of a rule
-//! that no release has, or a change of the plan. The change must be as small as possible, since it may prevent other
+//! Each entry has a counterfactual: the same case with one change that prevents the flaw. The change is either a rule
+//! value that no release has, or a change of the plan. It must be as small as possible, since it may prevent other
 //! failures too. A change of the plan therefore comes with `Evidence` that the failing run must contain.
 //! [`super::search`] tests both.
 //!
-//! **To add one**: an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is nothing to
-//! change), and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
+//! **To add a flaw**, write an entry at the end of [`KNOWN`], the function that changes a case (`None` if there is
+//! nothing to change), and a section in `docs/known-flaws.md` with the evidence from Kafka's source.
 
 use super::case::Case;
 use super::change::{has_quorum, rules_of};
@@ -19,38 +20,38 @@ use kafka::era::{Era, Release};
 use kafka::rules::Subject;
 use std::fmt;
 
-/// A flaw that no release of the ladder mends.
+/// A design flaw or bug of Kafka that no release fixes, except in the clusters that [`Known::end`] names.
 #[derive(Copy, Clone)]
 pub struct Known {
-    /// Its name.
+    /// The identifier of the flaw, such as `page-cache`.
     pub name: &'static str,
-    /// The KIP or KAFKA number that describes or mends it.
+    /// The KIP or KAFKA number that describes or fixes the flaw.
     pub source: &'static str,
-    /// What it is, in a sentence.
+    /// A short description of the flaw.
     pub about: &'static str,
-    /// Where it ends.
+    /// The clusters, if any, that do not have the flaw.
     pub end: End,
     /// The part of Kafka that has the flaw.
     pub(super) subject: Subject,
-    /// What a failing run must contain.
+    /// The evidence that a failing run must contain to be attributed to this flaw.
     pub(super) evidence: Evidence,
-    /// The same case without what the flaw needs.
+    /// Returns a copy of a case in which the flaw is prevented, or `None` if the flaw does not apply to the case.
     without: fn(&Case) -> Option<Case>,
 }
 
-/// Where a flaw ends.
+/// The clusters, if any, that do not have a known flaw.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum End {
-    /// The newest release has it.
+    /// The newest simulated release still has the flaw.
     Never,
-    /// Clusters without ZooKeeper do not have it.
+    /// KRaft clusters do not have the flaw.
     KRaft,
-    /// This release does not have it, without ZooKeeper.
+    /// New KRaft clusters do not have the flaw from this release on.
     In(Release),
 }
 
 impl End {
-    /// Who does not mend it, at the start of a sentence that goes on with "mends it".
+    /// Returns the subject for a sentence that continues with "fixes it", such as "no release".
     pub fn nobody(self) -> &'static str {
         match self {
             End::Never => "no release",
@@ -69,7 +70,7 @@ impl fmt::Display for End {
     }
 }
 
-/// Every one, in the order in which they are tried.
+/// All known flaws, in the order in which the search for a cause tries them.
 pub const KNOWN: &[Known] = &[
     Known {
         name: "page-cache",
@@ -84,9 +85,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "own-isr-write",
         source: "KIP-497",
-        about: "If the response to the controller's write of an ISR is lost, it writes again, fails on the version \
-                of its own write, and refuses the change. The leader keeps the change pending, and its ISR stops \
-                changing.",
+        about: "If the response to the controller's ISR write is lost, the controller writes again, fails \
+             the version check against its own write, and rejects the change. The leader keeps the \
+             change pending, and its ISR stops changing.",
         end: End::KRaft,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
@@ -116,9 +117,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "position-validation",
         source: "KIP-320",
-        about: "A consumer asks where the epoch of its position ended. An uncleanly elected leader that never had \
-                that epoch answers with the end of an older one; if that is beyond the position, the consumer \
-                notices no truncation.",
+        about: "A consumer asks for the end offset of its position's epoch. An uncleanly elected leader \
+             that never had that epoch responds with the end of an older one; if that is beyond the \
+             position, the consumer does not detect the truncation.",
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::Decision,
@@ -127,8 +128,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "leaving-members",
         source: "KAFKA-9672",
-        about: "When a reassignment ends, the leader forgets the old replicas while they are still in the ISR: its high \
-                watermark passes records that they lack, and one of them may be elected.",
+        about: "When a reassignment completes, the leader stops tracking the old replicas while they are \
+             still in the ISR. Its high watermark passes records that they lack, and one of them may be \
+             elected.",
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -137,8 +139,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "live-brokers",
         source: "KIP-631",
-        about: "A broker uses the list of live brokers that arrives last. If that is an old one, it does not follow \
-                a broker that is missing there, or let it into the ISR, until the controller sends another list.",
+        about: "A broker uses the list of live brokers that arrives last. If that list is stale, the \
+             broker does not follow a broker that is missing from it, or add it to the ISR, until the \
+             controller sends another list.",
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -147,8 +150,8 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "new-epoch",
         source: "KIP-360",
-        about: "An idempotent producer that has given up a batch sends the following batches again in a new epoch. \
-                If the old requests still reach the leader first, those batches are written twice.",
+        about: "An idempotent producer that has failed a batch resends the following batches in a new \
+             epoch. If the old requests still reach the leader first, those batches are written twice.",
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::Violation("exactly-once-append"),
@@ -157,8 +160,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "first-sequence",
         source: "KIP-360",
-        about: "A leader that has no state for an idempotent producer accepts any sequence number. So a batch can \
-                overtake earlier ones that were refused, which are written after it in a new epoch.",
+        about: "A leader that has no state for an idempotent producer accepts any sequence number. So a \
+             batch can overtake earlier ones that were rejected, which are written after it in a new \
+             epoch.",
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::Decision,
@@ -188,8 +192,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "isr-from-log",
         source: "KAFKA-13790",
-        about: "The answer to an ISR change can reach a leader before the record in the metadata log does. If it has proposed \
-                another member by then, it forgets that one, and commits without it, while the controller may elect it.",
+        about: "The response to an ISR change can reach a leader before the record in the metadata log \
+             does. If the leader has proposed another ISR member by then, it forgets that member and \
+             commits without it, although the controller may elect it.",
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
@@ -208,9 +213,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "metadata-in-page-cache",
         source: "KIP-595",
-        about: "A new controller does not flush the directory entry of its metadata log. On a strict file system \
-                (not Trial's model of ext4 and XFS), a power failure soon after the first start takes the log and \
-                the vote. This was not reproduced on real brokers.",
+        about: "A new controller does not flush the directory entry of its metadata log. On a strict file \
+             system (not Trial's model of ext4 and XFS), a power failure soon after the first start \
+             loses the log and the vote. This was not reproduced on real brokers.",
         end: End::Never,
         subject: Subject::Electing,
         evidence: Evidence::MetadataDirectoryLost,
@@ -229,8 +234,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "eligible-replicas",
         source: "KIP-966",
-        about: "A replica that was in sync stays eligible when its partition moves away. If the partition moves back while nobody is in \
-                sync, it is elected with an empty log.",
+        about: "A replica that was in sync stays eligible when its partition is reassigned to other \
+             brokers. If the partition is reassigned back while the ISR is empty, that replica is \
+             elected with an empty log.",
         end: End::Never,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
@@ -252,9 +258,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "late-end",
         source: "KAFKA-17754",
-        about: "A producer repeats a request that has timed out. If the first copy of a Produce or EndTxn request \
-                arrives during its next transaction, it counts for that one. With transaction.version 2 each \
-                transaction has its own epoch.",
+        about: "A producer retries a request that has timed out. If the first copy of a Produce or EndTxn \
+             request arrives during the producer's next transaction, it is applied to that transaction. \
+             With transaction.version 2 each transaction has its own epoch.",
         end: End::In(Release::new(4, 0, 0)),
         subject: Subject::Transactions,
         evidence: Evidence::LateRequest,
@@ -263,8 +269,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "late-marker",
         source: "KAFKA-19446",
-        about: "A coordinator that has no answer sends a marker once more. If the first copy arrives in the producer's next \
-                transaction, it ends that one. With transaction.version 2 it is refused from 4.2 on.",
+        about: "A coordinator that gets no response resends a transaction marker. If the first copy \
+             arrives during the producer's next transaction, it ends that transaction. With \
+             transaction.version 2 the late marker is rejected from 4.2 on.",
         end: End::In(Release::new(4, 2, 0)),
         subject: Subject::Transactions,
         evidence: Evidence::RepeatedMarker,
@@ -276,8 +283,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "large-batch",
         source: "KAFKA-8350",
-        about: "A producer splits a batch that is too large for its topic into parts of batch.size. If that gives the same \
-                batch, it sends it again and again, until the batch expires or the sender thread dies.",
+        about: "A producer splits a batch that is too large for its topic into parts of batch.size. If the \
+             split gives the same batch, the producer keeps resending it until the batch expires or the \
+             sender thread dies.",
         end: End::In(Release::new(4, 2, 0)),
         subject: Subject::Producing,
         evidence: Evidence::Decision,
@@ -296,9 +304,9 @@ pub const KNOWN: &[Known] = &[
     Known {
         name: "transaction-clock",
         source: "KIP-98",
-        about: "The time-out of a transaction is measured by wall clocks. If the coordinator's clock is behind the \
-                one by which the transaction began, it aborts the transaction that much later, and read_committed \
-                consumers wait.",
+        about: "Transaction timeouts are measured with wall clocks. If the coordinator's clock is behind \
+             the clock that recorded the start of the transaction, the abort comes that much later, and \
+             read_committed consumers wait.",
         end: End::Never,
         subject: Subject::Transactions,
         evidence: Evidence::Violation("stable-offset-arrives"),
@@ -349,38 +357,40 @@ pub const KNOWN: &[Known] = &[
 ];
 
 impl Known {
-    /// The entry of this name.
+    /// Returns the known flaw with this name.
     pub fn named(name: &str) -> Option<&'static Known> {
         KNOWN.iter().find(|known| known.name == name)
     }
 
-    /// The same case without what the flaw needs; `None` if it has nothing of that.
+    /// Returns a copy of the case in which the flaw is prevented, or `None` if the flaw does not apply to the case.
     pub fn without(&self, case: &Case) -> Option<Case> {
         let is_elsewhere = self.end == End::KRaft && has_quorum(case);
         if is_elsewhere { None } else { (self.without)(case) }
     }
 }
 
-/// Every broker whose machine loses power has written back its page cache just before. The moment of every event up to there stays
-/// as it was, and no process behaves otherwise.
+/// Makes every broker whose machine loses power write back its page cache just before. The times of all earlier events
+/// stay the same, and no process behaves differently.
 ///
-/// *What this hides*: a bug that shows only where a log lost its unflushed tail, such as a recovery that takes half a
-/// record for a whole one. One that cuts a log which has lost nothing stays in sight.
+/// *What this hides*: a bug that appears only if a log lost its unflushed tail, such as a recovery that accepts a
+/// partial record. A bug that truncates a log which has lost nothing remains visible.
 fn written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { None } else { written_back_by(case, false) }
 }
 
-/// The same where eligible leader replicas are kept.
+/// Like [`written_back`], for clusters that track eligible leader replicas.
 fn last_leader_written_back(case: &Case) -> Option<Case> {
     if keeps_eligible(case) { written_back_by(case, false) } else { None }
 }
 
-/// Whether a cluster of this release is formatted with eligible leader replicas: those that have this rule are.
+/// Returns whether the case's cluster is formatted with eligible leader replicas: KRaft releases with the rule value
+/// `last-known-leader: if-alive` are.
 fn keeps_eligible(case: &Case) -> bool {
     has_quorum(case) && rules_of(case).values().contains(&("last-known-leader", "if-alive"))
 }
 
-/// The same for the controllers of a quorum. *What this hides*: one that acknowledges what it has not flushed.
+/// Like [`written_back`], for the controllers of a KRaft quorum. *What this hides*: a controller that acknowledges
+/// records that it has not flushed.
 fn metadata_written_back(case: &Case) -> Option<Case> {
     written_back_by(case, true)
 }
@@ -399,7 +409,7 @@ fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
     (count > 0).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// Whether this is a controller, where there is a quorum of them.
+/// Returns whether `role` names a controller in a KRaft cluster.
 fn is_controller(role: &Role) -> bool {
     match role {
         Role::Controller => true,
@@ -408,35 +418,37 @@ fn is_controller(role: &Role) -> bool {
     }
 }
 
-/// One rule is decided as no release decides it, or as none does any more; `None` if it is already. *What this hides*: nothing
-/// else than what hangs on the moments that the decision changes.
+/// Overrides a rule with a value that no release, or only an older one, has. Returns `None` if the rule already has
+/// that value. *What this hides*: only failures that depend on timing that the override changes.
 fn decided(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
-    rules.set(rule, value).expect("there is such a value");
+    rules.set(rule, value).expect("the rule has this value");
     (rules != before).then(|| case.with(&[(rule.to_owned(), value.to_owned())]))
 }
 
-/// The same for a rule that only a quorum of controllers asks; `None` where ZooKeeper is.
+/// Like [`decided`], for a rule that applies only to KRaft. Returns `None` for a ZooKeeper cluster.
 fn quorum_decides(case: &Case, rule: &str, value: &str) -> Option<Case> {
     if has_quorum(case) { decided(case, rule, value) } else { None }
 }
 
-/// Controllers keep their disks. *What this hides*: whatever hangs on a controller that reads the whole log again.
+/// Removes the steps that wipe a controller's disk. *What this hides*: failures that depend on a controller fetching
+/// the whole log again.
 fn with_old_disks(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// `None` if it has no such step. *What this hides*: whatever else hangs on them.
+/// Removes the steps for which `goes` is true, or returns `None` if there are none. *What this hides*: other failures
+/// that depend on those steps.
 fn without_steps(case: &Case, goes: impl Fn(&Step) -> bool) -> Option<Case> {
     let steps = each(&case.plan.steps, &mut |step| Vec::from_iter((!goes(step)).then(|| step.clone())));
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// Where a topic is given a limit for batches, producers without retries have one request in flight. *What this hides*: whatever
-/// hangs on the moments at which they send.
+/// If a step sets `max.message.bytes`, limits producers without retries to one request in flight. *What this hides*:
+/// failures that depend on the times at which those producers send.
 fn with_one_in_flight(case: &Case) -> Option<Case> {
     let limits =
         |step: &Step| matches!(step, Step::Set(set) if set.settings.get("max.message.bytes").is_some());
@@ -450,7 +462,8 @@ fn with_one_in_flight(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
-/// No topic is deleted, and so none is created again. This also prevents every other consequence of a deletion.
+/// Removes the steps that delete topics and create them again. This also prevents every other consequence of a
+/// deletion.
 fn with_lasting_topics(case: &Case) -> Option<Case> {
     let mut deleted: Vec<String> = Vec::new();
     let steps = each(&case.plan.steps, &mut |step| match step {
@@ -464,7 +477,7 @@ fn with_lasting_topics(case: &Case) -> Option<Case> {
     (!deleted.is_empty()).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
-/// No leader is elected from outside the ISR. This also prevents every other consequence of an unclean election.
+/// Disables unclean leader elections. This also prevents every other consequence of an unclean election.
 fn with_clean_elections(case: &Case) -> Option<Case> {
     const UNCLEAN: &str = "unclean.leader.election.enable";
     let mut plan = case.plan.clone();
@@ -480,13 +493,14 @@ fn with_clean_elections(case: &Case) -> Option<Case> {
     (plan != case.plan).then(|| Case { plan, ..case.clone() })
 }
 
-/// The case, if anybody in it can have transactions.
+/// Returns the case if any of its clients has a `transactional.id`.
 fn with_transactions(case: &Case) -> Option<&Case> {
     let mut clients = case.plan.cluster.clients.0.iter();
     clients.any(|(_, client)| client.settings.get("transactional.id").is_some()).then_some(case)
 }
 
-/// Whether every transaction is sure to have an epoch of its own: all nodes are from 4.0 on, and nobody has chosen features.
+/// Returns whether every transaction is certain to have its own epoch: all nodes run 4.0 or later, and
+/// `transaction.version` is not overridden.
 fn has_own_epochs(case: &Case) -> bool {
     let cluster = &case.plan.cluster;
     case.release.is_in(&[(Release::new(4, 0, 0), Release::NEXT)])
@@ -494,7 +508,8 @@ fn has_own_epochs(case: &Case) -> bool {
         && cluster.eras.is_empty()
 }
 
-/// So long nobody gives up: a request, and a batch, which must last longer.
+/// Values for `request.timeout.ms` and `delivery.timeout.ms` (which must be longer) that are too long to expire in a
+/// run.
 const PATIENT: (&str, &str) = ("600000", "1200000");
 
 fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
@@ -502,13 +517,13 @@ fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
     settings.0.push((name.to_owned(), Setting(value.to_owned())));
 }
 
-/// Whether it is not yet so that nobody gives up a request.
+/// Returns whether requests can still time out with these settings, because they do not have the long timeout yet.
 fn gives_up(settings: &Table<Setting>) -> bool {
     settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != PATIENT.0)
 }
 
-/// Producers wait for their answers and ask nothing twice, unless their connection breaks. *What this hides*: whatever hangs on a
-/// producer that gives up.
+/// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks.
+/// *What this hides*: failures that depend on a producer timing out.
 fn with_patient_producers(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     let has_delivery =
@@ -527,7 +542,8 @@ fn with_patient_producers(case: &Case) -> Option<Case> {
     (count > 0).then(|| Case { plan, ..case.clone() })
 }
 
-/// The same of coordinators, which send no marker twice. *What this hides*: whatever hangs on a broker or a controller that gives up.
+/// Gives brokers a very long request timeout, so that coordinators do not resend markers. *What this hides*: failures
+/// that depend on a broker or controller timing out.
 fn with_patient_coordinators(case: &Case) -> Option<Case> {
     let mut plan = with_transactions(case)?.plan.clone();
     if !gives_up(&plan.cluster.settings) {
@@ -537,13 +553,13 @@ fn with_patient_coordinators(case: &Case) -> Option<Case> {
     Some(Case { plan, ..case.clone() })
 }
 
-/// One rule is decided as before the release that brought this value; `None` where that is not in force.
+/// Reverts a rule from the value `now` to its earlier value `before`. Returns `None` if the rule's value is not `now`.
 fn instead(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
     let is_so = rules_of(case).values().into_iter().any(|(name, value)| name == rule && value == now);
     if is_so { decided(case, rule, before) } else { None }
 }
 
-/// Puts others in the place of each step, those of triggers too.
+/// Replaces each step, including the steps inside triggers, with the steps that `with` returns for it.
 fn each(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<Step>) -> Vec<Step> {
     let mut all = Vec::new();
     for step in steps {
@@ -577,7 +593,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_a_name_and_a_number_of_its_own() {
+    fn each_flaw_has_a_unique_name_and_a_source() {
         for (index, known) in KNOWN.iter().enumerate() {
             assert!(KNOWN[..index].iter().all(|other| other.name != known.name), "{}", known.name);
             assert!(known.source.starts_with("KIP-") || known.source.starts_with("KAFKA-"), "{}", known.name);

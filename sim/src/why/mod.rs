@@ -1,15 +1,15 @@
-//! Why a plan fails, and why it could have been otherwise.
+//! Explains why a plan fails, and which changes would prevent the failure.
 //!
-//! 1. [`failure`]: what is wrong with a run: a property that is violated, or a loss that was declared.
-//! 2. [`case`]: a plan, an era and a seed, run leniently, also with a rule decided otherwise or a step left out.
-//! 3. [`search`]: its cause, found as a [`cure`]: rules that later releases [`change`], or [`known`] flaws that are
-//!    prevented. A candidate must belong to the property (`scope`), have its evidence in the run (`evidence`), and make
-//!    the difference under other timings too (`confirm`). [`causes`]: the same for every failure of a trial of `trial
-//!    explore`; [`only_known`]: whether a trial fails by known flaws alone.
-//! 4. [`mod@slice`]: the events without which it would not have happened, in the story's words, backwards from the claim.
-//! 5. [`otherwise`]: every rule of the next releases, and every step removed, in turn: does it still break?
-//! 6. [`chances`]: how likely the failure was, at each moment of the run: where that jumps it was decided.
-//! 7. [`report`] puts it into words, and into data.
+//! 1. [`failure`]: how a run fails, by a violated property or a declared loss.
+//! 2. [`case`]: a plan, a release and a seed, run leniently, optionally with a rule overridden or a step removed.
+//! 3. [`search`]: finds the cause by finding a fix ([`cure`]): rules that later releases [`change`], or the prevention
+//!    of [`known`] flaws. A candidate must be relevant to the property (`scope`), have its evidence in the run
+//!    (`evidence`), and prevent the failure under other timings too (`confirm`). [`causes`] does this for every failure
+//!    of a trial of `trial explore`; [`only_known`] checks whether a trial fails by known flaws alone.
+//! 4. [`mod@slice`]: the story lines of the events that led to the failure, found backwards from the violation.
+//! 5. [`otherwise`]: checks whether the case still fails with each rule of a later release, and without each step.
+//! 6. [`chances`]: the probability of the failure at each point of the run. A jump shows where it was decided.
+//! 7. [`report`]: formats the results as text and as JSON.
 
 pub mod case;
 pub mod causes;

@@ -1,4 +1,4 @@
-//! Whether a trial fails by nothing but known flaws ([`super::known`]): a user's test need not fail for those.
+//! Checks whether a trial fails only because of known flaws ([`super::known`]). A user's test need not fail for those.
 //!
 //! A search for causes ([`super::causes`]) takes many runs. One run comes first: if the trial holds with the rules of
 //! the newest release, the test fails and no cause is looked for.
@@ -12,14 +12,14 @@ use super::search::Judge;
 use crate::world::World;
 
 impl Attribution {
-    /// Whether all of it is because of flaws that no release with ZooKeeper mends.
+    /// Returns whether every failure has a cause, and all causes are known flaws.
     pub fn is_only_known(&self) -> bool {
         self.is_complete() && self.causes().iter().all(|cause| matches!(cause, Cause::Known(_)))
     }
 }
 
-/// The causes of a trial that fails by `fails_by`, as far as they are wanted to tell known flaws that no release mends from
-/// others: nothing is said of what a later release mends.
+/// Returns the causes of a trial whose failures are named in `fails_by`, to distinguish known flaws from other causes.
+/// Returns `None` without searching if the rules of the newest release fix the trial.
 pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
     let changes = later(case);
     if !changes.is_empty() && holds(&case.with(&overrides(&up_to_date(case, &changes))), fails_by, judge) {
@@ -28,7 +28,7 @@ pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -
     Some(causes(case, fails_by, judge))
 }
 
-/// Whether a case comes to its end, and fails by none of these.
+/// Returns whether a case runs to its end without any of the failures in `fails_by`.
 fn holds(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> bool {
     let mut known = 0;
     let mut onlooker = |world: &World| {

@@ -1,7 +1,8 @@
-//! The counterfactual: the same case with one thing otherwise, and whether it still breaks.
+//! Counterfactuals: reruns a case with one change, and checks whether it still fails.
 //!
-//! Every rule that a later release decides otherwise, one at a time, in the ladder's order; and every step of the plan left
-//! out, one at a time. A step that lets time pass is not left out: what follows would come too soon for another reason.
+//! Every rule value of a later release is tried, one at a time, in release order. Then every step of the plan is
+//! removed, one at a time. Steps that let time pass are not removed, because that would only make the following steps
+//! come too early.
 
 use super::case::Case;
 use super::change::{Change, later};
@@ -12,27 +13,27 @@ use crate::scenario::run::Budget;
 use crate::scenario::step::{Kind, Step};
 use std::collections::BTreeSet;
 
-/// The same case, but for one rule.
+/// The result of rerunning a case with one rule changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ruled {
-    /// The rule.
+    /// The rule that was changed.
     pub change: Change,
-    /// Whether it still breaks; `None` if it cannot be run so.
+    /// Whether the case still fails, or `None` if it cannot be run with the changed rule.
     pub breaks: Option<bool>,
 }
 
-/// The same case, but for one step.
+/// The result of rerunning a case with one step removed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Spared {
-    /// Which.
+    /// The index of the removed step in the plan.
     pub index: usize,
-    /// The step.
+    /// The removed step.
     pub step: Step,
-    /// Whether it still breaks; `None` if it cannot be run so.
+    /// Whether the case still fails, or `None` if it cannot be run without the step.
     pub breaks: Option<bool>,
 }
 
-/// What comes out with each later rule.
+/// Reruns the case once with each rule value of a later release.
 pub fn rules<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
     let changes = later(case);
     let breaks =
@@ -40,7 +41,7 @@ pub fn rules<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) 
     changes.into_iter().zip(breaks).map(|(change, breaks)| Ruled { change, breaks }).collect()
 }
 
-/// What comes out without each step.
+/// Reruns the case once without each step, except for steps that let time pass.
 pub fn steps<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
@@ -49,7 +50,7 @@ pub fn steps<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) 
         let mut case = case.clone();
         case.plan.steps.remove(*index);
         if case.ready().is_err() {
-            // Others speak of what it sent or named.
+            // Other steps refer to a record, topic or message filter that the removed step named. Remove them too.
             let named = named(step);
             case.plan.steps = without(&case.plan.steps, &|name| named.contains(&name));
         }
@@ -59,7 +60,7 @@ pub fn steps<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) 
     spared.map(|((index, step), breaks)| Spared { index: *index, step: (*step).clone(), breaks }).collect()
 }
 
-/// What other steps may call by the name that this one gives it.
+/// Returns the names that a step defines and other steps can refer to.
 fn named(step: &Step) -> Vec<&str> {
     let mut names: Vec<&str> = Vec::new();
     match step {
@@ -75,7 +76,7 @@ fn named(step: &Step) -> Vec<&str> {
     names
 }
 
-/// The steps without which it does not break.
+/// Returns the indexes of the steps without which the case does not fail, or cannot be run.
 pub fn needed(spared: &[Spared]) -> BTreeSet<usize> {
     spared.iter().filter(|spared| spared.breaks != Some(true)).map(|spared| spared.index).collect()
 }

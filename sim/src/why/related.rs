@@ -1,7 +1,7 @@
-//! The lines of a story that show the state behind a violation: who led, who voted, how a transaction ended.
+//! Selects the story lines that show the state behind a violation: leaders, votes, and the outcomes of transactions.
 //!
-//! A violation is often seen long after the decisions that led to it, so the chain of messages that ends in it does not
-//! reach them. They are selected by the subject of the violated property.
+//! A violation is often detected long after the decisions that led to it, so its causal chain of messages does not
+//! reach those decisions. Their lines are selected by the subject of the violated property instead.
 
 use super::scope::Scope;
 use crate::checkers::Violation;
@@ -35,8 +35,8 @@ const OF_GROUP: &[&str] =
 /// How many lines of one subject are shown.
 const MOST: usize = 5;
 
-/// The places of those lines among the entries. `record` is the place at which the story appends the record of a
-/// transaction, if the violation is about one.
+/// Returns the indexes of the story entries that show the state behind a violation. If the violation is about a
+/// transactional record, `record` is the index of the entry that appends it.
 pub(super) fn related(entries: &[Entry], violation: &Violation, record: Option<usize>) -> Vec<usize> {
     let partition = violation.partition;
     let places = |is_wanted: &dyn Fn(&Kept) -> bool| -> Vec<usize> {

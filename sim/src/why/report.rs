@@ -1,4 +1,4 @@
-//! What `trial why` says: the slice, the counterfactual and the chances, in words and as data.
+//! The output of `trial why`, as text and as JSON: the causal slice, the counterfactuals and the failure probabilities.
 
 use super::case::Case;
 use super::chances::{Chance, jump};
@@ -13,43 +13,43 @@ use crate::scenario::step::Step;
 use crate::trace::layout::{PAGE, wrapped};
 use serde_json::{Value, json};
 
-/// All that was found.
+/// All results of the analysis of one failure.
 pub struct Why {
-    /// The case.
+    /// The failing case.
     pub case: Case,
-    /// How it fails.
+    /// The failure that is explained.
     pub failure: Failure,
-    /// Why.
+    /// The cause of the failure, if one was found.
     pub reason: Reason,
-    /// The slice.
+    /// The events that led to the failure.
     pub slice: Slice,
-    /// What comes out with each later rule.
+    /// The result of rerunning the case with each rule value of a later release.
     pub rules: Vec<Ruled>,
-    /// What comes out without each step.
+    /// The result of rerunning the case without each step.
     pub steps: Vec<Spared>,
-    /// How likely it was.
+    /// The probability of the failure at several points of the run.
     pub chances: Vec<Chance>,
 }
 
-/// Columns of the plot, at most.
+/// The maximum number of columns in the probability plot.
 const COLUMNS: usize = 72;
-/// Heights of a block.
+/// The characters for the bars of the probability plot, from empty to full height.
 const BLOCKS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-/// Lines of the plot.
+/// The height of the probability plot, in lines.
 const ROWS: usize = 4;
-/// So many steps without which it still breaks are named.
+/// The maximum number of steps that the report lists as not needed for the failure.
 const NEEDLESS: usize = 6;
-/// So many steps without which it holds are named.
+/// The maximum number of steps that the report lists as needed for the failure.
 const NEEDED: usize = 14;
-/// So many fixes that do not help are named.
+/// The maximum number of rule changes, other than the fix, that the report names in one list.
 const OTHER_FIXES: usize = 6;
 
-/// In words.
+/// Formats the report as text.
 pub fn text(why: &Why) -> String {
     supported_text(why, None)
 }
 
-/// In words, with the test that the cause has passed.
+/// Formats the report as text, including the test that confirmed the cause.
 pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     let mut lines = vec![
         format!("{} in {}, seed {}", why.failure, why.case.release, why.case.seed),
@@ -73,7 +73,7 @@ pub(crate) fn supported_text(why: &Why, support: Option<&Support>) -> String {
     lines.join("\n") + "\n"
 }
 
-/// One line of the slice.
+/// Formats one event of the causal slice.
 fn line(told: &Told, width: usize) -> String {
     let rule = told.decided.map_or(String::new(), |rule| format!("   rule {}: {}", rule.rule, rule.value));
     let text = match told.who.is_empty() {
@@ -91,7 +91,7 @@ fn line(told: &Told, width: usize) -> String {
     }
 }
 
-/// What the run shows of the cause, and how the fix was tested.
+/// Describes the evidence for the cause in the failing run, and how the fix was tested.
 fn test_in_words(support: &Support) -> Vec<String> {
     let Support { same_until, pairs, without_fix, with_fix, evidence } = support;
     let with_fix = match with_fix {
@@ -134,7 +134,7 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let some = unique.join(", ");
         lines.extend(indented(&format!(
-            "  with any other rule of a later release alone it still breaks: {some}{more}"
+            "  with any other single rule of a later release it still fails: {some}{more}"
         )));
     }
     let all = |breaks: Option<bool>| {
@@ -154,8 +154,8 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let needed = all(Some(false));
     if needed.len() > NEEDED {
         lines.extend(indented(&format!(
-            "without any one of {} steps it holds: many of them may only change the timing. \
-             `trial shrink` removes those",
+            "without any one of {} steps it holds: many of them may only change the timing. `trial \
+                 shrink` removes such steps",
             needed.len()
         )));
     } else {
@@ -167,16 +167,17 @@ fn otherwise(why: &Why, lines: &mut Vec<String>) {
     let needless = all(Some(true));
     match &needless[..] {
         [] => {}
-        [step] => lines.extend(indented(&format!("without {step} it still breaks"))),
+        [step] => lines.extend(indented(&format!("without {step} it still fails"))),
         [.., last] if needless.len() <= NEEDLESS => {
             let others = needless[..needless.len() - 1].join(", ");
-            lines.extend(indented(&format!("without {others} or {last} it still breaks")));
+            lines.extend(indented(&format!("without {others} or {last} it still fails")));
         }
         _ => {
             let count = needless.len();
             lines.extend(indented(&format!(
-                "without any one of {count} other steps it still breaks, though not without all of them: what one does \
-                 another may do, too. `trial shrink` first leaves only what is needed"
+                "without any one of {count} other steps it still fails, but not without all of \
+                     them: one step can have the same effect as another. Run `trial shrink` first to \
+                     keep only the steps that are needed"
             )));
         }
     }
@@ -188,7 +189,7 @@ fn indented(text: &str) -> Vec<String> {
     lines.map(|(index, line)| format!("{}{line}", if index == 0 { "  " } else { "      " })).collect()
 }
 
-/// A step, as its file says it.
+/// Formats a step briefly, with the verb and arguments from its scenario file.
 fn in_words(step: &Step) -> String {
     let value = serde_json::to_value(step).expect("a step is JSON");
     let entry = value.as_object().and_then(|entries| entries.iter().next());
@@ -202,17 +203,19 @@ fn in_words(step: &Step) -> String {
     }
 }
 
-/// The chances as blocks, a column for each moment.
+/// Plots the probability of the failure as a bar chart, with one column per point in time.
 fn plot(why: &Why) -> Vec<String> {
     let chances = &why.chances;
     let futures = chances[0].futures;
-    let mut lines =
-        vec![format!("How likely it was: of {futures} futures from each of {} moments", chances.len())];
+    let mut lines = vec![format!(
+        "Probability of the failure: {futures} reruns from each of {} points in time",
+        chances.len()
+    )];
     let every = chances.len().div_ceil(COLUMNS).max(1);
-    // The highest of those that share a column.
+    // If several points share a column, plot the highest.
     let columns: Vec<u32> =
         chances.chunks(every).map(|chunk| chunk.iter().map(Chance::percent).max().unwrap_or(0)).collect();
-    // What is certain all the time needs one line.
+    // A probability that is always 100 % needs only one line.
     let is_flat = columns.iter().all(|percent| *percent == 100);
     let rows = if is_flat { 1 } else { ROWS };
     for row in (0..rows).rev() {
@@ -238,16 +241,16 @@ fn plot(why: &Why) -> Vec<String> {
             let (before, chance) = (&chances[place - 1], &chances[place]);
             let step = why.case.plan.steps.get(chance.step).map_or(String::new(), in_words);
             format!(
-                "  It was decided between {} and {} ms, in step {} {step}: {from} % before, {to} % after.",
+                "  The failure was decided between {} and {} ms, in step {} {step}: {from} % before, {to} % after.",
                 before.at.millis(),
                 chance.at.millis(),
                 chance.step + 1
             )
         }
         None if chances.iter().all(|chance| chance.failed == chance.futures) => {
-            "  It was decided by the steps: every future of every moment breaks.".to_owned()
+            "  The steps alone decide the failure: every rerun from every point fails.".to_owned()
         }
-        None => "  There is no moment that decided it: the chance nowhere rises by a quarter.".to_owned(),
+        None => "  No single point decided the failure: its probability never jumps by 25 percentage points.".to_owned(),
     });
     lines
         .into_iter()
@@ -255,12 +258,12 @@ fn plot(why: &Why) -> Vec<String> {
         .collect()
 }
 
-/// As data.
+/// Formats the report as JSON.
 pub fn data(why: &Why) -> Value {
     supported_data(why, None)
 }
 
-/// As data, with the test that the cause has passed.
+/// Formats the report as JSON, including the test that confirmed the cause.
 pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
     let support = support.map(|support| {
         json!({

@@ -13,7 +13,7 @@ pub(super) enum Scope {
     Quorum,
     /// The replicas of a partition, its leader and its ISR.
     Replication,
-    /// What a producer sends and is told.
+    /// The records that a producer sends, and the results that it receives.
     Producers,
     /// The membership and the committed offsets of a consumer group.
     Groups,
@@ -95,7 +95,7 @@ const PROPERTIES: &[(Scope, &[&str])] = &[
 ];
 
 impl Scope {
-    /// The scope of a property, or of another name by which a trial fails.
+    /// Returns the scope of a property, or of another failure name of a trial.
     pub(super) fn of(failure: &str) -> Scope {
         let listed = PROPERTIES.iter().find(|(_, names)| names.contains(&failure));
         listed.map_or(Scope::Everything, |(scope, _)| *scope)

@@ -7,8 +7,8 @@
 //!    messages have fields that a rule may need.
 //! 3. Of several fixes that prevent the failure alone, the one that leaves the run unchanged for longest is tested
 //!    first: the others change more than what is wrong.
-//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run that has held
-//!    for `AFTERMATH` longer than the failing one is ended. Most of a run is the quiet time at its end.
+//! 4. A property that is checked during the run is violated soon after the faults or not at all, so a run is stopped
+//!    once it has held for `AFTERMATH` longer than the failing one. Most of a run is the idle time at its end.
 
 use super::case::Case;
 use super::change::{Change, has_quorum, later, rungs, up_to_date};
@@ -32,20 +32,21 @@ use std::collections::BTreeMap;
 pub const ALIKE: usize = 3;
 /// How many other seeds are tried to find them.
 pub const NEIGHBOURS: u64 = 16;
-/// If none of the first so many seeds has the failure, the rest are not tried.
+/// If none of this many first seeds has the failure, the remaining seeds are not tried.
 const FIRST_NEIGHBOURS: u64 = 5;
 
-/// Of releases, and of combinations of fixes, with which the failing run holds, only the first so many are tested.
+/// The maximum number of releases, and of combinations of fixes, that get the full test after making the failing run
+/// pass.
 const MOST_TESTED: usize = 3;
 
 /// The consequences of a fault show within this time: sessions have expired then, lagging replicas have left the ISR,
 /// and groups have rebalanced.
 const AFTERMATH: Micros = Micros::from_millis(45_000);
 
-/// A run with another timing has the same failure if it has it at most so much later.
+/// A run with different timing counts as having the same failure if the failure occurs at most this much later.
 const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 
-/// What a run fails by.
+/// A function that returns the names of a run's failures.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
 /// The search for the cause of the strongest failure of a case.
@@ -54,11 +55,11 @@ pub struct Search<'a> {
     left: &'a [&'static str],
     judge: Judge<'a>,
     pub(super) budget: Budget,
-    /// When the failing run has the strongest failure; `None` if that is judged at its end.
+    /// The time of the most severe failure in the failing run, or `None` if that failure is only detected at the end.
     failed_at: Option<Time>,
-    /// The first violation of the strongest failure; `None` if that is not a property.
+    /// The first violation of the most severe failure, or `None` if that failure is not a property violation.
     violation: Option<Violation>,
-    /// The events of the failing run before that violation.
+    /// The events of the failing run before the violation.
     pub(super) schedule: Schedule,
     /// Other seeds with the same failure.
     alike: OnceCell<Vec<u64>>,
@@ -69,7 +70,7 @@ pub struct Search<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// For a case that fails by these, the strongest first; each run may spend so much.
+    /// Creates a search for a case whose failures are `left`, the most severe first. `budget` limits each run.
     pub fn new(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>, budget: Budget) -> Search<'a> {
         let is_it = |violation: &&Violation| violation.property == left[0];
         let (mut schedule, mut known, mut failed_at) = (Schedule::new(), 0, None);
@@ -97,7 +98,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// How many other seeds with the same failure were found: at most [`ALIKE`].
+    /// Returns how many other seeds with the same failure were found: at most [`ALIKE`].
     pub fn alike(&self) -> usize {
         self.seeds_alike().len()
     }
@@ -116,15 +117,15 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// All that a case fails by, at its end.
+    /// Runs a case to its end and returns the names of all its failures, or `None` if the case is invalid.
     pub fn fails_by(&self, case: &Case) -> Option<Vec<&'static str>> {
         let gone = case.watched(self.budget, &mut |_| true)?;
         Some((self.judge)(&gone.result))
     }
 
-    /// Runs a case until it has the strongest failure, or can no longer have it, and returns what it fails by. It
-    /// begins at a fork and with another seed if `from` is given. A run that has held for `longer` than the failing one
-    /// counts as one that holds.
+    /// Runs a case until it has the most severe failure or cannot have it any more, and returns its failure names. With
+    /// `from`, the run starts at that fork with that seed. A run counts as passing once it has held for `longer` beyond
+    /// the time of the original failure.
     fn look(&self, case: &Case, from: Option<(&Fork, u64)>, longer: Micros) -> Option<Vec<&'static str>> {
         let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
@@ -145,12 +146,12 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Whether a run has the strongest failure.
+    /// Returns whether a run of the case has the failure that is being explained.
     pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
         self.look(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
     }
 
-    /// Whether the failure is gone. A run that never ends does not show that.
+    /// Returns whether the failure is absent from a run of the case. A run that never ends does not prove that.
     fn is_gone(&self, case: &Case) -> bool {
         self.look(case, None, AFTERMATH).is_some_and(|names| {
             let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
@@ -158,19 +159,19 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Whether the failing run holds with a fix.
+    /// Returns whether the failing run passes with a fix.
     fn holds(&self, cure: &Cure) -> bool {
         cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
-    /// Whether the runs of other seeds with the same failure hold with it too.
+    /// Returns whether a fix prevents the failure for the original seed and for the other seeds that have it.
     fn holds_from_other_seeds(&self, cure: &Cure) -> bool {
         let Some(case) = cure.given_to(self.base) else { return false };
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
 
-    /// What the failing run shows of a known flaw: `None` if its evidence is missing, and no sentence if the flaw is
-    /// the value of a rule.
+    /// Searches the failing run for evidence of a known flaw. Returns `None` if the evidence is missing, and
+    /// `Some(None)` if the flaw is a rule value and needs no evidence sentence.
     pub(super) fn evidence(&self, known: &Known) -> Option<Option<String>> {
         match known.evidence {
             Evidence::Decision => Some(None),
@@ -178,7 +179,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Why a fix with which the failing run holds is believed to remove the cause; `None` if it is not.
+    /// Tests a fix that makes the failing run pass. Returns the evidence that it removes the cause, or `None` if the
+    /// test fails.
     pub(crate) fn support(&self, cure: &Cure) -> Option<Support> {
         if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
             return support.clone();
@@ -199,7 +201,7 @@ impl<'a> Search<'a> {
         self.support(cure).is_some()
     }
 
-    /// The fix that removes the cause of the failure; `None` if no cause was found.
+    /// Returns the fix that removes the cause of the failure, or `None` if no cause was found.
     pub fn cure(&self) -> Option<Cure> {
         let scope = Scope::of(self.left[0]);
         let mut changes = later(self.base);
@@ -212,7 +214,7 @@ impl<'a> Search<'a> {
             .or_else(|| self.by_several_flaws(&changes, newest, known))
     }
 
-    /// One rule, one known flaw, or several rules.
+    /// Searches for a fix that consists of one rule, one known flaw, or several rules.
     fn by_one_or_by_rules(
         &self,
         scope: Scope,
@@ -230,8 +232,8 @@ impl<'a> Search<'a> {
             let each_rule = || changes.iter().map(Cure::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
-        // With KRaft many rules change the timing of a whole run, so the first release with which it holds means
-        // little.
+        // With KRaft, many rules change the timing of the whole run, so it means little which release is the first to
+        // pass.
         if has_quorum(self.base) {
             let one = self.best([one_rule(changes), one_known()].concat());
             return one.or_else(|| self.by_rules(changes, newest));
@@ -256,13 +258,14 @@ impl<'a> Search<'a> {
             .or_else(|| self.by_rules(changes, newest))
     }
 
-    /// Several rules, none of which is enough alone.
+    /// Searches for a fix that needs several rules, none of which is enough alone.
     fn by_rules(&self, changes: &[Change], newest: &Cure) -> Option<Cure> {
         let several = self.needed(newest.clone())?;
         Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
     }
 
-    /// Known flaws together with each other or with rules; then a later release as a whole.
+    /// Searches for a fix that combines known flaws with each other or with rules, and then for a later release that
+    /// fixes the case as a whole.
     fn by_several_flaws(
         &self,
         changes: &[Change],
@@ -278,7 +281,7 @@ impl<'a> Search<'a> {
                 return Some(cure);
             }
         }
-        // Messages of a later release may have what a rule needs.
+        // A rule may need message fields that only a later release has.
         let releases =
             rungs(self.base).skip(1).map(|release| Cure { release: Some(release), ..Cure::default() });
         let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
@@ -289,8 +292,8 @@ impl<'a> Search<'a> {
         Some(self.decided(cure, changes))
     }
 
-    /// KIP-447, if a result is committed twice until the release that brought it. No rule prevents that by itself,
-    /// since it needs new messages.
+    /// Attributes a result that is committed twice to KIP-447, if the failure ends with the release that introduced
+    /// that KIP. No rule override prevents the failure by itself, because the fix needs new messages.
     fn by_members(&self, changes: &[Change]) -> Option<Cure> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
@@ -301,8 +304,8 @@ impl<'a> Search<'a> {
             .then(|| self.decided(fixed, std::slice::from_ref(change)))
     }
 
-    /// The change, in the ladder's order, with which and all before it the case holds, and without which it does not.
-    /// Found by bisection.
+    /// Finds by bisection the first change, in release order, that makes the case pass when applied together with all
+    /// earlier changes.
     fn turning_point<'c>(&self, changes: &'c [Change]) -> Option<&'c Change> {
         let (mut fails, mut holds) = (0, changes.len());
         while fails + 1 < holds {
@@ -315,8 +318,8 @@ impl<'a> Search<'a> {
         changes.get(holds.checked_sub(1)?)
     }
 
-    /// The changes with each of which the failing run holds, in the ladder's order; `with` adds other fixes to each. A
-    /// group of changes with which it still fails is not searched.
+    /// Returns the changes that each make the failing run pass alone, in release order. `with` adds other fixes to
+    /// each. A group of changes with which the run still fails is not searched further.
     fn alone(&self, changes: &[Change], with: &dyn Fn(Cure) -> Cure) -> Vec<Cure> {
         match changes {
             [] => Vec::new(),
@@ -329,7 +332,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Of fixes with which the failing run holds, the confirmed one that leaves the run unchanged for longest.
+    /// Returns the confirmed fix that leaves the run unchanged for longest. Every fix in `cures` makes the failing run
+    /// pass.
     fn best(&self, mut cures: Vec<Cure>) -> Option<Cure> {
         let unchanged =
             |cure: &Cure| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
@@ -337,8 +341,8 @@ impl<'a> Search<'a> {
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
-    /// A release that prevents the failure before the last of these rules has come: one of its rules needs the messages
-    /// of that release.
+    /// Searches for a release that prevents the failure before the last rule of `several` was introduced. That happens
+    /// if one of the release's rules needs its messages.
     fn of_an_earlier_release(&self, several: &Cure, changes: &[Change]) -> Option<Cure> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
@@ -347,7 +351,7 @@ impl<'a> Search<'a> {
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
-    /// The parts of a fix that are needed, if they are confirmed together.
+    /// Reduces a fix to the parts that are needed. Returns `None` unless those parts are confirmed together.
     fn needed(&self, cure: Cure) -> Option<Cure> {
         if !self.holds(&cure) {
             return None;
@@ -360,7 +364,8 @@ impl<'a> Search<'a> {
         self.is_confirmed(&cure).then(|| fewest(cure, &|fewer| self.holds(fewer) && self.is_confirmed(fewer)))
     }
 
-    /// A release that prevents the failure, with the rules that decide: those with whose old value it fails there too.
+    /// Adds the deciding rules to a fix that is a whole release: the rules whose old value makes the case fail in that
+    /// release too.
     fn decided(&self, cure: Cure, changes: &[Change]) -> Cure {
         let values = Rules::of(cure.release.expect("the fix is a release")).values();
         let fixed = cure.given_to(self.base).expect("the fix was tested");
@@ -376,7 +381,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Leaves out parts of a fix as long as the rest is enough.
+/// Removes parts of a fix for as long as the rest is enough.
 fn fewest(mut cure: Cure, is_enough: &dyn Fn(&Cure) -> bool) -> Cure {
     let mut size = cure.rules.len().div_ceil(2).max(1);
     loop {
@@ -404,7 +409,7 @@ fn fewest(mut cure: Cure, is_enough: &dyn Fn(&Cure) -> bool) -> Cure {
     cure
 }
 
-/// These changes in the ladder's order: of one rule the last counts.
+/// Combines changes, given in release order, into one fix. If a rule changes several times, its last value is used.
 fn together(changes: &[Change]) -> Cure {
     let mut rules: Vec<Change> = Vec::new();
     for change in changes {

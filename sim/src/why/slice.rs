@@ -1,18 +1,18 @@
-//! The causal slice: the few events without which the failure would not have happened, in the story's words.
+//! The causal slice: the story lines of the few events without which the failure would not have happened.
 //!
-//! Backwards from what is claimed and not so:
+//! The slice is built backwards from the violation, and contains:
 //!
-//! 1. the event after which it was seen, and the one that removed the last copy of what it is about: each with the rule that
-//!    decided;
-//! 2. what had been promised: the record's append and its acknowledgement;
-//! 3. from each of these the chain of causes: every event knows the one that caused it, a message, a command or an alarm;
-//!    of the chain what the story would tell;
-//! 4. the steps of the plan without which it does not fail ([`super::otherwise`]): faults among them;
+//! 1. the event at which the violation was detected, and the event that removed the last copy of the affected record,
+//!    each with its deciding rule;
+//! 2. the guarantee that was given: the record's append and its acknowledgement;
+//! 3. the chain of causes of each of these events (every event records the message, command or timer that caused it),
+//!    limited to lines of the story zoom;
+//! 4. the steps of the plan without which the case does not fail ([`super::otherwise`]), if they are faults;
 //! 5. the last changes of the partition, the quorum, the group or the transaction (`related`);
-//! 6. of a record in a transaction: its append, and the markers before and behind it.
+//! 6. for a record in a transaction, its append and the markers before and after it.
 //!
-//! Further violations of the same property are counted. Everything else is left out, and if that is still too much,
-//! what is least telling.
+//! Further violations of the same property are counted. Everything else is left out. If the slice is still too long,
+//! its least informative lines are dropped.
 
 use super::case::{Case, era_of};
 use super::failure::Failure;
@@ -32,71 +32,71 @@ use kafka::note::Decided;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is part of every such chain and says nothing of this one.
+/// The kinds of fact that occur in almost every causal chain, and so explain nothing.
 const DULL: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
 
-/// Somebody leads from now on, or nobody does.
+/// The kinds of fact that report a change of a partition's leader.
 const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
 
-/// A slice that is too long keeps so many steps of the plan, the last ones.
+/// A slice that is too long keeps only this many steps of the plan, the last ones.
 const MOST_STEPS: usize = 10;
 
-/// No slice is longer.
+/// The maximum number of lines in a slice.
 pub const LONGEST: usize = 24;
 
-/// One event of the slice.
+/// One line of a causal slice.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Told {
-    /// When.
+    /// The simulated time of the line.
     pub at: Time,
-    /// The event; `None` for a step of the plan.
+    /// The event that produced the line, or `None` for a step of the plan or a violation.
     pub event: Option<EventId>,
-    /// Who; empty for a step.
+    /// The name of the node. Empty for a step of the plan or a violation.
     pub who: String,
-    /// What.
+    /// The text of the line.
     pub text: String,
-    /// The rule that decided.
+    /// The rule that decided the behaviour which the line describes, if any.
     pub decided: Option<Decided>,
-    /// Why it is told.
+    /// The reason why the line is in the slice.
     pub part: Part,
-    /// Its place among the entries of the story.
+    /// The index of the line among the entries of the story.
     pub entry: usize,
 }
 
-/// What an event is to the failure.
+/// The role of an event in a failure, from most to least important.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Part {
-    /// The claim that is not so.
+    /// The violation itself.
     Claim,
-    /// What removed a copy.
+    /// An event that removed a copy of the affected record.
     Removal,
-    /// What was promised.
+    /// The append or acknowledgement of the affected record, or a transaction marker next to it.
     Promise,
     /// A step of the plan.
     Step,
-    /// Somebody leads from now on.
+    /// A change of leader, or another change of the state behind the violation.
     Election,
-    /// What led to it.
+    /// Another event in the chain of causes.
     Cause,
 }
 
-/// The slice, and where in the story the steps begin.
+/// The causal slice of a failure, and the positions of the plan's steps in the story.
 #[derive(Clone, Debug)]
 pub struct Slice {
-    /// Its events, in order.
+    /// The lines of the slice, in order.
     pub told: Vec<Told>,
-    /// How many entries the story had when each step of the plan began, and when the last had ended.
+    /// The number of story entries at the start of each step of the plan, and after the last step.
     pub entries: Vec<usize>,
-    /// What the record is called that it is about.
+    /// The name of the record that the failure is about, if any.
     pub record: Option<String>,
     /// The report of the violation.
     pub report: Vec<String>,
 }
 
-/// Slices a case. `needed`: the steps of its plan without which it does not fail.
+/// Computes the causal slice of a case. `needed` holds the indexes of the steps without which the case does not fail.
 ///
 /// # Errors
-/// If the case cannot be.
+/// If the case is invalid.
 pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result<Slice, Problem> {
     let ready = case.ready()?;
     let mut causes = BTreeMap::new();
@@ -126,14 +126,14 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
     })
 }
 
-/// What became of a lost record, in a sentence.
+/// Describes in a sentence how a record was lost. Returns `None` if it was not lost.
 fn how_lost(record: &Audited) -> Option<String> {
     let Fate::Lost { declared, how } = &record.fate else { return None };
     let by = declared.map_or(String::new(), |by| format!(", as {by} allows"));
     Some(format!("{} is lost{by}: {how}.", record.name))
 }
 
-/// What the record is called that a failure is about.
+/// Returns the name of the record that a failure is about.
 fn record(result: &RunResult, failure: &Failure) -> Option<String> {
     let (partition, batch) = failure.about(result)?;
     let of_batch = |record: &Audited| record.partition == partition && record.batch == Some(batch);
@@ -161,13 +161,15 @@ fn tell(
     shorten(told.into_iter().map(|(_, told)| told).collect())
 }
 
-/// The same of a recorded run that was not taken apart: events alone, without the steps of its plan.
+/// Returns the causal slice of a run that is already recorded. Unlike [`slice()`], it has only events and no steps of
+/// the plan.
 pub fn led_to(result: &RunResult, failure: &Failure, causes: &BTreeMap<EventId, EventId>) -> Vec<Told> {
     let (told, _) = events(result, failure, causes);
     shorten(told.into_iter().map(|(_, told)| told).collect())
 }
 
-/// The events that led to a failure, by their places among the entries of the story; and when it was seen.
+/// Returns the events that led to a failure, each with its index among the story's entries, and the time at which the
+/// failure was detected.
 fn events(
     result: &RunResult,
     failure: &Failure,
@@ -188,7 +190,7 @@ fn events(
             own.map(|drop| (drop.at, result.world.nodes.name(drop.node).to_owned())).collect::<Vec<_>>()
         })
         .collect();
-    // One failure breaks several properties on its way: each says where it stood then.
+    // One failure can violate several properties in sequence. Each of those violations shows one stage of it.
     let on_the_way = |own: &&Violation| match (violation, &about) {
         (Some(violation), _) => {
             own.partition == violation.partition
@@ -205,7 +207,7 @@ fn events(
         *known = part.min(*known);
     };
     let mut roots: BTreeSet<EventId> = way.iter().map(|violation| violation.event).collect();
-    // What is promised is told once: the first append and the first acknowledgement.
+    // Only the record's first append and first acknowledgement are included.
     let (mut appended, mut acked) = (false, false);
     let mut untold = way.clone();
     for (index, entry) in entries.iter().enumerate() {
@@ -213,7 +215,7 @@ fn events(
             Entry::Violated { at, property, report } => {
                 let is_it =
                     |own: &&Violation| own.at == *at && own.property == property && own.report == *report;
-                // Several violations may have the same report: only the first is told.
+                // Several violations may have the same report: only the first is included.
                 let Some(place) = untold.iter().position(is_it) else { continue };
                 untold.remove(place);
                 give(index, Part::Claim);
@@ -292,8 +294,8 @@ fn event_of(entry: &Entry) -> Option<EventId> {
     }
 }
 
-/// If a violation is about a record of a transaction: where the story tells the marker before it, its append, and the
-/// marker after it.
+/// If a violation is about a transactional record, returns the indexes of three story entries: the marker before the
+/// record, its append, and the marker after it.
 fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>; 3] {
     let Some(name) = result.audit.in_transaction_at(violation.partition, violation.offset) else {
         return [None; 3];
@@ -311,25 +313,26 @@ fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>;
     places.map(|place| Some(appends[place?].0))
 }
 
-/// Whether a line is told of every such chain: also that a partition or a replica is online, as it is after every election.
+/// Returns whether a line occurs in almost every causal chain. This includes a partition or replica going online, which
+/// follows every election.
 fn is_dull(line: &Line) -> bool {
     let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
     let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
     line.is_of(DULL) || line.facts.iter().any(is_online)
 }
 
-/// Whether a copy went with it.
+/// Returns whether a line reports something that can remove a record: a truncation, a power failure or disk damage.
 fn is_removal(line: &Line) -> bool {
     let drops = |fact: &Kept| fact.kind == "Truncated" && fact.field("from") != fact.field("to");
     line.is_of(&["LostPower", "DiskDamaged"]) || line.facts.iter().any(drops)
 }
 
-/// All events that led to these.
+/// Returns the `roots` and all events that caused them, directly or indirectly.
 fn chain(roots: &BTreeSet<EventId>, causes: &BTreeMap<EventId, EventId>) -> BTreeSet<EventId> {
     let mut chain = BTreeSet::new();
     for root in roots {
         let mut event = *root;
-        // An event is caused by an earlier one: this ends.
+        // The loop ends because every event is caused by an earlier one.
         while chain.insert(event) {
             match causes.get(&event) {
                 Some(cause) if *cause < event => event = *cause,
@@ -353,11 +356,11 @@ fn of_entry(index: usize, story: &Entry, part: Part) -> Told {
             let text = format!("VIOLATED {property}{text}");
             Told { at: *at, event: None, who: String::new(), text, decided: None, part, entry }
         }
-        _ => unreachable!("only facts and violations are told"),
+        _ => unreachable!("a slice contains only facts and violations"),
     }
 }
 
-/// The heading of each step: (place among the entries, step), its words, its moment.
+/// Returns the heading of each step as ((entry index, step index), text, time).
 fn headings(gone: &Gone) -> Vec<((usize, usize), &str, Time)> {
     let entries = gone.result.world.recorder.entries();
     let before = gone.forks.iter().map(|fork| (fork.step, fork.world.recorder.entries().len()));
@@ -372,20 +375,22 @@ fn headings(gone: &Gone) -> Vec<((usize, usize), &str, Time)> {
     places.windows(2).filter_map(heading).collect()
 }
 
-/// Whether a step does something to the cluster, rather than let time pass or records be sent.
+/// Returns whether a step acts on the cluster (a fault or an operator action), rather than letting time pass or sending
+/// records.
 pub fn is_fault(step: &Step) -> bool {
     matches!(step.kind(), Kind::Operator | Kind::Fault)
 }
 
-/// Leaves out what is least telling, the earliest first: steps if there are many, then causes.
+/// Shortens a slice to [`LONGEST`] lines. Drops steps if there are many, and otherwise the least important lines,
+/// earliest first.
 fn shorten(mut told: Vec<Told>) -> Vec<Told> {
     told.dedup_by(|one, other| (&one.who, &one.text, one.at) == (&other.who, &other.text, other.at));
     while told.len() > LONGEST {
         let least = match told.iter().filter(|told| told.part == Part::Step).count() > MOST_STEPS {
             true => Part::Step,
-            false => told.iter().map(|told| told.part).max().expect("there are some"),
+            false => told.iter().map(|told| told.part).max().expect("the slice is not empty"),
         };
-        let place = told.iter().position(|told| told.part == least).expect("it is one of them");
+        let place = told.iter().position(|told| told.part == least).expect("a line with this part exists");
         told.remove(place);
     }
     told
