@@ -15,9 +15,9 @@ use clap::Args;
   trial course                              list all stories by chapter, and five to start with
   trial course groups                       list one chapter
   trial course \"rolling restart\"            find the stories that answer a question
-trial course acks=1
-trial course my consumers do nothing
-trial course KIP-101 --format json
+  trial course acks=1
+  trial course my consumers do nothing
+  trial course KIP-101 --format json
 
 `trial run NAME` prints a story. Every command that takes a FILE also takes the name of a built-in story.
 Exit codes: 0 at least one story matches, 2 no story matches.")]

@@ -1,11 +1,12 @@
-//! What happens once a check has failed.
+//! Handles a failed check of the test library.
 //!
-//! 1. The scenario is written as a file: into `found/` beside the file of the calling test; where that file is not there
-//!    (the test runs elsewhere than it was built), below the package, or where the process stands.
-//! 2. It is shrunk, as far as the tries go, and what comes of it is written, too.
-//! 3. The last moments are told, of the smaller one if there is one.
+//! 1. The scenario is written to a file in `found/`, next to the source file of the calling test. If that source file
+//!    does not exist (the test runs on another machine), `found/` is in the package directory, or else in the working
+//!    directory.
+//! 2. The scenario is shrunk, up to the limit of tries, and the shrunk scenario is written too.
+//! 3. The last events before the failure are printed, from the shrunk scenario if there is one.
 //!
-//! None of it can hide the failure: what cannot be written or shrunk is said in a line.
+//! None of these steps can hide the failure: an error in writing or shrinking only adds a line to the report.
 
 use crate::explore::found::Found;
 use crate::jobs::Processors;
@@ -25,31 +26,34 @@ use std::fmt;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-/// So many candidates the shrinker tries, unless a check says otherwise: some seconds.
+/// The default number of candidates that the shrinker tries. They take a few seconds.
 pub const TRIES: u64 = 400;
 
-/// So many lines of the story are told.
+/// The number of story lines in a failure report.
 const LAST: usize = 30;
 
-/// What every check can be told about its failures, and `check()` itself. `$remark`: what is to be said once it has passed.
+/// Defines the methods that all checks share: `shrink`, `found` and `check`. `$remark` returns an optional message to
+/// print when the check passes.
 macro_rules! failing {
     ($remark:expr) => {
-        /// How many candidates the shrinker may try, [`super::aftermath::TRIES`] if not said; 0 leaves it as it was found.
+        /// Sets how many candidates the shrinker may try. The default is [`super::aftermath::TRIES`]; 0 turns shrinking
+        /// off.
         pub fn shrink(mut self, tries: u64) -> Self {
             self.aftermath.tries = tries;
             self
         }
 
-        /// Where the files of a failure go: `found/` beside the test, if not said. Made when there is one.
+        /// Sets the directory for the files of a failure. The default is `found/` next to the test. The directory is
+        /// created on the first failure.
         pub fn found(mut self, directory: impl AsRef<std::path::Path>) -> Self {
             self.aftermath.found = Some(directory.as_ref().to_owned());
             self
         }
 
-        /// Runs until something fails, and panics with it, as an assertion does.
+        /// Runs the check, and panics with a report at the first failure, like an assertion.
         ///
         /// # Panics
-        /// If something fails, or if what was asked for cannot be.
+        /// If a run fails, or if the check's parameters are invalid.
         #[track_caller]
         pub fn check(&self) {
             match self.try_check() {
@@ -67,7 +71,7 @@ pub(super) use failing;
 
 /// Why a check did not pass.
 pub enum Failed {
-    /// What was asked for cannot be: an unknown profile, era or property, a file that is no scenario.
+    /// The check's parameters are invalid: an unknown profile, era or property, or a file that is not a scenario.
     BadInput(Box<Problem>),
     /// A run failed.
     Run(Box<Finding>),
@@ -82,7 +86,7 @@ impl fmt::Display for Failed {
     }
 }
 
-/// The same as for readers, so that `unwrap()` says what is to be said.
+/// Prints the `Display` text, so that `unwrap()` shows the readable report.
 impl fmt::Debug for Failed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -91,20 +95,20 @@ impl fmt::Debug for Failed {
 
 impl std::error::Error for Failed {}
 
-/// A run that failed, and what was made of it. Displayed it is what `check()` panics with.
+/// A failed run, with its files and its shrunk scenario. Its `Display` text is the panic message of `check()`.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// What it fails by: properties, mostly.
+    /// The names of the failures, which are usually violated properties.
     pub fails_by: Vec<String>,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// The hash over every event.
+    /// The hash of all events of the run.
     pub hash: u64,
-    /// The command that runs it again.
+    /// The command that reproduces the run.
     pub line: String,
-    /// What was run, as a scenario with the verdict that came out.
+    /// The scenario that was run, with the run's result as its verdict.
     pub scenario: Scenario,
-    /// The smallest that fails so, as far as the tries went.
+    /// The smallest scenario with the same failure that the shrinker found within its tries.
     pub shrunk: Option<Box<Shrunk>>,
     /// The files that were written.
     pub files: Vec<PathBuf>,
@@ -117,27 +121,27 @@ impl fmt::Display for Finding {
     }
 }
 
-/// What fails, before anything was made of it.
+/// A failed run, before it is written and shrunk.
 pub(super) struct Broken {
-    /// What was checked, and how it fails, in a line or more.
+    /// The start of the report: what was checked and how it failed. May have several lines.
     pub heading: String,
-    /// Why it fails, as far as that is known before it is shrunk: for the first line.
+    /// The cause of the failure, as far as it is known before shrinking. It is appended to the heading's first line.
     pub why: Option<String>,
     pub fails_by: Vec<String>,
     pub seed: u64,
     pub hash: u64,
     pub line: String,
-    /// The name of its file, without an ending.
+    /// The name of the scenario file to write, without an extension.
     pub name: String,
     pub scenario: Scenario,
     pub era: Era,
-    /// Which of its failures is kept when it is shrunk; the strongest if none is named.
+    /// The failure that shrinking must preserve; `None` selects the most severe one.
     pub failure: Option<Failure>,
-    /// Whether anything is violated or lost: only then there is something to shrink.
+    /// Whether a property is violated or a record is lost. Only then can the scenario be shrunk.
     pub can_shrink: bool,
 }
 
-/// What is to be done.
+/// The options for handling a failure.
 #[derive(Clone, Debug)]
 pub(super) struct Aftermath {
     pub caller: &'static Location<'static>,
@@ -150,12 +154,12 @@ impl Aftermath {
         Aftermath { caller, found: None, tries: TRIES }
     }
 
-    /// A problem of what the test asks for, with the place where it does.
+    /// Adds the source location of the calling test to an error about the check's parameters.
     pub fn bad_input(&self, problem: Problem) -> Problem {
-        problem.help(format!("asked for at {}", self.caller))
+        problem.help(format!("the check is defined at {}", self.caller))
     }
 
-    /// Deals with a failure.
+    /// Writes and shrinks a failed run, and builds its report.
     pub fn of(&self, broken: Broken) -> Finding {
         let Broken { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
             broken;
@@ -182,7 +186,7 @@ impl Aftermath {
                 Ok(shrunk) => {
                     keep(&format!("{name}-shrunk"), &shrunk.scenario, &mut notes);
                     notes.extend(shrunk.in_words(scenario.steps.len()));
-                    let more = if shrunk.cut_short { "; it may go on: `trial shrink`" } else { "" };
+                    let more = if shrunk.cut_short { "; `trial shrink` may shrink it further" } else { "" };
                     notes.push(format!("shrunk in {} tries{more}", shrunk.tries));
                     Some(Box::new(shrunk))
                 }
@@ -208,8 +212,8 @@ impl Aftermath {
         };
         let mut told = format!("{heading}\n\n  {line}\n  from this test: TRIAL_SEED={seed}\n");
         if !moments.is_empty() {
-            let of = if shrunk.is_some() { ", shrunk" } else { "" };
-            told += &format!("\nthe last moments{of}:\n{moments}");
+            let of = if shrunk.is_some() { ", from the shrunk scenario" } else { "" };
+            told += &format!("\nthe last events{of}:\n{moments}");
         }
         told.push('\n');
         notes.extend(files.iter().map(|file| format!("written to {}", file.display())));
@@ -220,7 +224,7 @@ impl Aftermath {
     }
 }
 
-/// The last lines of the story up to the first violation. Empty if the scenario cannot be run again as it stands.
+/// Returns the last lines of the story up to the first violation, or an empty string if the scenario cannot be rerun.
 fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let Ok(ready) = Ready::of(scenario.clone(), "found") else { return String::new() };
     let Some(era) = ready.eras.iter().find(|known| known.release == era.release) else {
@@ -238,12 +242,12 @@ fn last_moments(scenario: &Scenario, era: &Era) -> String {
     let mut until = |world: &World| first.is_none_or(|event| world.events() <= event);
     let Ok(told) = run_watched(&ready, era, seed, true, &mut until) else { return String::new() };
     let story = report::story(&ready, &told, Zoom::Story, false);
-    // What became of every record is no moment.
+    // Leave out the audit of records, which follows the events.
     let lines: Vec<&str> = story.lines().take_while(|line| !line.starts_with("── audit")).collect();
     let left_out = lines.len().saturating_sub(LAST);
     let mut text = String::new();
     if left_out > 0 {
-        text += &format!("  … {left_out} lines before\n");
+        text += &format!("  … {left_out} earlier lines\n");
     }
     for line in &lines[left_out..] {
         text += format!("  {line}").trim_end();
@@ -252,8 +256,8 @@ fn last_moments(scenario: &Scenario, era: &Era) -> String {
     text
 }
 
-/// Where found files go: `found/` beside the calling file. Compilers name it from the root of its workspace, tests run
-/// in their package.
+/// Returns the `found/` directory next to the calling source file. The compiler gives that file's path relative to the
+/// workspace root, but tests run in their package's directory.
 fn beside(file: &str) -> PathBuf {
     let package = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
     let package = package.or_else(|| std::env::current_dir().ok()).unwrap_or_default();
@@ -262,14 +266,15 @@ fn beside(file: &str) -> PathBuf {
     directory.join("found")
 }
 
-/// Says which run it was that ended in a panic: then one of our own assertions does not hold.
+/// A guard that prints the command that reproduces a run if the run panics. Such a panic is a failed assertion in
+/// Trial.
 pub(super) struct InCase(pub String);
 
 impl Drop for InCase {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!(
-                "trial: a bug of trial itself, or of its cluster; please report it with this line:\n  {}",
+                "trial: this is a bug in Trial or its simulated cluster; please report it with this line:\n  {}",
                 self.0
             );
         }

@@ -1,4 +1,4 @@
-//! [`crate::explore()`]: how it is asked, and what it returns.
+//! The builder that [`crate::explore()`] returns, and its results.
 
 use super::aftermath::{Aftermath, Broken, Failed, Finding, InCase, failing};
 use super::seeds;
@@ -16,13 +16,13 @@ use std::ops::RangeInclusive;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-/// So many trials are begun together.
+/// The number of trials in one parallel batch.
 const AT_ONCE: u64 = 16;
 
-/// Trials, unless a check asks for another number.
+/// The default number of trials.
 const TRIALS: u64 = 100;
 
-/// Random trials to be checked: see [`crate::explore()`].
+/// A check that runs random trials: see [`crate::explore()`].
 #[derive(Clone, Debug)]
 #[must_use = "nothing runs before `check`, `try_check` or `run`"]
 pub struct ExploreCheck {
@@ -38,10 +38,10 @@ pub struct ExploreCheck {
     aftermath: Aftermath,
 }
 
-/// What all trials came to.
+/// The results of all trials.
 #[derive(Clone, Debug)]
 pub struct Report {
-    /// Counts, by property; declared losses; what was seen.
+    /// The counts of violations by property, the declared losses, and the coverage.
     pub summary: Summary,
     /// The trials that fail, with the realised plan of each.
     pub failing: Vec<Outcome>,
@@ -63,51 +63,52 @@ impl ExploreCheck {
         }
     }
 
-    /// The release: `2.8.1`; `2.8` is its last. The newest that can run, if not asked for.
+    /// Sets the release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the newest release with ZooKeeper (3.9).
     pub fn era(mut self, era: &str) -> Self {
         self.era = Some(era.to_owned());
         self
     }
 
-    /// One rule decided otherwise than the release does: `trial eras --list` has them all.
+    /// Overrides one rule of the release. `trial eras --list` lists the rules.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
         self
     }
 
-    /// Only a violation of this property makes a trial fail. May be said several times.
+    /// Counts a trial as failing only if it violates this property. May be called several times.
     pub fn property(mut self, property: &str) -> Self {
         self.properties.push(property.to_owned());
         self
     }
 
-    /// A setting that is the same in every plan, in the place of what is drawn: `min.insync.replicas`, `acks`,
-    /// `broker-1.log.flush.interval.messages`.
+    /// Gives a setting the same value in every plan, instead of a random one. Examples of names: `min.insync.replicas`,
+    /// `acks`, `broker-1.log.flush.interval.messages`.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
         self.settings.push((setting.to_owned(), value.to_owned()));
         self
     }
 
-    /// The cluster of a scenario file in the place of drawn ones: its brokers, topics, settings and clients. Its steps do not
-    /// count.
+    /// Uses the brokers, topics, settings and clients of a scenario file instead of random clusters. The file's steps
+    /// are ignored.
     pub fn cluster(mut self, file: impl AsRef<Path>) -> Self {
         self.cluster = Some(file.as_ref().to_owned());
         self
     }
 
-    /// Trials fail also if they do so by nothing but known flaws that no release with ZooKeeper mends.
+    /// Fails the check even if a trial fails only because of known flaws: Kafka bugs that no rule of a later release
+    /// prevents.
     pub fn fail_on_known_flaws(mut self) -> Self {
         self.known_flaws_fail = true;
         self
     }
 
-    /// How many trials; 100 if not said.
+    /// Sets the number of trials. The default is 100.
     pub fn trials(mut self, trials: u64) -> Self {
         self.trials = trials;
         self
     }
 
-    /// The seed of the first trial, 1 if not said, as in `trial explore`; the others follow it.
+    /// Sets the seed of the first trial; later trials use the following seeds. The default is 1, as in `trial explore`.
     pub fn from_seed(mut self, seed: u64) -> Self {
         self.from_seed = seed;
         self
@@ -115,10 +116,11 @@ impl ExploreCheck {
 
     failing!(known_flaws);
 
-    /// Runs trials until one fails. What has been seen, if none does; trials with known flaws are counted there, too.
+    /// Runs trials until one fails. If none fails, returns the summary, which also counts the trials that hit known
+    /// flaws.
     ///
     /// # Errors
-    /// The first trial that fails, written, shrunk and told; or what cannot be asked for.
+    /// The first failing trial, written, shrunk and reported; or an error if the check's parameters are invalid.
     pub fn try_check(&self) -> Result<Summary, Failed> {
         let (question, seeds) = self.asked().map_err(|problem| Failed::BadInput(Box::new(problem)))?;
         let mut summary = Summary::default();
@@ -137,10 +139,10 @@ impl ExploreCheck {
         failed.map_or(Ok(summary), |finding| Err(Failed::Run(Box::new(finding))))
     }
 
-    /// Runs every trial, whatever it comes to. Nothing is shrunk or written.
+    /// Runs all trials, even after a failure. Nothing is shrunk or written.
     ///
     /// # Errors
-    /// If what was asked for cannot be.
+    /// If the check's parameters are invalid.
     pub fn run(&self) -> Result<Report, Problem> {
         let (question, seeds) = self.asked()?;
         let mut report = Report { summary: Summary::default(), failing: Vec::new() };
@@ -154,7 +156,7 @@ impl ExploreCheck {
         Ok(report)
     }
 
-    /// What is asked for, checked.
+    /// Validates the parameters, and returns the search and its range of seeds.
     fn asked(&self) -> Result<(Question, RangeInclusive<u64>), Problem> {
         let era = self.era.clone().unwrap_or_else(super::newest_era);
         let question = self.question(&era).map_err(|problem| self.aftermath.bad_input(problem))?;
@@ -162,8 +164,12 @@ impl ExploreCheck {
             return Ok((question, seeds));
         }
         let last = self.trials.checked_sub(1).and_then(|others| self.from_seed.checked_add(others));
-        let problem =
-            || Problem::new(format!("there are no {} trials from {} on", self.trials, self.from_seed));
+        let problem = || {
+            Problem::new(format!(
+                "{} trials starting at seed {} is not a valid range of seeds",
+                self.trials, self.from_seed
+            ))
+        };
         let last = last.ok_or_else(|| self.aftermath.bad_input(problem()))?;
         Ok((question, self.from_seed..=last))
     }
@@ -175,7 +181,7 @@ impl ExploreCheck {
         question.on(Ground { cluster, set: self.settings.clone() })
     }
 
-    /// Runs trials side by side, and hands them over in the order of their seeds, until `take` says that it is enough.
+    /// Runs trials in parallel, and passes their outcomes to `take` in seed order until `take` returns false.
     fn each(
         &self,
         question: &Question,
@@ -202,7 +208,7 @@ impl ExploreCheck {
         let failure = outcome.failure.as_ref()?;
         let fails_by: Vec<String> = outcome.fails_by.iter().map(|name| (*name).to_owned()).collect();
         let named: Vec<Failure> = fails_by.iter().filter_map(|name| Failure::named(name).ok()).collect();
-        // Of all that is wrong the strongest is kept; if only some of it was asked for, the first of that.
+        // Shrinking preserves the most severe failure, or the first failure if the check names properties.
         let asked = named.first().filter(|_| !question.properties.is_empty()).cloned();
         let Question { era, profile, .. } = question;
         let mut heading =
@@ -210,7 +216,7 @@ impl ExploreCheck {
         let why = match &failure.attribution {
             Some(attribution) if attribution.is_complete() => attribution.to_string(),
             Some(_) => crate::why::explain::NO_CAUSE.to_owned(),
-            None if self.known_flaws_fail => "it was not asked why".to_owned(),
+            None if self.known_flaws_fail => "the cause was not analysed".to_owned(),
             None => "this run holds with the rules of the newest release; `trial why` looks for the cause"
                 .to_owned(),
         };
@@ -233,13 +239,13 @@ impl ExploreCheck {
     }
 }
 
-/// Trials that passed although they fail, in a line.
+/// Returns a line about the trials that fail only because of known flaws, which do not fail the check.
 fn known_flaws(summary: &Summary) -> Option<String> {
     let all = summary.causes.iter().map(|(cause, kind)| format!("{cause}, first from seed {}", kind.first));
     let all: Vec<String> = all.collect();
     (summary.failing > 0).then(|| {
         format!(
-            "trial: {} of {} trials fail by nothing but known flaws that no release with ZooKeeper mends: {}",
+            "trial: {} of {} trials fail only because of known flaws in Kafka: {}",
             summary.failing,
             summary.trials,
             all.join("; ")

@@ -1,18 +1,18 @@
-//! Trial from anybody's tests: `trial::explore("everything").era("2.8.1").trials(200).check()`,
+//! The API for using Trial in Rust tests: `trial::explore("everything").era("2.8.1").trials(200).check()`,
 //! `trial::scenario("scenarios/x.json").seeds(0..100).check()`.
 //!
-//! 1. A check is put together by methods ([`ExploreCheck`], [`ScenarioCheck`]); nothing is read before it runs.
-//! 2. `check()` panics as an assertion does, at the caller's line; `try_check()` returns the same as an error
-//!    ([`Failed`]); `run()` runs all of it, whatever comes out, and returns what came out.
-//! 3. What fails is dealt with in [`aftermath`]: written beside the test, shrunk, told with the line by which it is run
-//!    again.
-//! 4. `TRIAL_SEED=7` in the environment runs that seed alone, `TRIAL_SEEDS=0..100` those. `MADSIM_TEST_SEED` and
-//!    `MADSIM_TEST_NUM` work, too ([`seeds`]).
+//! 1. A check is configured with builder methods ([`ExploreCheck`], [`ScenarioCheck`]). Nothing is read before it runs.
+//! 2. `check()` panics at the caller's line, like an assertion. `try_check()` returns the failure as an error
+//!    ([`Failed`]). `run()` continues after failures, and returns all results.
+//! 3. [`aftermath`] handles a failure: it writes the scenario next to the test, shrinks it, and reports the command
+//!    that reproduces it.
+//! 4. The environment variable `TRIAL_SEED=7` runs only that seed, and `TRIAL_SEEDS=0..100` runs that range.
+//!    `MADSIM_TEST_SEED` and `MADSIM_TEST_NUM` also work ([`seeds`]).
 //!
-//! Trials run side by side, on all processors, and are looked at in the order of their seeds: a check always fails by the
-//! same one. What may be spent on shrinking is counted in tries, not in seconds, for the same reason.
+//! Trials run in parallel on all processors, but are evaluated in seed order, so a check always reports the same trial.
+//! For the same reason, shrinking is limited by the number of tries and not by time.
 //!
-//! With the feature `proptest` there are strategies, too: `strategies` draws plans as data, for a property of your own.
+//! With the feature `proptest`, the module `strategies` generates plans as data, for testing your own properties.
 
 pub mod aftermath;
 mod explore;
@@ -29,27 +29,27 @@ use crate::scenario::eras::with_zookeeper;
 use std::panic::Location;
 use std::path::Path;
 
-/// Random clusters, settings, workloads and faults of a profile (`elections`, `durability`, `network`, `everything`,
-/// `groups`, `clients`), each run checked. Of 3.9, a hundred trials, unless asked otherwise.
+/// Checks random clusters, settings, workloads and faults of a profile, such as `elections`, `durability`, `network`,
+/// `everything`, `groups` or `clients`. By default it runs 100 trials of Kafka 3.9.
 ///
 /// ```
 /// trial::explore("elections").era("3.9").trials(3).check();
 /// ```
 ///
-/// My settings, or my whole cluster, and random accidents:
+/// To test your own settings, or your whole cluster, against random faults:
 ///
 /// ```
 /// trial::explore("elections").set("min.insync.replicas", "2").trials(3).check();
 /// ```
 ///
-/// Some flaws of Kafka no release with ZooKeeper mends. A trial that fails by nothing else is counted, in one line, and
-/// passes, unless [`ExploreCheck::fail_on_known_flaws`] is asked for.
+/// A known flaw is a Kafka bug that no rule of a later release prevents. Trials that fail only because of known flaws
+/// are reported in one line and do not fail the check, unless [`ExploreCheck::fail_on_known_flaws`] is set.
 ///
-/// What is found is one line to copy, a story, and a scenario file; in a test `check()` panics with it.
+/// A failure is reported as a replay command, a story and a scenario file. `check()` panics with this report.
 ///
 /// ```
 /// let failed = trial::explore("elections")
-///     .era("0.10.2") // before KIP-101 followers cut what was acknowledged
+///     .era("0.10.2") // before KIP-101 followers truncate acknowledged records
 ///     .property("candidate-completeness")
 ///     .shrink(40)
 ///     .found(std::env::temp_dir().join(format!("trial-found-{}", std::process::id())))
@@ -62,19 +62,19 @@ pub fn explore(profile: &str) -> ExploreCheck {
     ExploreCheck::new(profile, Location::caller())
 }
 
-/// The newest release with ZooKeeper: what tests were written against that name none.
+/// Returns the newest release with ZooKeeper. It is the default for tests that name no release.
 fn newest_era() -> String {
     with_zookeeper().next_back().expect("there are releases").to_string()
 }
 
-/// A scenario file: in every era of its verdicts the run must come to what is written. From the file's seed, or 0, unless
-/// asked otherwise. The path is as for [`std::fs`]: relative to the package, in a test.
+/// Checks a scenario file: in each release that has a verdict, the run must match that verdict. By default it uses the
+/// file's seed, or 0. The path is resolved as by [`std::fs`], which in a test means relative to the package.
 ///
 /// ```
 /// # std::env::set_current_dir("..").unwrap();
 /// trial::scenario("scenarios/truncation/high-watermark.json").seeds(0..3).check();
 ///
-/// // Before KIP-101 an acknowledged record is lost here, and the file says so. Nobody else need accept that:
+/// // Before KIP-101 an acknowledged record is lost here, as the verdict says. `holds()` makes that a failure:
 /// let failed = trial::scenario("scenarios/truncation/high-watermark.json")
 ///     .era("0.10.2")
 ///     .holds()

@@ -1,4 +1,4 @@
-//! [`crate::scenario()`]: how it is asked, and what it returns.
+//! The builder that [`crate::scenario()`] returns, and its results.
 
 use super::aftermath::{Aftermath, Broken, Failed, Finding, InCase, failing};
 use super::seeds;
@@ -20,7 +20,7 @@ use std::ops::Range;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-/// A scenario file to be checked: see [`crate::scenario()`].
+/// A check that runs a scenario file: see [`crate::scenario()`].
 #[derive(Clone, Debug)]
 #[must_use = "nothing runs before `check`, `try_check` or `run`"]
 pub struct ScenarioCheck {
@@ -33,11 +33,11 @@ pub struct ScenarioCheck {
     aftermath: Aftermath,
 }
 
-/// What one run came to.
+/// The result of one run of a scenario.
 pub struct ScenarioRun {
-    /// What differs from what was demanded, a line each; empty if nothing does.
+    /// One line for each difference from the expected verdict; empty if the run matches it.
     pub differences: Vec<String>,
-    /// All there is to know.
+    /// The full result of the run.
     pub result: RunResult,
 }
 
@@ -54,32 +54,32 @@ impl ScenarioCheck {
         }
     }
 
-    /// Only this release: the file's verdict of it, or that it holds, if the file has none.
+    /// Runs only this release. The run must match the file's verdict for the release, or hold if the file has none.
     pub fn era(mut self, era: &str) -> Self {
         self.era = Some(era.to_owned());
         self
     }
 
-    /// One rule decided otherwise than the release does. The verdicts of the file say nothing of that: it must hold.
+    /// Overrides one rule of the release. The file's verdicts then do not apply, and the run must hold.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
         self
     }
 
-    /// A setting in the place of the file's: `min.insync.replicas`, `orders.retention.ms`, `broker-1.log.flush.interval.messages`.
-    /// The verdicts of the file say nothing of that: it must hold.
+    /// Overrides a setting of the file, such as `min.insync.replicas`, `orders.retention.ms` or
+    /// `broker-1.log.flush.interval.messages`. The file's verdicts then do not apply, and the run must hold.
     pub fn set(mut self, setting: &str, value: &str) -> Self {
         self.settings.push((setting.to_owned(), value.to_owned()));
         self
     }
 
-    /// It must hold, whatever the verdicts of the file say.
+    /// Requires every run to hold, regardless of the file's verdicts.
     pub fn holds(mut self) -> Self {
         self.holds = true;
         self
     }
 
-    /// From which seeds each era is run.
+    /// Sets the seeds with which each release is run.
     pub fn seeds(mut self, seeds: Range<u64>) -> Self {
         self.seeds = Some(seeds);
         self
@@ -87,10 +87,10 @@ impl ScenarioCheck {
 
     failing!(|_: &u64| None::<String>);
 
-    /// Runs it until a run comes to something else than was demanded. How many runs there were, if none does.
+    /// Runs the scenario until a run differs from its expected verdict. If none differs, returns the number of runs.
     ///
     /// # Errors
-    /// The first run that differs, written, shrunk and told; or what cannot be asked for.
+    /// The first run that differs, written, shrunk and reported; or an error if the check's parameters are invalid.
     pub fn try_check(&self) -> Result<u64, Failed> {
         let mut finding = None;
         let runs = self.each(&mut |ready, one| {
@@ -101,10 +101,10 @@ impl ScenarioCheck {
         finding.map_or(Ok(runs), |finding| Err(Failed::Run(Box::new(finding))))
     }
 
-    /// Runs it in every era from every seed, whatever comes out. Nothing is shrunk or written.
+    /// Runs the scenario in every release with every seed, even after a failure. Nothing is shrunk or written.
     ///
     /// # Errors
-    /// If what was asked for cannot be.
+    /// If the check's parameters are invalid.
     pub fn run(&self) -> Result<Vec<ScenarioRun>, Problem> {
         let mut runs = Vec::new();
         self.each(&mut |_, one| {
@@ -156,7 +156,8 @@ impl ScenarioCheck {
         match ready.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
             None if report::is_broken(result) => differences(Some(&Verdict::default()), result),
-            // With other rules or settings no verdict is demanded; that what the file waits for has come is.
+            // With overridden rules or settings no verdict applies, but the conditions that the file waits for must
+            // still be met.
             None => report::left_the_file_in_words(result),
         }
     }
@@ -177,7 +178,7 @@ impl ScenarioCheck {
         };
         let all = Failure::all(result);
         let failure = all.iter().find(is_new).cloned();
-        let mut heading = format!("{} in {era} from seed {seed}:", self.file.display());
+        let mut heading = format!("{} in {era} with seed {seed}:", self.file.display());
         differences.iter().for_each(|line| heading += &format!("\n  {line}"));
         let mut rules = ready.scenario().rules.clone();
         for (rule, value) in &self.rules {

@@ -1,15 +1,16 @@
-//! Which seeds a test runs: `TRIAL_SEED=7` or `TRIAL_SEEDS=0..100` in the environment stands above what it says itself.
-//! If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of seeds) do the same.
+//! Selects a test's seeds from the environment. `TRIAL_SEED=7` or `TRIAL_SEEDS=0..100` overrides the seeds in the
+//! test's code. If neither is set, madsim's `MADSIM_TEST_SEED` (the first seed) and `MADSIM_TEST_NUM` (the number of
+//! seeds) apply.
 
 use crate::explore::line;
 use crate::scenario::problem::Problem;
 use std::env::{VarError, var};
 use std::ops::{Range, RangeInclusive};
 
-/// The seeds that the environment asks for, if it does.
+/// Returns the seeds that the environment variables select, or `None` if none is set.
 ///
 /// # Errors
-/// If that is no number, or no range.
+/// If a variable is not a valid number or range.
 pub fn asked() -> Result<Option<RangeInclusive<u64>>, Problem> {
     if let Some(text) = variable("TRIAL_SEED")? {
         let seed = line::read_seed(&text)
@@ -37,7 +38,7 @@ fn of_madsim() -> Result<Option<RangeInclusive<u64>>, Problem> {
         (first, count) => (first.unwrap_or(0), count.unwrap_or(1)),
     };
     let last = count.checked_sub(1).and_then(|others| first.checked_add(others)).ok_or_else(|| {
-        Problem::new(format!("MADSIM_TEST_NUM={count} names no range of seeds that starts at {first}"))
+        Problem::new(format!("MADSIM_TEST_NUM={count} is not a valid number of seeds starting at {first}"))
             .help("as in MADSIM_TEST_SEED=7 MADSIM_TEST_NUM=100")
     })?;
     Ok(Some(first..=last))
@@ -47,6 +48,6 @@ fn variable(name: &str) -> Result<Option<String>, Problem> {
     match var(name) {
         Ok(text) => Ok(Some(text)),
         Err(VarError::NotPresent) => Ok(None),
-        Err(VarError::NotUnicode(_)) => Err(Problem::new(format!("{name} is not text"))),
+        Err(VarError::NotUnicode(_)) => Err(Problem::new(format!("{name} is not valid Unicode"))),
     }
 }

@@ -1,11 +1,11 @@
-//! Strategies of proptest: plans as data, for a property of your own.
+//! Proptest strategies that generate plans as data, for testing your own properties.
 //!
-//! 1. [`plans`] draws a plan as `trial explore` does: a cluster, settings, a workload, faults. What a test is given is the
-//!    [`Plan`] itself, an ordinary scenario, and not the seed it was drawn from.
-//! 2. A failing plan is made smaller as data: fewer steps, clients, topics, partitions, brokers, replicas, settings,
-//!    records, shorter waits. These are the candidates of [`crate::shrink`]; here only the caller's property says which to
-//!    keep. Every value on the way is a scenario that can be run.
-//! 3. What proptest prints as the minimal input is the text of a scenario file.
+//! 1. [`plans`] generates a plan as `trial explore` does: a cluster, settings, a workload and faults. The test receives
+//!    the [`Plan`] itself, which is an ordinary scenario, and not its seed.
+//! 2. A failing plan is shrunk as data: fewer steps, clients, topics, partitions, brokers, replicas, settings and
+//!    records, and shorter waits. The candidates are those of [`crate::shrink`], but only the caller's property decides
+//!    which are kept. Every intermediate value is a valid scenario.
+//! 3. The minimal input that proptest prints is the text of a scenario file.
 //!
 //! ```
 //! use proptest::prelude::*;
@@ -22,7 +22,7 @@
 //! });
 //! ```
 //!
-//! What is checked of every run in any case is in the [`RunResult`], too: its `violations`.
+//! Trial's own properties are also checked in every run: see `violations` in the [`RunResult`].
 
 use crate::explore::trial::{BUDGET, Question};
 use crate::scenario::eras::Override;
@@ -40,8 +40,8 @@ use proptest::test_runner::TestRunner;
 use std::fmt;
 use std::panic::Location;
 
-/// Plans of a profile: `elections`, `durability`, `network`, `everything`. Of 3.9, unless asked
-/// otherwise. What is unknown aborts the test with one clear error.
+/// Returns a strategy for plans of a profile, such as `elections`, `durability`, `network` or `everything`. The default
+/// release is 3.9. An unknown profile, release or rule aborts the test with one error.
 #[track_caller]
 pub fn plans(profile: &str) -> Plans {
     Plans {
@@ -62,14 +62,14 @@ pub struct Plans {
 }
 
 impl Plans {
-    /// The release: `2.8.1`; `2.8` is its last.
+    /// Sets the release: `2.8.1`, or `2.8` for the last 2.8.x.
     #[must_use]
     pub fn era(mut self, era: &str) -> Self {
         self.era = era.to_owned();
         self
     }
 
-    /// One rule decided otherwise than the release does.
+    /// Overrides one rule of the release.
     #[must_use]
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
         self.rules.push((rule.to_owned(), value.to_owned()));
@@ -82,8 +82,9 @@ impl Strategy for Plans {
     type Value = Plan;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        let question = Question::read(&self.era, &self.rules, &self.profile, &[])
-            .map_err(|problem| problem.help(format!("asked for at {}", self.caller)).to_string())?;
+        let question = Question::read(&self.era, &self.rules, &self.profile, &[]).map_err(|problem| {
+            problem.help(format!("the strategy is defined at {}", self.caller)).to_string()
+        })?;
         let (drawn, _) = question.plan(any::<u64>().new_tree(runner)?.current());
         Ok(PlanTree::of(drawn.scenario))
     }
@@ -95,7 +96,7 @@ pub struct Plan {
     scenario: Scenario,
 }
 
-/// As the text of a scenario file.
+/// Prints the plan as the text of a scenario file.
 impl fmt::Debug for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "\n{}", write(&self.scenario))
@@ -103,31 +104,31 @@ impl fmt::Debug for Plan {
 }
 
 impl Plan {
-    /// A scenario as a plan.
+    /// Validates a scenario and wraps it as a plan.
     ///
     /// # Errors
-    /// If it cannot be run.
+    /// If the scenario is not valid.
     pub fn of(scenario: Scenario) -> Result<Plan, Problem> {
         Ready::of(scenario.clone(), "plan")?;
         Ok(Plan { scenario })
     }
 
-    /// Cluster, settings and steps.
+    /// Returns the plan's scenario: its cluster, settings and steps.
     pub fn scenario(&self) -> &Scenario {
         &self.scenario
     }
 
-    /// The release it is for, with the rules that are decided otherwise.
+    /// Returns the plan's release, with its overridden rules.
     pub fn era(&self) -> Era {
         first_era(&self.ready()).clone()
     }
 
-    /// Runs it to its end: a step that cannot be carried out at its moment is passed over.
+    /// Runs the plan to its end. A step that is impossible when its turn comes is skipped.
     pub fn run(&self) -> RunResult {
         self.run_watched(&mut |_| true)
     }
 
-    /// The same, while somebody looks at the world after every event, and says whether to go on.
+    /// Like [`Plan::run`], but calls `onlooker` after every event. The run stops when `onlooker` returns false.
     pub fn run_watched(&self, onlooker: &mut dyn FnMut(&World) -> bool) -> RunResult {
         let ready = self.ready();
         let mut look = |world: &World| onlooker(world);
@@ -135,14 +136,15 @@ impl Plan {
     }
 
     fn ready(&self) -> Ready {
-        Ready::of(self.scenario.clone(), "plan").expect("it was checked when it was made")
+        Ready::of(self.scenario.clone(), "plan").expect("a plan is validated when it is created")
     }
 }
 
-/// Smaller plans of one, the biggest pieces first: a pure function, so that the same plan always has the same.
+/// Returns smaller versions of a plan, the largest reductions first. It must be a pure function, so that shrinking is
+/// repeatable.
 type Candidates = fn(&Scenario) -> Vec<Scenario>;
 
-/// The passes, in order.
+/// The shrinking passes, in order.
 const PASSES: [Candidates; 11] = [
     fewer_steps,
     cluster::fewer_clients,
@@ -157,7 +159,7 @@ const PASSES: [Candidates; 11] = [
     waits::shorter,
 ];
 
-/// Half of the steps gone, then a quarter, down to single ones.
+/// Returns candidates without half of the steps, then without a quarter, and so on down to single steps.
 fn fewer_steps(plan: &Scenario) -> Vec<Scenario> {
     let mut candidates = Vec::new();
     let mut size = plan.steps.len() / 2;
@@ -172,11 +174,11 @@ fn fewer_steps(plan: &Scenario) -> Vec<Scenario> {
     candidates
 }
 
-/// A plan and what it may become.
+/// The state of shrinking one plan.
 ///
-/// `held` fails, as far as is known; `tried` is what the test is given. A candidate that fails takes the place of what is
-/// held, and the pass begins anew with it; one that does not is dropped, and the next is tried. When every pass has gone
-/// round without a success, what is held is the smallest there is.
+/// `held` is the smallest plan known to fail; `tried` is the candidate that the test receives. A failing candidate
+/// replaces `held`, and the current pass restarts. A passing candidate is dropped, and the next one is tried. Shrinking
+/// ends when a full round of passes finds no failing candidate.
 #[derive(Clone, Debug)]
 pub struct PlanTree {
     held: Plan,
@@ -184,13 +186,13 @@ pub struct PlanTree {
     pass: usize,
     /// Candidates of this pass that are still to be tried, the next one last.
     left: Vec<Scenario>,
-    /// Passes since the last success.
+    /// The number of passes since a candidate last replaced `held`.
     in_vain: usize,
 }
 
 impl PlanTree {
     fn of(scenario: Scenario) -> PlanTree {
-        // Nothing is made before it is asked for: most plans pass.
+        // Generate candidates lazily, because most plans pass and are never shrunk.
         let pass = PASSES.len() - 1;
         PlanTree { held: Plan { scenario }, tried: None, pass, left: Vec::new(), in_vain: 0 }
     }
@@ -200,12 +202,12 @@ impl PlanTree {
         self.left.reverse();
     }
 
-    /// Tries the next candidate that can be run. False if there is none.
+    /// Selects the next valid candidate. Returns false if there is none.
     fn next(&mut self) -> bool {
         self.tried = None;
         loop {
             while let Some(scenario) = self.left.pop() {
-                // Never more steps than before: that is how it ends.
+                // A candidate must not have more steps than `held`, so that shrinking terminates.
                 let is_smaller = scenario.steps.len() <= self.held.scenario.steps.len();
                 if is_smaller
                     && scenario != self.held.scenario

@@ -1,37 +1,37 @@
-//! The log of a replica over time: each batch with the event that brought it, and the one that took it away.
+//! The history of a replica's log: each batch, with the event that added it and the event that removed it.
 
 use crate::trace::names::Names;
 use crate::world::facts::EventId;
 use kafka::ids::TopicPartition;
 use kafka::log::partition_log::BatchInfo;
 
-/// A batch in a log.
+/// A batch in a log, with the range of events during which it was there.
 #[derive(Clone, Debug)]
 pub struct Cell {
-    /// It is there from this event on.
+    /// The event that added the batch.
     pub from: EventId,
-    /// It is gone from this event on, if ever.
+    /// The event that removed the batch, or `None` if the batch is still in the log.
     pub until: Option<EventId>,
-    /// The batch.
+    /// The offsets, epoch and checksum of the batch.
     pub batch: BatchInfo,
-    /// What its records are called.
+    /// The names of the batch's records in the story.
     pub name: String,
 }
 
-/// All batches that were ever in a log, in the order in which they came.
+/// The history of one replica's log.
 #[derive(Clone, Default, Debug)]
 pub struct Log {
-    /// They.
+    /// Every batch that was ever in this log, oldest first.
     pub cells: Vec<Cell>,
-    /// The places of those that are there now, in the order of the log.
+    /// The indexes in `cells` of the batches that are currently in the log, in log order.
     there: Vec<usize>,
 }
 
 impl Log {
-    /// The log holds these batches after an event.
+    /// Records that the log contains exactly the batches `now` after `event`.
     pub(super) fn look(&mut self, event: EventId, of: TopicPartition, now: &[BatchInfo], names: &Names) {
         let is = |place: &usize, batch: &BatchInfo| is_same(&self.cells[*place].batch, batch);
-        // Mostly something was appended, or nothing.
+        // The common case: the log is unchanged, or batches were only appended.
         let is_longer = match (self.there.first(), self.there.last()) {
             (Some(first), Some(last)) if self.there.len() <= now.len() => {
                 is(first, &now[0]) && is(last, &now[self.there.len() - 1])
@@ -66,7 +66,7 @@ impl Log {
         }
     }
 
-    /// The batches that were there after an event, in order.
+    /// Returns the batches that were in the log after `event`, in offset order.
     pub fn at(&self, event: EventId) -> Vec<&Cell> {
         let is_there = |cell: &&Cell| cell.from <= event && cell.until.is_none_or(|until| until > event);
         let mut there: Vec<&Cell> = self.cells.iter().filter(is_there).collect();

@@ -1,6 +1,7 @@
-//! Messages of a story: from whom, to whom, what they carry, when they arrived.
+//! The messages of a story: sender, receiver, content and arrival.
 //!
-//! An arrival is told from its cause: the event in which the message was sent. What only says that a session lives is left out.
+//! An arrival is matched to its message by its cause, which is the event that sent the message. ZooKeeper pings are
+//! left out.
 
 use super::Scene;
 use crate::trace::message_lines;
@@ -10,56 +11,56 @@ use kafka::messages::zookeeper::{ZooKeeperAnswer, ZooKeeperRequest};
 use kafka::messages::{Request, Response};
 use std::collections::{BTreeMap, VecDeque};
 
-/// What became of a message.
+/// The delivery state of a message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// It is on its way.
+    /// The message is in flight.
     UnderWay,
-    /// Something holds it on its way.
+    /// A fault is holding the message in the network.
     Held,
-    /// It has arrived, in this event.
+    /// The message arrived in this event.
     Arrived(EventId),
-    /// It is lost: its connection is gone.
+    /// The message was lost in this event, because its connection closed.
     Lost(EventId),
 }
 
-/// A message.
+/// A request or response that was sent during the story.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// In which event it was sent.
+    /// The event in which the message was sent.
     pub sent: EventId,
-    /// By whom.
+    /// The node that sent the message.
     pub from: NodeId,
-    /// To whom.
+    /// The node that the message was sent to.
     pub to: NodeId,
-    /// What it carries: the place of its words.
+    /// The index of the message's description in [`Messages::words`].
     pub words: usize,
-    /// Whether it carries nothing that anybody would miss: no records, no change.
+    /// Whether the message is routine traffic that carries no records and no change.
     pub is_idle: bool,
-    /// Whether it was held on its way.
+    /// Whether a fault held the message in the network.
     pub was_held: bool,
-    /// What became of it.
+    /// The delivery state of the message.
     pub fate: Fate,
 }
 
-/// In which event who sends to whom.
+/// The sending event, the sender and the receiver of a message.
 type Route = (EventId, NodeId, NodeId);
 
-/// All messages.
+/// All messages of a story.
 #[derive(Clone, Default, Debug)]
 pub struct Messages {
-    /// In the order in which they were sent.
+    /// The messages, in the order in which they were sent.
     pub all: Vec<Message>,
-    /// What they carry, each text once.
+    /// The distinct descriptions of the messages.
     pub words: Vec<String>,
     places: BTreeMap<String, usize>,
     under_way: BTreeMap<Route, VecDeque<usize>>,
     held: Vec<usize>,
-    /// The event with which the story began.
+    /// The event at which the story started.
     pub(super) first: EventId,
 }
 
-/// A message, as a fact tells it.
+/// The details of a message that a fact reports.
 struct Told {
     to: NodeId,
     event: MessageEvent,
@@ -67,7 +68,7 @@ struct Told {
 }
 
 impl Messages {
-    /// Takes a fact, if it is about a message.
+    /// Records a fact if it is about a message.
     pub(super) fn take(
         &mut self,
         event: EventId,
@@ -105,10 +106,10 @@ impl Messages {
                     self.held.push(place);
                 }
             }
-            // Told by its arrival.
+            // A release needs no entry: the message's arrival is recorded.
             MessageEvent::Released => {}
             MessageEvent::Lost => {
-                // One that is lost as it is sent belongs to this very event.
+                // A message that is lost when it is sent has the current event in its route.
                 let routes = [(event, node, told.to), (cause, node, told.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
@@ -131,14 +132,14 @@ impl Messages {
         self.words.len() - 1
     }
 
-    /// Takes the first that was sent so and has not come to its end; else the first that is held on this way, since its release may
-    /// have caused its arrival.
+    /// Removes and returns the oldest in-flight message of a route. If there is none, returns the first held message
+    /// between the same nodes, because the cause of its arrival may be its release.
     fn end(&mut self, route: Route) -> Option<usize> {
         let (sent, from, to) = route;
         let Some(waiting) = self.under_way.get_mut(&route) else {
             let is_it =
                 |message: &Message| (message.from, message.to, message.fate) == (from, to, Fate::Held);
-            // What was sent before the story is not known here.
+            // Messages sent before the story started are not recorded.
             let mut held = self.held.iter().copied().filter(|_| sent > self.first);
             return held.find(|place| is_it(&self.all[*place]));
         };
@@ -150,7 +151,7 @@ impl Messages {
     }
 }
 
-/// What a fact tells of a message; none if it is about something else, or says only that somebody lives.
+/// Returns the message details of a fact, or `None` if the fact is not about a message or is a ZooKeeper ping.
 fn told(fact: &Fact<'_>) -> Option<Told> {
     match fact {
         Fact::Request { request: Request::ZooKeeper(ZooKeeperRequest::Ping), .. } => None,

@@ -1,11 +1,14 @@
-//! What the cluster was at every moment of a story, kept as what changed: for whoever shows a run.
+//! The timeline of a run: the cluster's state at every moment of the story, stored as changes. `trial view` displays
+//! it.
 //!
-//! 1. Nothing is kept unless a world is told to ([`World::keep_moments`](crate::world::World::keep_moments)); no hash depends on it.
-//! 2. It begins with the story: what is so then counts as changed by the event before it.
-//! 3. After every event it looks at what that event may have changed, and keeps what is otherwise now, in a [`Series`] for
-//!    each thing. What a thing was at a moment is the last entry up to it.
+//! 1. The timeline is recorded only on request ([`World::keep_moments`](crate::world::World::keep_moments)). No hash
+//!    depends on it.
+//! 2. Recording starts with the story. The initial state is stored as a change made by the preceding event.
+//! 3. After every event, the state that the event may have changed is read, and each change is appended to a
+//!    [`Series`]. The value at a moment is the last entry up to that moment.
 //!
-//! Metrics are looked at whenever somebody's role or life has changed, and besides four times a second of virtual time.
+//! Metrics are sampled whenever a role or a process status changes, and otherwise four times per second of virtual
+//! time.
 
 mod logs;
 mod messages;
@@ -24,10 +27,10 @@ use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Metrics are looked at so often at least.
+/// The maximum interval between two samples of the metrics.
 const LOOKS_EVERY: Micros = Micros(250_000);
 
-/// What something was, from which event on.
+/// The history of a value: each entry is an event, and the value from that event on.
 #[derive(Clone, Debug)]
 pub struct Series<T>(pub Vec<(EventId, T)>);
 
@@ -38,7 +41,7 @@ impl<T> Default for Series<T> {
 }
 
 impl<T: PartialEq> Series<T> {
-    /// It is so after an event. Says whether that is a change.
+    /// Records the value after an event. Returns whether the value changed.
     pub fn set(&mut self, event: EventId, value: T) -> bool {
         match self.0.last_mut() {
             Some((_, last)) if *last == value => return false,
@@ -48,102 +51,102 @@ impl<T: PartialEq> Series<T> {
         true
     }
 
-    /// What it was after an event.
+    /// Returns the value after an event.
     pub fn at(&self, event: EventId) -> Option<&T> {
         let place = self.0.partition_point(|(at, _)| *at <= event);
         place.checked_sub(1).map(|place| &self.0[place].1)
     }
 }
 
-/// What a broker takes a replica of its for.
+/// The role of a replica, as its own broker sees it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Part {
-    /// It leads.
+    /// The replica is the leader.
     Leader,
-    /// It follows.
+    /// The replica is a follower.
     Follower,
-    /// Neither.
+    /// The replica is neither leader nor follower.
     Neither,
-    /// Its broker is down; its log is what the disk holds.
+    /// The broker is down. The log shown is the one on its disk.
     Down,
-    /// Its broker is down, and its machine has lost something: what the disk holds, the next start finds out.
+    /// The broker is down after a power loss or disk damage. The contents of its disk are unknown until it restarts.
     Unknown,
 }
 
-/// One replica.
+/// The history of one replica.
 #[derive(Clone, Default, Debug)]
 pub struct Replica {
-    /// Its part, and in which leader epoch.
+    /// The replica's role and leader epoch.
     pub part: Series<(Part, LeaderEpoch)>,
-    /// Its high watermark.
+    /// The replica's high watermark.
     pub high_watermark: Series<Offset>,
-    /// Its last stable offset while that is below the high watermark.
+    /// The last stable offset, while it is below the high watermark.
     pub last_stable_offset: Series<Option<Offset>>,
-    /// Its open transactions: producer id, epoch, first offset.
+    /// The open transactions, each as producer id, producer epoch and first offset.
     pub open_transactions: Series<Vec<(i64, i16, Offset)>>,
-    /// Where its log starts.
+    /// The log start offset.
     pub start: Series<Offset>,
-    /// Its log.
+    /// The history of the replica's log.
     pub log: Log,
 }
 
-/// What the cluster has agreed on about a partition.
+/// The state of a partition in the cluster metadata.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Agreed {
-    /// Who leads it, if anybody does.
+    /// The leader, if the partition has one.
     pub leader: Option<NodeId>,
-    /// In which epoch.
+    /// The leader epoch.
     pub epoch: LeaderEpoch,
-    /// Who is in sync.
+    /// The in-sync replicas.
     pub isr: Vec<NodeId>,
-    /// To whom it is assigned.
+    /// The assigned replicas.
     pub assigned: Vec<NodeId>,
 }
 
-/// What a member of a group owns.
+/// The assignment of a consumer group member.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Owns {
-    /// Its group.
+    /// The id of the member's group.
     pub group: Arc<str>,
-    /// The partitions that it was given.
+    /// The partitions that are assigned to the member.
     pub partitions: Vec<TopicPartition>,
 }
 
-/// Something that was done to the cluster: a fault, or its end.
+/// A fault that was injected or healed.
 #[derive(Copy, Clone, Debug)]
 pub struct Done {
-    /// The event.
+    /// The event in which the fault was injected or healed.
     pub event: EventId,
-    /// What, in words.
+    /// A short description of the action.
     pub what: &'static str,
-    /// To whom; to ZooKeeper's node if to nobody in particular.
+    /// The affected node, or ZooKeeper's node if the action affects no particular node.
     pub node: NodeId,
-    /// Whether it undoes something.
+    /// Whether the action heals an earlier fault.
     pub mends: bool,
 }
 
-/// Everything that was kept.
+/// The recorded timeline of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Moments {
-    /// Whether the story has begun.
+    /// Whether the story has started.
     is_on: bool,
-    /// The first event of the story: what was so when it began.
+    /// The event that holds the initial state of the story.
     pub first: EventId,
-    /// Of every event since: when it was, and what caused it.
+    /// The time and the cause of every event from `first` on.
     pub events: Vec<(Time, EventId)>,
-    /// Whether each process runs, by node.
+    /// The status of each process, by node.
     pub lives: Vec<Series<Status>>,
-    /// Who takes himself for the active controller, and in which epoch.
+    /// The node that considers itself the active controller, and its controller epoch.
     pub controller: Series<Option<(NodeId, ControllerEpoch)>>,
-    /// What the cluster has agreed on; none once a partition is gone.
+    /// The state of each partition in the cluster metadata; `None` after the partition is deleted.
     pub agreed: BTreeMap<TopicPartition, Series<Option<Agreed>>>,
-    /// All replicas.
+    /// The history of each replica.
     pub replicas: BTreeMap<(TopicPartition, NodeId), Replica>,
-    /// What members of groups own.
+    /// The assignment of each consumer group member.
     pub owners: BTreeMap<NodeId, Series<Option<Owns>>>,
-    /// Metrics of processes.
+    /// The metrics of each process, by node and metric name.
     pub metrics: BTreeMap<(NodeId, &'static str), Series<Value>>,
-    /// What was done to the cluster, also before the story.
+    /// The faults that were injected or healed, including those before the story.
     pub done: Vec<Done>,
     /// Messages, in the order in which they were sent.
     pub messages: Messages,
@@ -151,19 +154,19 @@ pub struct Moments {
     measured: Time,
 }
 
-/// What is looked at after an event.
+/// The parts of the world that the timeline reads after an event.
 #[derive(Copy, Clone)]
 pub struct Scene<'a> {
-    /// The processes.
+    /// The nodes and their processes.
     pub nodes: &'a Nodes,
-    /// What they measure.
+    /// The metrics of the processes.
     pub metrics: &'a Metrics,
-    /// What records are called.
+    /// The names of records in the story.
     pub names: &'a Names,
 }
 
 impl Moments {
-    /// The story begins after this event.
+    /// Starts recording: the story begins after event `last`.
     pub fn begin(&mut self, last: EventId, scene: Scene<'_>) {
         (self.is_on, self.first, self.messages.first) = (true, last, last);
         self.lives = vec![Series::default(); scene.nodes.slots.len()];
@@ -176,7 +179,8 @@ impl Moments {
         self.look(last, &marks, &[], scene);
     }
 
-    /// After an event: which replicas it changed, and whose lives.
+    /// Records the changes of an event. `marks` lists the changed replicas, and `lives` the processes whose status
+    /// changed.
     pub fn after(
         &mut self,
         event: EventId,
@@ -192,20 +196,20 @@ impl Moments {
         }
     }
 
-    /// A message was sent, has arrived, or was stopped on its way.
+    /// Records that a message was sent, delivered, held or lost.
     pub fn take(&mut self, event: EventId, cause: EventId, node: NodeId, fact: &Fact<'_>, scene: Scene<'_>) {
         if self.is_on {
             self.messages.take(event, cause, node, fact, scene);
         }
     }
 
-    /// When an event was.
+    /// Returns the virtual time of an event.
     pub fn time(&self, event: EventId) -> Time {
         let place = event.0.saturating_sub(self.first.0) as usize;
         self.events[place.min(self.events.len() - 1)].0
     }
 
-    /// The last event up to a time.
+    /// Returns the last event at or before a time.
     pub fn last_until(&self, at: Time) -> EventId {
         let place = self.events.partition_point(|(time, _)| *time <= at);
         EventId(self.first.0 + place.saturating_sub(1) as u64)
@@ -249,7 +253,7 @@ impl Moments {
         }
     }
 
-    /// Looks at a replica. Says whether it plays another part now.
+    /// Records the state of a replica. Returns whether its role or leader epoch changed.
     fn replica(&mut self, event: EventId, node: NodeId, of: TopicPartition, scene: Scene<'_>) -> bool {
         let Some(view) = scene.nodes.broker(node).and_then(|broker| broker.replica(of)) else {
             let Some(known) = self.replicas.get_mut(&(of, node)) else { return false };
@@ -258,7 +262,7 @@ impl Moments {
             let part = match scene.nodes.slot(node).status {
                 Status::Down if last == Part::Unknown => Part::Unknown,
                 Status::Down => Part::Down,
-                // It has not read its disk yet, or gives the replica up.
+                // The broker has not loaded the log yet, or is removing the replica.
                 Status::Up | Status::Paused => Part::Neither,
             };
             return known.part.set(event, (part, epoch));
@@ -278,7 +282,7 @@ impl Moments {
         known.part.set(event, (part, view.leader_epoch))
     }
 
-    /// What the cluster has agreed on. Says whether anything is otherwise now.
+    /// Records the partition states of the cluster metadata. Returns whether any of them changed.
     fn agree(&mut self, event: EventId, nodes: &Nodes) -> bool {
         let plane = nodes.control_plane();
         let version = plane.partition_states_version() + (plane.assignments_version() << 32);
@@ -304,7 +308,7 @@ impl Moments {
         is_news
     }
 
-    /// What members of groups own.
+    /// Records the assignments of consumer group members.
     fn own(&mut self, event: EventId, nodes: &Nodes) {
         for (index, slot) in nodes.slots.iter().enumerate() {
             let Process::Consumer(consumer) = &*slot.process else { continue };
@@ -323,7 +327,7 @@ impl Moments {
     fn measure(&mut self, event: EventId, scene: Scene<'_>) {
         for (index, slot) in scene.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);
-            // A mean since the beginning changes at every moment, and says less than what it is the mean of.
+            // Skip mean rates: they change at every sample, and add nothing to the counts that they are computed from.
             for name in names_of(&slot.process).into_iter().filter(|name| !name.ends_with(".MeanRate")) {
                 let value = scene.metrics.of(scene.nodes, node, name).unwrap_or(Value(None));
                 self.metrics.entry((node, name)).or_default().set(event, value);
@@ -332,7 +336,7 @@ impl Moments {
     }
 }
 
-/// Whether a partition is one of the scenario's, not of Kafka's own topics.
+/// Returns whether a partition belongs to a topic of the scenario, and not to one of Kafka's internal topics.
 pub fn is_own(partition: TopicPartition) -> bool {
     !is_internal(partition.topic.name())
 }

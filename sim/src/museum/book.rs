@@ -1,7 +1,7 @@
-//! The museum's book: what was counted, as a file that a later run goes on with.
+//! The results file of the bug catalogue (`museum.json`): the counts of trials, to which later runs add.
 //!
-//! Written beside its place and then renamed, so that it is whole or as it was. A file of another grammar is refused, for
-//! its counts could not be read; what was counted by another machine is kept, and stale.
+//! The file is written under a temporary name and then renamed, so it is never left half written. A file with another
+//! format version is rejected. Counts with another fingerprint are kept, and marked as stale.
 
 use super::wing::Wing;
 use super::work::BASES;
@@ -14,110 +14,110 @@ use serde::{Deserialize, Serialize};
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// Changes with what a file says and how.
+/// The version of the file format.
 pub const GRAMMAR: u32 = 1;
 
-/// The book.
+/// The contents of a results file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Book {
-    /// What it may say.
+    /// The version of the file format.
     pub grammar: u32,
-    /// The version that wrote it last.
+    /// The version of Trial that last wrote the file.
     pub version: String,
-    /// Releases, in their order.
+    /// The counts of each category and release, in order.
     pub rungs: Vec<Rung>,
-    /// Planted mutations.
+    /// The results for the bugs planted in Trial's own rules.
     pub planted: Vec<Mutation>,
 }
 
-/// What was counted in one release.
+/// The counts of one release in one category.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rung {
-    /// The release.
+    /// The Kafka release.
     pub era: String,
-    /// In which wing.
+    /// The category of bugs.
     #[serde(default, skip_serializing_if = "is_default")]
     pub wing: Wing,
-    /// What the counts hang on.
+    /// A hash of everything that the counts depend on. If it changes, the counts are stale.
     pub fingerprint: String,
-    /// How many trials.
+    /// The number of trials that were run.
     pub trials: u64,
-    /// How many fail.
+    /// The number of trials that failed.
     pub failing: u64,
-    /// How many of these are unattributed.
+    /// The number of failing trials without a known cause.
     pub unattributed: u64,
-    /// The first of those, by name.
+    /// The first few unattributed trials, with their replay lines.
     pub named: Vec<Unattributed>,
     /// Processor time by profile, in microseconds.
     pub micros: Vec<u64>,
-    /// What makes trials fail.
+    /// The causes of the failing trials.
     pub found: Vec<Found>,
 }
 
-/// A trial that nothing explains.
+/// A failing trial without a known cause.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Unattributed {
-    /// Its line.
+    /// The replay line of the trial.
     pub line: String,
-    /// What it fails by.
+    /// A description of the trial's failures.
     pub fails_by: String,
 }
 
-/// What makes trials of a release fail.
+/// One cause of failing trials in a release.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Found {
-    /// The rule and the value that mends it, or a known flaw.
+    /// The rule and value that fix the failure (`rule=value`), or the name of a known flaw.
     pub cause: String,
-    /// How many trials fail because of it.
+    /// The number of trials that fail for this cause.
     pub trials: u64,
-    /// The strongest property that shows it, of each trial that was the first of its base.
+    /// The most severe violated property of each trial that was the first of its base seed to find the cause.
     pub properties: Vec<String>,
-    /// By profile and base seed: the number of the first trial.
+    /// The number of the first trial that found the cause, by profile and base seed.
     pub first: Vec<[Option<u64>; BASES]>,
-    /// What shrinking made of one.
+    /// The result of shrinking one of the trials.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<Shrunk>,
 }
 
-/// What shrinking made of a trial.
+/// The result of shrinking a trial.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Shrunk {
-    /// Which trial.
+    /// The replay line of the trial.
     pub line: String,
-    /// How many steps it had.
+    /// The number of steps before shrinking.
     pub before: u64,
-    /// How many are left.
+    /// The number of steps after shrinking.
     pub steps: u64,
 }
 
-/// A mutation of our own rules.
+/// The search result for a bug planted in Trial's own rules.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mutation {
     /// The value of the rule `planted`.
     pub mutation: String,
-    /// The release that it was planted in.
+    /// The release that the bug was planted in.
     pub era: String,
-    /// What the counts hang on.
+    /// A hash of everything that the counts depend on. If it changes, the counts are stale.
     pub fingerprint: String,
-    /// How many trials.
+    /// The number of trials that were run.
     pub trials: u64,
-    /// The trial that found it.
+    /// The trial that found the planted bug.
     pub found: Option<Catch>,
 }
 
-/// A trial that found a mutation.
+/// A trial that found a planted bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Catch {
-    /// Its line.
+    /// The replay line of the trial.
     pub line: String,
-    /// What it fails by, and does not without the mutation.
+    /// The failures that the trial has only with the planted bug.
     pub fails_by: Vec<String>,
 }
 
@@ -129,7 +129,7 @@ impl Default for Book {
 }
 
 impl Rung {
-    /// Nothing counted yet.
+    /// Creates empty counts for a release.
     pub fn new(wing: Wing, release: Release, fingerprint: &str) -> Rung {
         Rung {
             era: release.to_string(),
@@ -144,12 +144,12 @@ impl Rung {
         }
     }
 
-    /// What was found of a cause.
+    /// Returns the counts of a cause, if any trial found it.
     pub fn find(&self, cause: &str) -> Option<&Found> {
         self.found.iter().find(|found| found.cause == cause)
     }
 
-    /// The same, to be changed; made if there is none yet.
+    /// Returns the counts of a cause for updating, and creates them if they are missing.
     pub fn find_mut(&mut self, cause: &str) -> &mut Found {
         let place = self.found.iter().position(|found| found.cause.as_str() >= cause);
         let place = place.unwrap_or(self.found.len());
@@ -163,18 +163,19 @@ impl Rung {
 }
 
 impl Book {
-    /// What was counted in a release.
+    /// Returns the counts of a release in a category.
     pub fn rung(&self, wing: Wing, release: Release) -> Option<&Rung> {
         let name = release.to_string();
         self.rungs.iter().find(|rung| rung.wing == wing && rung.era == name)
     }
 
-    /// What was counted in a wing.
+    /// Returns the counts of all releases in a category.
     pub fn of_wing(&self, wing: Wing) -> impl Iterator<Item = &Rung> {
         self.rungs.iter().filter(move |rung| rung.wing == wing)
     }
 
-    /// The same, to be gone on with: begun if it is not there, and begun anew if it is stale. Says whether it was.
+    /// Returns the counts of a release for adding trials, and whether they were stale. Missing counts are created, and
+    /// stale counts are reset.
     pub fn continued(&mut self, wing: Wing, release: Release, fingerprint: &str) -> (&mut Rung, bool) {
         let name = release.to_string();
         let place = match self.rungs.iter().position(|rung| rung.wing == wing && rung.era == name) {
@@ -195,44 +196,45 @@ impl Book {
         (rung, was_stale)
     }
 
-    /// The one that the binary carries: what was counted before it was built.
+    /// Returns the results that are built into the binary.
     ///
     /// # Panics
-    /// If it is none: a test reads it.
+    /// If the built-in file is invalid. A test checks that it is valid.
     pub fn carried() -> Book {
-        let text = builtin::text(Path::new(builtin::MUSEUM)).expect("it is carried");
+        let text = builtin::text(Path::new(builtin::MUSEUM)).expect("the results file is built in");
         Book::parse(text).unwrap_or_else(|what| panic!("{}: {what}", builtin::MUSEUM))
     }
 
-    /// Reads a file.
+    /// Reads a results file.
     ///
     /// # Errors
-    /// If it cannot be read, or is no book of this grammar.
+    /// If the file cannot be read, or is not a results file of this format version.
     pub fn read(path: &Path) -> Result<Book, Problem> {
         let place = path.display();
         let text = std::fs::read_to_string(path).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Problem::new(format!("{place} cannot be read: there is no such file"))
-                .help("`trial museum --trials N` begins one; `--file FILE` names another"),
+                .help("`trial museum --trials N` creates the file; `--file FILE` selects another file"),
             ErrorKind::IsADirectory => {
-                Problem::new(format!("{place} is a directory; expected the museum's book, a file"))
-                    .help("`--file FILE` names it")
+                Problem::new(format!("{place} is a directory; expected a results file of `trial museum`"))
+                    .help("`--file FILE` selects the results file")
             }
             ErrorKind::InvalidData => {
-                Problem::new(format!("{place} is not a book of the museum: it is not text"))
-                    .help("`--file FILE` names another")
+                Problem::new(format!("{place} is not a results file of `trial museum`: it is not text"))
+                    .help("`--file FILE` selects another file")
             }
-            _ => Problem::new(format!("{place} cannot be read: {error}")).help("`--file FILE` names another"),
+            _ => Problem::new(format!("{place} cannot be read: {error}"))
+                .help("`--file FILE` selects another file"),
         })?;
         Book::parse(&text).map_err(|what| {
-            Problem::new(format!("{place} is not a book of the museum: {what}"))
-                .help("move it away, and `trial museum --trials N` begins another")
+            Problem::new(format!("{place} is not a results file of `trial museum`: {what}"))
+                .help("move the file away; `trial museum --trials N` then creates a new one")
         })
     }
 
-    /// Reads a text.
+    /// Parses the text of a results file.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// A description of why the text is not a valid results file.
     pub fn parse(text: &str) -> Result<Book, String> {
         #[derive(Deserialize)]
         struct Head {
@@ -240,7 +242,10 @@ impl Book {
         }
         let head: Head = serde_json::from_str(text).map_err(|error| not_read(&error))?;
         if head.grammar != GRAMMAR {
-            return Err(format!("its grammar is {}, and this version reads {GRAMMAR}", head.grammar));
+            return Err(format!(
+                "its format version (`grammar`) is {}, but this version of Trial reads {GRAMMAR}",
+                head.grammar
+            ));
         }
         let book: Book = serde_json::from_str(text).map_err(|error| not_read(&error))?;
         for rung in &book.rungs {
@@ -248,7 +253,7 @@ impl Book {
             let profiles = rung.wing.profiles().len();
             if rung.micros.len() != profiles || rung.found.iter().any(|found| found.first.len() != profiles) {
                 return Err(format!(
-                    "the {} wing has {profiles} profiles, and {} others",
+                    "the category `{}` has {profiles} profiles, but the counts of {} have a different number",
                     rung.wing, rung.era
                 ));
             }
@@ -256,7 +261,7 @@ impl Book {
         Ok(book)
     }
 
-    /// As text: a line for each thing that was found.
+    /// Returns the JSON text of the file, with one line for each cause.
     pub fn text(&self) -> String {
         let mut text = format!(
             "{{\n  \"grammar\": {},\n  \"version\": {:?},\n  \"rungs\": [",
@@ -277,16 +282,16 @@ impl Book {
         text + &format!("\n  ],\n  \"planted\": {}\n}}\n", lines(&self.planted, 4))
     }
 
-    /// Writes a file, whole or not at all.
+    /// Writes the file atomically.
     ///
     /// # Errors
-    /// If it cannot be written.
+    /// If the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), Problem> {
-        write_whole(path, &self.text()).map_err(|problem| problem.help("`--file FILE` names another place"))
+        write_whole(path, &self.text()).map_err(|problem| problem.help("`--file FILE` selects another file"))
     }
 }
 
-/// What keeps a text from being a book.
+/// Describes why a text could not be parsed as a results file.
 fn not_read(error: &serde_json::Error) -> String {
     match (error.is_eof(), error.line()) {
         (true, 0 | 1) => "it ends too early".to_owned(),
@@ -296,10 +301,10 @@ fn not_read(error: &serde_json::Error) -> String {
 }
 
 fn json<T: Serialize>(value: &T) -> String {
-    serde_json::to_string(value).expect("it is data")
+    serde_json::to_string(value).expect("the results serialize to JSON")
 }
 
-/// A list with a line for each.
+/// Formats a JSON array with one element on each line.
 fn lines<T: Serialize>(all: &[T], indent: usize) -> String {
     if all.is_empty() {
         return "[]".to_owned();
@@ -313,7 +318,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_book_reads_as_it_is_written() {
+    fn a_results_file_round_trips() {
         let mut book = Book::default();
         for release in [RELEASES[9], RELEASES[3]] {
             let (rung, was_stale) = book.continued(Wing::Replication, release, "0123");
@@ -342,12 +347,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_book_is_refused() {
+    fn an_invalid_results_file_is_rejected() {
         let good = Book::default().text();
         for (bad, said) in [
             (String::new(), "it ends too early"),
             (good[..good.len() / 2].to_owned(), "it ends too early, in line "),
-            (good.replace("\"grammar\": 1", "\"grammar\": 2"), "its grammar is 2"),
+            (good.replace("\"grammar\": 1", "\"grammar\": 2"), "(`grammar`) is 2"),
             (good.replace("planted", "plated"), "unknown field `plated`"),
         ] {
             let problem = Book::parse(&bad).unwrap_err();

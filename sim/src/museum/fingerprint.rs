@@ -1,8 +1,8 @@
-//! What counts hang on: how plans are drawn, how the machine runs, what the ladder knows. If any of it changes, another
-//! fingerprint comes out, and what was counted before is stale.
+//! The fingerprint of what the counts depend on: the plan generator, the simulator's behaviour, and the rules of all
+//! releases. If any of these changes, the fingerprint changes and earlier counts are stale.
 //!
-//! Known flaws are not part of it: a new one can only explain what nothing has explained, and such trials are tried again
-//! ([`super::work::try_again`]).
+//! Known flaws are not part of the fingerprint. A new known flaw can only explain unattributed trials, and those are
+//! rerun ([`super::work::try_again`]).
 
 use super::wing::Wing;
 use super::work::question;
@@ -10,10 +10,10 @@ use kafka::era::Release;
 use kafka::rules::{RuleInfo, Rules};
 use xxhash_rust::xxh3::Xxh3;
 
-/// So many trials of each profile: a change that matters shows in the first.
+/// The number of trials hashed for each profile. A relevant change already shows in the first trial.
 const TRIALS: u64 = 1;
 
-/// That of a release: of some trials of each profile, and of what decides in all releases.
+/// Returns the fingerprint of a release: a hash of a few trials of each profile, and of the rules of all releases.
 pub fn fingerprint(wing: Wing, release: Release) -> String {
     let mut hash = Xxh3::new();
     for profile in wing.profiles() {
@@ -26,12 +26,12 @@ pub fn fingerprint(wing: Wing, release: Release) -> String {
             outcome.fails_by.iter().for_each(|name| hash.update(name.as_bytes()));
         }
     }
-    // Rules that all releases decide alike change no attribution.
+    // A rule with the same value in all releases cannot change an attribution.
     let differs = |rule: &RuleInfo| rule.values.iter().filter(|value| !value.ranges.is_empty()).count() > 1;
     let asked = Rules::list().into_iter().filter(|rule| differs(rule) && wing.can_ask(rule));
     let rules: Vec<&str> = asked.map(|rule| rule.name).collect();
     for release in wing.releases() {
-        // Clients depend on brokers, and brokers of plans about replicas on no client's rules.
+        // Client bugs also depend on broker rules, but replication bugs do not depend on client rules.
         let asked = match wing {
             Wing::Replication | Wing::Quorum | Wing::Transactions => wing.asked(release),
             Wing::Clients => Rules::of(release).values(),

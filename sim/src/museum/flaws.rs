@@ -1,8 +1,8 @@
-//! The list of flaws.
+//! The list of bugs in the catalogue.
 //!
-//! A line here has a scenario and the rule that mends it; the rest follows: the numbers from the rule, the sentence and the
-//! steps from the scenario, the releases from the rule's ranges. A test sees that the rule is what makes the difference
-//! in the scenario, and that no scenario is forgotten.
+//! Each entry names a scenario and the rule that fixes the bug. Everything else is derived: the KIP or KAFKA number
+//! from the rule, the description and steps from the scenario, and the releases from the rule's ranges. A test checks
+//! that the rule decides the scenario's result, and that no scenario is missing from the list.
 
 use super::book::Book;
 use super::wing::Wing;
@@ -17,23 +17,23 @@ use crate::why::known::{End, Known};
 use kafka::era::Release;
 use std::path::Path;
 
-/// A flaw.
+/// A Kafka bug in the catalogue.
 #[derive(Copy, Clone, Debug)]
 pub struct Flaw {
-    /// The scenario that tells of it: its path below `scenarios/`, without `.json`.
+    /// The scenario that shows the bug: its path below `scenarios/`, without `.json`.
     pub scenario: &'static str,
-    /// What mends it.
+    /// The change that fixes the bug.
     pub mended_by: Mender,
-    /// Why exploring does not find it, if it does not, and what would have to change.
+    /// Why random trials do not find the bug, and what would have to change. Empty if they find it.
     pub unfound: &'static str,
 }
 
-/// What mends a flaw.
+/// The change that fixes a bug.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Mender {
-    /// A rule, with this value.
+    /// The name of a rule, and the value that fixes the bug.
     Rule(&'static str, &'static str),
-    /// No rule of its wing: it is a known flaw.
+    /// The name of a known flaw: no rule of the bug's category fixes it.
     Never(&'static str),
 }
 
@@ -48,7 +48,7 @@ macro_rules! flaw {
 
 use Mender::{Never, Rule};
 
-/// Every flaw, in the order of the course.
+/// All bugs of the catalogue, in the order of the course.
 pub const FLAWS: &[Flaw] = &[
     flaw!("truncation/high-watermark", Rule("truncation", "to-epoch-end")),
     flaw!("truncation/two-quick-elections", Rule("truncation", "to-common-epoch")),
@@ -64,26 +64,27 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "truncation/consumer-skips",
         Rule("position-validation", "end-offset"),
-        "Unclean election is on in one plan of five, and then it must fall between two fetches of a consumer, whose \
-         position the new leader must outgrow before the next: more plans would have to allow it."
+        "Only one plan in five allows unclean leader election. The election must happen between two \
+             fetches of a consumer, and the new leader's log must grow past the consumer's position \
+             before the second fetch. More plans would have to allow unclean election."
     ),
     flaw!(
         "rules/nearer-replica-gone",
         Rule("preferred-replica", "in-sync-at-once"),
-        "No consumer of a plan stands in a rack."
+        "Generated plans give no consumer a rack."
     ),
     flaw!(
         "fixes/snapshot-ahead-of-its-log",
         Rule("rolled-producers", "as-the-log"),
-        "A leader must lose the first batch of a segment, and lead again before its producer has retried."
+        "A leader must lose the first batch of a segment, and become leader again before the producer retries."
     ),
     flaw!("truncation/epoch-that-is-gone", Never("position-validation")),
     flaw!(
         "rules/stale-epoch-answer",
         Rule("stale-epoch-answer", "dropped"),
-        "An answer about epochs must be on its way while the leader changes there and back, on a connection \
-         that another partition keeps open, and come before the follower asks again: more plans would need \
-         two partitions on the same brokers."
+        "An OffsetsForLeaderEpoch response must be in flight while leadership moves away and back, \
+             on a connection that another partition keeps open, and must arrive before the follower \
+             sends a new request. More plans would need two partitions on the same brokers."
     ),
     flaw!("rules/epoch-zero", Rule("recovered-epochs", "newer")),
     flaw!("isr/admitted-below-epoch-start", Rule("isr-admission", "at-epoch-start")),
@@ -93,9 +94,10 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "isr/fall-unnoticed",
         Never("reelected-leader"),
-        "A leader must miss another's whole reign: cut off from a controller that is elected leader itself and dies before the \
-         first has heard of it. One plan in 20,000 of earlier draws came to it. Plans would have to cut a leader off from the \
-         controller alone, and to make the controller's broker the next leader."
+        "A leader must miss a whole term of another leader: it is disconnected from the controller, \
+             whose broker becomes leader and dies before the old leader learns of that. Plans would have \
+             to disconnect a leader from the controller only, and make the controller's broker the next \
+             leader."
     ),
     flaw!("isr/forgotten-members", Never("leaving-members")),
     flaw!("isr/old-list-of-brokers", Never("live-brokers")),
@@ -106,9 +108,9 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "failover/controller-gone-unseen",
         Never("missed-deletion"),
-        "Somebody must delete the controller's znode in the milliseconds between the news that there is a new \
-         controller and the watch that every other broker sets again, and a leader must go afterwards: \
-         ZooKeeper would have to be slow for all brokers in more plans."
+        "The controller's znode must be deleted in the milliseconds between the notification of a \
+             new controller and the other brokers setting their watches again, and a leader must fail \
+             afterwards. More plans would have to make ZooKeeper slow for all brokers."
     ),
     flaw!("failover/late-shutdown", Rule("broker-epoch", "exact")),
     flaw!("failover/broker-bounce", Rule("broker-bounce", "detected")),
@@ -118,53 +120,57 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "durability/marker-lies",
         Rule("clean-marker", "goes-before-loading"),
-        "A broker must stop in order, fail while it loads its logs at the next start, and have damage in a \
-         log that nobody checks then: plans would need a disk that cannot read one file for a while and gives \
-         it back with other bits."
+        "A broker must shut down cleanly, fail while it loads its logs at the next start, and have \
+             a corrupt log that is then not checked. Plans would need a disk that cannot read one file \
+             for a while and then returns it corrupted."
     ),
     flaw!(
         "producer/defaults-that-were-not-on",
         Rule("default-idempotence", "on"),
-        "A record that stands twice fails no trial whose producer is not idempotent."
+        "A duplicate record does not fail a trial whose producer is not idempotent."
     ),
     flaw!("producer/unknown-producer", Rule("producer-memory", "by-time")),
     flaw!(
         "groups/double-ownership",
         Rule("join-prepare", "once-put-out"),
-        "A member must be put out while what it has sent to join is on its way, and that must arrive when \
-         somebody else has its partitions: plans would have to keep back JoinGroup alone, for longer than a \
-         session."
+        "A member must be removed from the group while its JoinGroup request is in flight, and the \
+             request must arrive after another member got its partitions. Plans would have to delay only \
+             JoinGroup, for longer than the session timeout."
     ),
     flaw!("groups/member-that-never-revokes", Rule("poll-while-joining", "until-answer")),
     flaw!(
         "fixes/spin-without-a-coordinator",
         Rule("poll-without-coordinator", "waits"),
-        "The loop spins only while `poll` waits for a heartbeat, so the later fix of that wait mends it as well, and gets the credit."
+        "The loop spins only while `poll` waits for a heartbeat. The later fix of that wait also \
+             fixes this bug, so failures are attributed to the later fix."
     ),
     flaw!(
         "groups/never-rejoins",
         Rule("rejoin-request", "until-joined"),
-        "A member must ask for other topics than before, not be heard, and be the only one that wants them: one plan of groups \
-         in a thousand comes to it."
+        "A member must change its subscription, its request must be lost, and no other member may \
+             subscribe to the new topics. About one `groups` plan in a thousand does this."
     ),
     flaw!(
         "groups/stuck-in-completing",
         Rule("sync-timeout", "rebalance-timeout"),
-        "The leader of a group must hang between being asked to deal out and having done so, and its \
-         heartbeats must go on for longer than plans last: there everybody polls again in the end."
+        "The group leader must hang before it sends the assignment, and keep sending heartbeats for \
+             longer than a plan lasts. In generated plans every consumer eventually polls again."
     ),
     flaw!("groups/static-member-forgotten", Rule("static-rejoin", "persists")),
     flaw!("groups/partition-of-nobody", Never("static-rejoin")),
     flaw!(
         "groups/offsets-expire",
         Rule("offset-expiry", "after-members"),
-        "An offset must lie idle for its retention, a minute at least, and then somebody must be restarted \
-         who goes to the end of the log where he finds none: members of plans begin at the start."
+        "A committed offset must stay unchanged for its retention time (at least a minute), and \
+             then a consumer with `auto.offset.reset=latest` must restart. Consumers in generated plans \
+             start at the earliest offset."
     ),
     flaw!(
         "groups/offsets-expire-while-joining",
         Rule("offset-expiry", "unsubscribed-when-stable"),
-        "As before, and all that while a group forms."
+        "A committed offset must expire while the group is rebalancing, and then a consumer with \
+             `auto.offset.reset=latest` must restart. Consumers in generated plans start at the earliest \
+             offset."
     ),
     flaw!("groups/stale-offsets-after-failover", Rule("loaded-groups", "at-the-end")),
     flaw!("quorum/voter-that-forgot", Never("forgotten-vote")),
@@ -184,15 +190,15 @@ pub const FLAWS: &[Flaw] = &[
     flaw!(
         "transactions/fence-that-fades",
         Rule("marker-memory", "time"),
-        "A record has to be ten minutes late, and no plan holds a message for so long."
+        "A record must arrive ten minutes late, and no plan delays a message that long."
     ),
 ];
 
 impl Flaw {
-    /// Its scenario.
+    /// Returns the scenario that shows the bug.
     ///
     /// # Panics
-    /// If it is none: a test reads all of them.
+    /// If the scenario is missing or invalid. A test reads the scenarios of all bugs.
     pub fn read(&self) -> std::sync::Arc<Scenario> {
         let path = Path::new(builtin::SCENARIOS).join(self.scenario).with_extension("json");
         let text = builtin::text(&path).unwrap_or_else(|| panic!("{}: no such scenario", self.scenario));
@@ -200,31 +206,31 @@ impl Flaw {
         parsed.unwrap_or_else(|problem| panic!("{problem}")).scenario
     }
 
-    /// How many steps its scenario has, words and expectations left out.
+    /// Returns the number of steps in the bug's scenario, without narration and expectations.
     pub fn steps(&self) -> usize {
         let told = |step: &&Step| step.kind() != Kind::Words;
         self.read().steps.iter().filter(told).count()
     }
 
-    /// The number by which Kafka knows what mends it.
+    /// Returns the KIP or KAFKA number of the fix.
     pub fn source(&self) -> &'static str {
         match self.mended_by {
             Rule(rule, value) => value_of(rule, value).source,
-            Never(name) => Known::named(name).expect("it is listed").source,
+            Never(name) => Known::named(name).expect("the known flaw is listed").source,
         }
     }
 
-    /// What it is, in a sentence.
+    /// Returns a one-sentence description of the bug: the title of its scenario.
     pub fn sentence(&self) -> String {
         self.read().title.clone()
     }
 
-    /// Whether this is what makes a trial fail.
+    /// Returns whether `cause` is this bug.
     pub fn is(&self, cause: &Cause) -> bool {
         key_of(cause) == self.key()
     }
 
-    /// Its name in the book.
+    /// Returns the key of the bug in the results file.
     pub fn key(&self) -> String {
         match self.mended_by {
             Rule(rule, value) => format!("{rule}={value}"),
@@ -232,7 +238,7 @@ impl Flaw {
         }
     }
 
-    /// In which wing it is looked for.
+    /// Returns the category in which the bug is searched for.
     pub fn wing(&self) -> Wing {
         match self.mended_by {
             _ if self.scenario.starts_with("quorum/") => Wing::Quorum,
@@ -243,21 +249,21 @@ impl Flaw {
         }
     }
 
-    /// Where it ends that no release of its wing mends.
+    /// Returns where a known flaw ends. For a bug that a rule fixes, returns `End::Never`.
     pub fn end(&self) -> End {
         match self.mended_by {
             Rule(..) => End::Never,
-            Never(name) => Known::named(name).expect("it is listed").end,
+            Never(name) => Known::named(name).expect("the known flaw is listed").end,
         }
     }
 
-    /// The newest release that has it, and the first after that without; none if no release mends it.
+    /// Returns the newest release that has the bug, and the next release without it (`None` if no release fixes it).
     pub fn releases(&self) -> (Release, Option<Release>) {
         self.mended()[0]
     }
 
-    /// The same, where exploring has found it: a flaw that several lines of releases have mended may be another's twin in the
-    /// newest of them.
+    /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. If several release lines have the
+    /// fix, the bug may be indistinguishable from another bug in the newest line.
     pub fn seen_in(&self, book: &Book) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
@@ -265,11 +271,11 @@ impl Flaw {
         mended.iter().find(|(with, _)| is_seen(*with)).copied().unwrap_or(mended[0])
     }
 
-    /// Every release that has it before one that does not, the newest first.
+    /// Returns each release that has the bug and is followed by a release without it, the newest first.
     fn mended(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
-            // What a feature mends has no rule, and may end within its wing all the same.
+            // A known flaw that a feature fixes has no rule, but may still end within the category's releases.
             let ends = |pair: &&[Release]| self.end() == End::In(pair[1]);
             let last = can_run.windows(2).find(ends).map(|pair| (pair[0], Some(pair[1])));
             return vec![last.unwrap_or((can_run[can_run.len() - 1], None))];
@@ -277,12 +283,12 @@ impl Flaw {
         let has = |release: &Release| release.is_in(value_of(rule, value).ranges);
         let pairs = can_run.windows(2).rev().filter(|pair| !has(&pair[0]) && has(&pair[1]));
         let mended: Vec<_> = pairs.map(|pair| (pair[0], Some(pair[1]))).collect();
-        assert!(!mended.is_empty(), "a release brought {rule}={value}");
+        assert!(!mended.is_empty(), "some release must introduce {rule}={value}");
         mended
     }
 }
 
-/// The name of a cause in the book.
+/// Returns the key of a cause in the results file.
 pub fn key_of(cause: &Cause) -> String {
     match cause {
         Cause::Rule(change) => format!("{}={}", change.rule, change.to),
@@ -300,14 +306,19 @@ mod tests {
         for flaw in FLAWS {
             let (with, without) = flaw.releases();
             let wing = flaw.wing();
-            assert_eq!(wing.rung_of(with), Some(with), "{}: the last of its rung", flaw.scenario);
+            assert_eq!(
+                wing.rung_of(with),
+                Some(with),
+                "{}: must be the last of the releases with the same rules",
+                flaw.scenario
+            );
             assert!(without.is_none_or(|without| wing.rung_of(without) != Some(with)), "{}", flaw.scenario);
             assert!(flaw.steps() > 2 && !flaw.sentence().is_empty());
             let is_it = |other: &&Flaw| (other.wing(), other.key()) == (wing, flaw.key());
             assert_eq!(FLAWS.iter().filter(is_it).count(), 1, "{}", flaw.key());
         }
         let releases = |scenario: &str| {
-            let flaw = FLAWS.iter().find(|flaw| flaw.scenario == scenario).expect("it is listed");
+            let flaw = FLAWS.iter().find(|flaw| flaw.scenario == scenario).expect("the bug is listed");
             let (with, without) = flaw.releases();
             (with.to_string(), without.map(|release| release.to_string()).unwrap_or_default())
         };

@@ -1,15 +1,17 @@
-//! The museum: every flaw that the ladder has and a scenario tells of, found again by exploring, unaided.
+//! The bug catalogue (`trial museum`): the Kafka bugs that have a scenario, and how quickly random trials find each of
+//! them without hints.
 //!
-//! 1. [`flaws`]: the list. A flaw is told by the rule of a later release that mends it, or is a known one that none does.
-//! 2. [`work`]: trials of a release are numbered; the number says the profile and the base seed, in turn. So what has been
-//!    done is one number, and two runs of 500 trials are one of 1000. A flaw counts as found by a trial that is attributed
+//! 1. [`flaws`] lists the bugs. A bug is identified by the rule of a later release that fixes it, or it is a known flaw
+//!    that no rule fixes.
+//! 2. [`work`] numbers the trials of a release. The number determines the profile and the base seed, so progress is a
+//!    single count, and two runs of 500 trials equal one run of 1000. A bug counts as found when a trial is attributed
 //!    to it ([`crate::why::causes`]).
-//! 3. [`mod@book`]: what came of it, in a file that later runs go on with. What was counted with another machine or other draws is
-//!    stale ([`mod@fingerprint`]).
-//! 4. [`planted`]: mutations of our own rules, each of which a checker must find.
-//! 5. [`table`]: all that as tables.
+//! 3. [`mod@book`] stores the results in a file, to which later runs add. Counts from another simulator version or plan
+//!    generator are stale ([`mod@fingerprint`]).
+//! 4. [`planted`] searches for bugs planted in Trial's own rules. A checker must find each of them.
+//! 5. [`table`] formats the results as tables.
 //!
-//! Who runs trials side by side, and what time they take, is the command's business.
+//! The command line, not this module, runs the trials in parallel and measures their time.
 
 pub mod book;
 pub mod fingerprint;

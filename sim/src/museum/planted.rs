@@ -1,6 +1,6 @@
-//! Mutations of our own current rules, each of which some checker must find: the values of the rules `planted` and
-//! `planted-in-quorum` that no release has. Each is explored in the newest release of its wing; it is found by the first trial that
-//! fails by something by which the same trial does not fail without it.
+//! Bugs planted in Trial's own rules, to test the checkers: the values of the rules `planted` and `planted-in-quorum`
+//! that no release has. Each is searched for in the newest release of its category. It is found by the first trial that
+//! has a failure that the same trial does not have without the planted bug.
 
 use super::wing::Wing;
 use super::work::{Place, question};
@@ -9,47 +9,48 @@ use crate::explore::trial::Question;
 use kafka::era::Release;
 use kafka::rules::{RuleValue, Rules};
 
-/// The rules that have them, and where they are looked for.
+/// The rules whose values are planted bugs, each with the category in which they are searched for.
 const RULES: [(&str, Wing); 2] = [("planted", Wing::Replication), ("planted-in-quorum", Wing::Quorum)];
 
-/// A mutation.
+/// A bug planted in Trial's own rules.
 #[derive(Copy, Clone, Debug)]
 pub struct Planted {
-    /// Of which rule it is a value.
+    /// The rule of which the planted bug is a value.
     pub rule: &'static str,
-    /// Where it is looked for.
+    /// The category in which the planted bug is searched for.
     pub wing: Wing,
-    /// The value.
+    /// The rule value that turns the bug on.
     pub value: RuleValue,
 }
 
-/// Every value of the two rules.
+/// Returns every value of the rules in `RULES`, including the values without a bug.
 fn all() -> impl Iterator<Item = Planted> {
     let rules = Rules::list();
     RULES.into_iter().flat_map(move |(rule, wing)| {
-        let info = rules.iter().find(|info| info.name == rule).expect("there is the rule");
+        let info = rules.iter().find(|info| info.name == rule).expect("the rule exists");
         let planted = |value: &RuleValue| Planted { rule, wing, value: *value };
         info.values.iter().map(planted).collect::<Vec<_>>()
     })
 }
 
-/// Every mutation.
+/// Returns all planted bugs.
 pub fn mutations() -> Vec<Planted> {
     all().filter(|planted| planted.value.ranges.is_empty()).collect()
 }
 
-/// The wing in which a mutation is looked for.
+/// Returns the category in which a planted bug is searched for.
 pub fn wing_of(mutation: &str) -> Wing {
     all().find(|planted| planted.value.name == mutation).map_or(Wing::Replication, |planted| planted.wing)
 }
 
-/// What a trial fails by with a mutation and not without it, in a release; with its line. Nothing if it is the same.
+/// Runs a trial with a planted bug. Returns its replay line and the failures that it has only with the bug, or `None`
+/// if there are none.
 pub fn found_by(release: Release, mutation: &str, trial: u64) -> Option<(Line, Vec<&'static str>)> {
     let Planted { rule, wing, .. } = all().find(|planted| planted.value.name == mutation)?;
     let place = Place::of(wing, trial);
     let sound = question(release, wing.profiles()[place.profile]);
     let mut era = sound.era.clone();
-    era.rules.set(rule, mutation).expect("it is a mutation");
+    era.rules.set(rule, mutation).expect("a planted bug is a value of its rule");
     let mutated = Question { era, rules: vec![(rule.to_owned(), mutation.to_owned())], ..sound.clone() };
     let outcome = mutated.trial(place.seed());
     let failure = outcome.failure?;
@@ -64,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_a_name_of_its_own() {
+    fn planted_bugs_have_unique_names() {
         let all = mutations();
         for wing in [Wing::Replication, Wing::Quorum] {
             assert!(all.iter().filter(|planted| planted.wing == wing).count() > 10);

@@ -1,4 +1,4 @@
-//! The museum's tables, from its book: flaws, rungs, planted mutations; for people, for a page in Markdown, for programs.
+//! Formats the results of the bug catalogue as text, Markdown or JSON: tables of bugs, releases and planted bugs.
 
 use super::book::{Book, Found, Rung};
 use super::flaws::{FLAWS, Flaw};
@@ -10,31 +10,31 @@ use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// How long it takes to find a flaw.
+/// How quickly one profile finds a bug.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Search {
-    /// The profile that finds it first.
+    /// The index of the profile in its category.
     pub profile: usize,
-    /// Trials of each base seed, ascending; those that have not found it come last.
+    /// The number of trials that each base seed needed, ascending. Base seeds that have not found the bug come last.
     pub trials: [Option<u64>; BASES],
     /// Processor time of one trial, in microseconds.
     pub micros: u64,
 }
 
 impl Search {
-    /// The trials after which half of the base seeds have found it.
+    /// Returns the number of trials after which half of the base seeds have found the bug.
     pub fn median(&self) -> Option<u64> {
         self.trials[BASES / 2]
     }
 
-    /// The trials after which nine in ten have.
+    /// Returns the number of trials after which 90 % of the base seeds have found the bug.
     pub fn most(&self) -> Option<u64> {
         self.trials[(BASES * 9).div_ceil(10) - 1]
     }
 }
 
-/// The search that finds what was found first: by its median, then by how many base seeds found it, then by the last of
-/// them; of profiles that are alike the first. None if nothing was found.
+/// Returns the profile that finds a cause fastest, or `None` if none found it. Profiles are compared by their median,
+/// then by how many base seeds found the cause, then by the slowest base seed. The first profile wins a tie.
 pub fn search(rung: &Rung, found: &Found) -> Option<Search> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
@@ -52,15 +52,15 @@ pub fn search(rung: &Rung, found: &Found) -> Option<Search> {
     all.min_by_key(key)
 }
 
-/// The book and what of it is stale.
+/// The results of the bug catalogue, with the list of stale counts.
 pub struct Museum<'a> {
-    /// The book.
+    /// The contents of the results file.
     pub book: &'a Book,
     /// Releases whose counts are stale.
     pub stale: BTreeSet<(Wing, Release)>,
 }
 
-/// A flaw and what is known of it.
+/// A bug and its search results.
 struct Row<'a> {
     flaw: &'a Flaw,
     with: Release,
@@ -68,9 +68,15 @@ struct Row<'a> {
     rung: Option<&'a Rung>,
     found: Option<&'a Found>,
     search: Option<Search>,
-    /// Trials of the release that mends it; and of these unattributed.
+    /// The total and the unattributed number of trials in the next counted release without the bug.
     quiet: Option<(u64, u64)>,
 }
+
+/// Explains the columns of the table of bugs.
+const LEGEND: &str = "`absent in` is the next counted release without the bug; the fix may be in an earlier release. \
+                      `trials` (median) and `90 %` are the trials needed to find the bug, over nine base seeds, and \
+                      `s` is the median in processor seconds. `steps` gives the steps after and before shrinking. \
+                      `control` is the number of trials in the release without the bug.";
 
 impl Museum<'_> {
     fn rows(&self) -> Vec<Row<'_>> {
@@ -88,15 +94,26 @@ impl Museum<'_> {
         FLAWS.iter().map(row).collect()
     }
 
-    /// Flaws that were found.
+    /// Returns the table of the bugs that were found.
     fn flaws(&self, name: fn(&Flaw) -> String) -> Vec<Vec<String>> {
-        let titles =
-            ["flaw", "", "in", "not in", "profile", "property", "trials", "90 %", "s", "steps", "quiet"];
+        let titles = [
+            "bug",
+            "issue",
+            "in",
+            "absent in",
+            "profile",
+            "property",
+            "trials",
+            "90 %",
+            "s",
+            "steps",
+            "control",
+        ];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         for row in self.rows() {
             let Some(search) = &row.search else { continue };
             let within = row.rung.map_or(0, |rung| rung.trials / round(rung.wing));
-            // Of base seeds that found it later, or not, so much is known.
+            // For base seeds that have not found the bug, only a lower bound is known.
             let by = search.trials.iter().flatten().count();
             let trials = |first: Option<u64>| first.map_or(format!("> {within}"), |first| first.to_string());
             let half = match search.median() {
@@ -111,7 +128,7 @@ impl Museum<'_> {
                 steps.map_or(String::new(), |shrunk| format!("{} of {}", shrunk.steps, shrunk.before));
             let quiet = row.quiet.map_or("-".to_owned(), |(trials, unattributed)| match unattributed {
                 0 => trials.to_string(),
-                some => format!("{trials}, {some} not"),
+                some => format!("{trials}, {some} unattributed"),
             });
             let mark = if self.stale.contains(&(row.flaw.wing(), row.with)) { "*" } else { "" };
             rows.push(vec![
@@ -131,14 +148,14 @@ impl Museum<'_> {
         rows
     }
 
-    /// Flaws that were not, with the reason.
+    /// Returns a line for each bug that was not found, with the reason.
     fn unfound(&self) -> Vec<String> {
         let rows = self.rows();
         let unfound = rows.iter().filter(|row| row.search.is_none());
         let line = |row: &Row<'_>| {
             let trials = match row.rung {
                 Some(rung) => format!("not found in {} trials of {}.", rung.trials, row.with),
-                None => format!("{} is not explored yet.", row.with),
+                None => format!("no trials of {} have been run.", row.with),
             };
             let line =
                 format!("{} ({}): {trials} {}", row.flaw.source(), row.flaw.scenario, row.flaw.unfound);
@@ -148,7 +165,7 @@ impl Museum<'_> {
     }
 
     fn rungs(&self) -> Vec<Vec<String>> {
-        let titles = ["rung", "wing", "trials", "failing", "unattributed", "because of"];
+        let titles = ["release", "category", "trials", "failing", "unattributed", "causes"];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         for rung in &self.book.rungs {
             let mut found: Vec<&Found> = rung.found.iter().collect();
@@ -172,29 +189,29 @@ impl Museum<'_> {
     }
 
     fn planted(&self) -> Vec<Vec<String>> {
-        let titles = ["planted", "found by", "trials"];
+        let titles = ["planted bug", "found by", "trials"];
         let mut rows = vec![titles.map(str::to_owned).to_vec()];
         for value in mutations().into_iter().map(|planted| planted.value) {
             let known = self.book.planted.iter().find(|known| known.mutation == value.name);
             let (by, trials) = match known.map(|known| (known.trials, &known.found)) {
                 Some((trials, Some(catch))) => (catch.fails_by.join(", "), trials.to_string()),
                 Some((trials, None)) => ("NOTHING".to_owned(), format!("> {trials}")),
-                None => ("not explored yet".to_owned(), String::new()),
+                None => ("no trials yet".to_owned(), String::new()),
             };
             rows.push(vec![format!("{}: {}", value.name, value.about.trim()), by, trials]);
         }
         rows
     }
 
-    /// A line for each wing that has counts.
+    /// Returns a summary line for each category that has counts.
     fn totals(&self) -> Vec<String> {
         let of_wing = |wing: Wing| {
             let sum = |of: fn(&Rung) -> u64| self.book.of_wing(wing).map(of).sum::<u64>();
             let (trials, unattributed) = (sum(|rung| rung.trials), sum(|rung| rung.unattributed));
             let least = self.book.of_wing(wing).map(|rung| rung.trials).min()?;
             let on = match self.book.of_wing(wing).count() {
-                1 => "on one rung".to_owned(),
-                rungs => format!("on {rungs} rungs, at least {least} on each"),
+                1 => "in one release".to_owned(),
+                rungs => format!("in {rungs} releases, at least {least} in each"),
             };
             Some(match unattributed {
                 0 => format!("{wing}: {trials} trials {on}: 0 unattributed"),
@@ -209,16 +226,17 @@ impl Museum<'_> {
             self.stale.iter().map(|(wing, release)| format!("{release} ({wing})")).collect();
         (!stale.is_empty()).then(|| {
             format!(
-                "* stale: counted by another version of the machine, of the draws or of the ladder: {}. `trial museum \
-                 --trials N --era RELEASE` counts anew.",
+                "* stale: counted with another version of the simulator, the plan generator or the \
+                     rules: {}. `trial museum --trials N --era RELEASE` replaces these counts.",
                 stale.join(", ")
             )
         })
     }
 
-    /// For people.
+    /// Formats the tables as plain text.
     pub fn text(&self) -> String {
         let mut text = table(&self.flaws(Flaw::sentence), &[0, 5]);
+        text += &format!("\n{}\n", wrapped(LEGEND, PAGE).join("\n"));
         let unfound = self.unfound();
         if !unfound.is_empty() {
             text += "\nnot found\n";
@@ -240,10 +258,11 @@ impl Museum<'_> {
         text + &format!("\n{}\n{stale}", self.totals().join("\n"))
     }
 
-    /// For a page.
+    /// Formats the tables as Markdown.
     pub fn markdown(&self) -> String {
         let mut text =
             markdown(&self.flaws(|flaw| format!("[{}](scenarios/{}.json)", flaw.sentence(), flaw.scenario)));
+        text += &format!("\n{LEGEND}\n");
         let unfound = self.unfound();
         if !unfound.is_empty() {
             let lines: Vec<String> = unfound.iter().map(|line| format!("- {line}")).collect();
@@ -256,7 +275,7 @@ impl Museum<'_> {
         text + &format!("\n{}.\n{stale}", self.totals().join(".\n"))
     }
 
-    /// For programs: the rows, and the book as it is.
+    /// Returns the rows of all bugs and the whole results file as JSON.
     pub fn json(&self) -> Value {
         let rows = self.rows().into_iter().map(|row| {
             json!({
@@ -282,7 +301,7 @@ impl Museum<'_> {
     }
 }
 
-/// A cause without its value.
+/// Returns the name of a cause, without the `=value` part.
 fn rule_of(cause: &str) -> &str {
     cause.split('=').next().unwrap_or(cause)
 }
@@ -301,7 +320,7 @@ mod tests {
     use crate::museum::book::Rung;
 
     #[test]
-    fn the_profile_that_finds_it_first_is_that_with_the_lowest_median() {
+    fn the_fastest_profile_has_the_lowest_median() {
         let mut rung = Rung::new(Wing::Replication, kafka::era::RELEASES[0], "f");
         rung.trials = 100 * round(Wing::Replication);
         rung.micros = vec![90_000, 1, 1, 1];
@@ -312,7 +331,7 @@ mod tests {
             found.first[1][base] = (base > 4).then_some(1);
         }
         found.first[2] = [Some(90); BASES];
-        let search = search(&rung, &found).expect("it was found");
+        let search = search(&rung, &found).expect("the cause was found");
         assert_eq!((search.profile, search.median(), search.most()), (0, Some(15), None));
         assert_eq!(search.micros, 100);
     }

@@ -1,5 +1,5 @@
-//! The wings of the museum: what befalls replicas, clients, clusters with a quorum of controllers, and transactions. Each has its own profiles,
-//! the rules that can make a difference there, and so its own rungs of the ladder, and its own counts.
+//! The categories of the bug catalogue: replication, clients, KRaft clusters and transactions. Each category has its
+//! own profiles, relevant rules, releases to search, and counts.
 
 use crate::explore::profile::Profile;
 use crate::scenario::eras::{can_run, with_zookeeper};
@@ -8,27 +8,27 @@ use kafka::rules::{RuleInfo, Rules, Subject, quorum};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A wing.
+/// A category of bugs in the catalogue.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 #[cfg_attr(not(target_family = "wasm"), derive(clap::ValueEnum))]
 #[serde(rename_all = "lowercase")]
 pub enum Wing {
-    /// Brokers, controllers, disks, and those who read from them.
+    /// Bugs in replication: brokers, controllers, disks, and the consumers that read from them.
     #[default]
     Replication,
-    /// Consumer groups, and producers that number their records.
+    /// Bugs in consumer groups and idempotent producers.
     Clients,
-    /// Clusters without ZooKeeper: their controllers, brokers and disks.
+    /// Bugs in KRaft clusters: their controllers, brokers and disks.
     Quorum,
-    /// Transactions, with ZooKeeper and without.
+    /// Bugs in transactions, with ZooKeeper or KRaft.
     Transactions,
 }
 
 impl Wing {
-    /// All of them.
+    /// All categories.
     pub const ALL: [Wing; 4] = [Wing::Replication, Wing::Clients, Wing::Quorum, Wing::Transactions];
 
-    /// Its name.
+    /// Returns the category's name, as in `--wing`.
     pub fn name(self) -> &'static str {
         match self {
             Wing::Replication => "replication",
@@ -38,7 +38,7 @@ impl Wing {
         }
     }
 
-    /// The profiles that are used.
+    /// Returns the profiles that the category's trials use.
     pub fn profiles(self) -> &'static [Profile] {
         match self {
             Wing::Replication => {
@@ -50,7 +50,7 @@ impl Wing {
         }
     }
 
-    /// The releases that are explored here, in the ladder's order.
+    /// Returns the releases that the category covers, oldest first.
     pub fn releases(self) -> Vec<Release> {
         match self {
             Wing::Replication | Wing::Clients => with_zookeeper().collect(),
@@ -61,8 +61,8 @@ impl Wing {
         }
     }
 
-    /// Whether a rule is ever asked in a plan: none of their topics is compacted, two wings always have ZooKeeper, and one has no
-    /// transactions.
+    /// Returns whether the category's plans can ever evaluate a rule. No plan has a compacted topic, `Replication` and
+    /// `Clients` always use ZooKeeper, and `Quorum` has no transactions.
     pub(super) fn can_ask(self, rule: &RuleInfo) -> bool {
         let is_of_quorum = quorum::names().contains(&rule.name);
         let is_possible = match rule.subject {
@@ -73,7 +73,7 @@ impl Wing {
         is_possible && (!is_of_quorum || matches!(self, Wing::Quorum | Wing::Transactions))
     }
 
-    /// The wing in which a rule makes rungs.
+    /// Returns the category that a rule belongs to.
     pub fn of(rule: &str) -> Wing {
         if quorum::names().contains(&rule) {
             return Wing::Quorum;
@@ -98,18 +98,18 @@ impl Wing {
 
     /// Whether releases that differ in this rule are explored separately here.
     fn separates_releases_by(self, rule: &RuleInfo) -> bool {
-        // What befalls replicas does so without ZooKeeper, too.
+        // Replication rules also apply to KRaft clusters.
         let own = if self == Wing::Quorum { Wing::Replication } else { self };
         self.can_ask(rule) && Wing::by(rule.subject) == own
     }
 
-    /// What the rules that make rungs here say in a release.
+    /// Returns a release's values of the rules that distinguish releases in this category.
     pub(super) fn asked(self, release: Release) -> Vec<(&'static str, &'static str)> {
         let rules = Rules::list().into_iter().zip(Rules::of(release).values());
         rules.filter(|(rule, _)| self.separates_releases_by(rule)).map(|(_, value)| value).collect()
     }
 
-    /// Releases that follow each other and have the same rules, as far as they make rungs.
+    /// Groups consecutive releases that have the same values for the rules of this category.
     fn alike(self) -> Vec<Vec<Release>> {
         let mut alike: Vec<Vec<Release>> = Vec::new();
         for release in self.releases() {
@@ -121,18 +121,19 @@ impl Wing {
         alike
     }
 
-    /// The rungs of the ladder: of releases that follow each other and have the same rules, the last.
+    /// Returns the releases in which trials are run: the last of each group of consecutive releases with the same
+    /// rules.
     pub fn rungs(self) -> Vec<Release> {
         self.alike().into_iter().filter_map(|releases| releases.last().copied()).collect()
     }
 
-    /// The rung on which a release stands; none if it is not explored here.
+    /// Returns the release whose trials represent `release`, or `None` if the category does not cover it.
     pub fn rung_of(self, release: Release) -> Option<Release> {
         let alike = self.alike();
         alike.iter().find(|releases| releases.contains(&release))?.last().copied()
     }
 
-    /// The newest release that is explored here.
+    /// Returns the newest release that the category covers.
     pub fn newest(self) -> Release {
         *self.releases().last().expect("there are releases")
     }
@@ -149,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_release_stands_on_a_rung() {
+    fn every_release_is_represented_by_a_counted_release() {
         for wing in Wing::ALL {
             let rungs = wing.rungs();
             let releases = wing.releases();

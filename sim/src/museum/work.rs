@@ -1,7 +1,8 @@
-//! The work: which trial comes next, and what is kept of it.
+//! Numbers the trials of the bug catalogue, and adds their outcomes to the counts.
 //!
-//! Of a wing with four profiles trial number `t` of a release is of profile `t % 4` and base seed `t / 4 % 9`, and there the
-//! `t / 36`-th, whose seed follows the base's. So the count of a release says what has been done, whoever stopped it and went on.
+//! In a category with four profiles, trial `t` of a release uses profile `t % 4` and base seed `t / 4 % 9`. It is trial
+//! `t / 36` of that pair, and its seed counts up from the base seed. A release's trial count therefore identifies
+//! exactly which trials were run, even if the search was interrupted and resumed.
 
 use super::book::{Rung, Unattributed};
 use super::flaws::key_of;
@@ -14,26 +15,26 @@ use crate::scenario::file::Phases;
 use crate::why::causes::{Attribution, Explained};
 use kafka::era::{Era, Release};
 
-/// How many base seeds there are.
+/// The number of base seeds.
 pub const BASES: usize = 9;
-/// So far apart are they.
+/// The distance between two base seeds.
 const APART: u64 = 1_000_000;
-/// So many unattributed trials are kept by name.
+/// The maximum number of unattributed trials whose replay lines are stored.
 const MOST_NAMED: usize = 20;
 
-/// One trial: where it stands.
+/// The position of a trial in the search: its profile, base seed and number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Place {
-    /// Which profile.
+    /// The index of the profile in its category.
     pub profile: usize,
-    /// Which base seed.
+    /// The index of the base seed.
     pub base: usize,
-    /// The how manyth there, from 1.
+    /// The number of the trial for this profile and base seed, from 1.
     pub number: u64,
 }
 
 impl Place {
-    /// Where the trial of this number stands, counted from 0.
+    /// Returns the position of trial number `trial`, counted from 0.
     pub fn of(wing: Wing, trial: u64) -> Place {
         let profiles = wing.profiles().len() as u64;
         Place {
@@ -43,25 +44,26 @@ impl Place {
         }
     }
 
-    /// Where the trial of a profile and a seed stands, if it is one of the museum's.
+    /// Returns the position of the trial with this profile and seed, or `None` if the catalogue has no such trial.
     pub fn at(wing: Wing, profile: Profile, seed: u64) -> Option<Place> {
         let profile = wing.profiles().iter().position(|known| *known == profile)?;
         let (base, number) = (usize::try_from(seed / APART).ok()?, seed % APART);
         (base < BASES && number > 0).then_some(Place { profile, base, number })
     }
 
-    /// Its seed.
+    /// Returns the seed of the trial.
     pub fn seed(self) -> u64 {
         self.base as u64 * APART + self.number
     }
 }
 
-/// Trials that are taken in turn: one of each profile from each base.
+/// Returns the number of trials in one round: one for each profile and base seed.
 pub fn round(wing: Wing) -> u64 {
     (wing.profiles().len() * BASES) as u64
 }
 
-/// What is explored in a release. The older wings were counted before seeds shifted phases, and go on as they began.
+/// Returns the search parameters for a release and profile. Only the `quorum` profile uses random timer phases; the
+/// stored counts of the other profiles depend on fixed phases.
 pub fn question(release: Release, profile: Profile) -> Question {
     let phases = if profile == Profile::Quorum { Phases::Drawn } else { Phases::Fixed };
     Question {
@@ -74,16 +76,16 @@ pub fn question(release: Release, profile: Profile) -> Question {
     }
 }
 
-/// Runs a trial of a release.
+/// Runs trial number `trial` of a release, and attributes its failure.
 pub fn trial(wing: Wing, release: Release, trial: u64) -> Outcome {
     let place = Place::of(wing, trial);
     question(release, wing.profiles()[place.profile]).attributed_trial(place.seed())
 }
 
-/// Takes in the next trial of a release, which took so long.
+/// Adds the outcome of a release's next trial to the counts. `micros` is the trial's processor time.
 pub fn take(rung: &mut Rung, outcome: &Outcome, micros: u64) {
     let place = Place::of(rung.wing, rung.trials);
-    assert_eq!(place.seed(), outcome.seed, "trials come in their order");
+    assert_eq!(place.seed(), outcome.seed, "trials must be counted in order");
     rung.trials += 1;
     rung.micros[place.profile] += micros;
     let Some(failure) = &outcome.failure else { return };
@@ -99,8 +101,8 @@ pub fn take(rung: &mut Rung, outcome: &Outcome, micros: u64) {
     enter_causes(rung, place, attribution);
 }
 
-/// Tries the unattributed trials of a release again that are kept by name: by now somebody may know why they fail, or a
-/// checker may have learnt that they do not.
+/// Reruns the stored unattributed trials of a release. A newer version of Trial may know their cause, or may not report
+/// them as failures.
 pub fn try_again(rung: &mut Rung, release: Release) {
     for known in std::mem::take(&mut rung.named) {
         let words: Vec<String> = known.line.split(' ').map(str::to_owned).collect();
@@ -127,8 +129,11 @@ pub fn try_again(rung: &mut Rung, release: Release) {
 fn enter_causes(rung: &mut Rung, place: Place, attribution: &Attribution) {
     for cause in attribution.causes() {
         let explains = |names: &Explained| names.causes.contains(cause);
-        let explained =
-            attribution.0.iter().find(|explained| explains(explained)).expect("it is one of them");
+        let explained = attribution
+            .0
+            .iter()
+            .find(|explained| explains(explained))
+            .expect("every cause explains a failure");
         let found = rung.find_mut(&key_of(cause));
         found.trials += 1;
         let first = &mut found.first[place.profile][place.base];

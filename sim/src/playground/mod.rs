@@ -1,10 +1,10 @@
-//! The playground: what a page in a browser asks of Trial, and what it is told.
+//! The playground's API: the requests that a page in a browser sends to Trial, and the responses.
 //!
-//! 1. A question is a JSON object: what to `do`, mostly with a [`Subject`], which is a scenario and the reader's choices.
-//!    [`answer`] gives `{"answer": …}`, or `{"problems": […]}` with the place of each.
-//! 2. What takes long tells how far it has come, and asks each time whether to go on.
-//! 3. Runs are those of the command line: the same calls, the same hashes. Nothing here knows a browser: the package in
-//!    `sim/browser/` does.
+//! 1. A request is a JSON object with an action (`do`) and usually a [`Subject`]: a scenario and the user's options.
+//!    [`answer`] returns `{"answer": …}`, or `{"problems": […]}` with the source location of each problem.
+//! 2. A long request reports its progress through a callback, which can also cancel it.
+//! 3. Runs use the same code as the command line, and have the same hashes. This module has no browser-specific code;
+//!    that is in the package `sim/browser/`.
 
 mod search;
 mod subject;
@@ -31,39 +31,39 @@ use kafka::rules::Rules;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-/// Is told something on the way, and says whether to go on.
+/// A callback that receives progress and partial results, and returns whether to continue.
 pub type Tell<'a> = &'a mut (dyn FnMut(&Value) -> bool + Send + Sync);
 
-/// What can be asked.
+/// A request from the page.
 #[derive(Deserialize, Debug)]
 #[serde(tag = "do", rename_all = "lowercase", deny_unknown_fields)]
 enum Question {
-    /// What there is to choose from: releases, rules, profiles, stories. And the schema of scenario files.
+    /// Lists the releases, rules, profiles and stories, and returns the schema of scenario files.
     About {},
-    /// What breaks where.
+    /// Returns the matrix of which story fails in which release.
     Matrix {},
-    /// The text of a story.
+    /// Returns the file text of a built-in story.
     Story { name: String },
-    /// The page of a run, without a run.
+    /// Returns the HTML page of `trial view`, without trace data.
     Page {},
-    /// Whether it can run, and as what.
+    /// Validates a scenario, and returns its title, release, seed and warnings.
     Check { subject: Subject },
-    /// One run, to be looked at, or two side by side.
+    /// Runs a scenario and returns its trace, optionally with a second run for comparison.
     Run { subject: Subject },
-    /// The same in every release that the file speaks of.
+    /// Runs a scenario in every release that its file names.
     Releases { subject: Subject },
-    /// The same from other seeds.
+    /// Runs a scenario with a range of seeds.
     Seeds { subject: Subject, from: u64, count: u64 },
-    /// Random plans on its cluster.
+    /// Runs random plans on the scenario's cluster.
     Explore { subject: Subject, profile: String, from: u64, count: u64 },
-    /// The smallest scenario that fails so.
+    /// Finds the smallest scenario with the same failure.
     Shrink { subject: Subject },
 }
 
-/// Answers a question.
+/// Handles one JSON request, and returns the response.
 pub fn answer(question: &str, tell: Tell<'_>) -> Value {
     let asked = serde_json::from_str(question)
-        .map_err(|error| Problem::new(format!("the page asks for something that there is not: {error}")));
+        .map_err(|error| Problem::new(format!("the page sent an invalid request: {error}")));
     match asked.and_then(|asked| answered(asked, tell)) {
         Ok(answer) => json!({ "answer": answer }),
         Err(problem) => {
@@ -101,7 +101,7 @@ fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
             let seed = subject.seed_of(&ready)?;
             let mut first = pictured(&ready, seed)?;
             if let Some(ready) = beside {
-                // Whoever waits knows by this that the first run has ended: the second has its own time.
+                // Report that the first run has ended, so that the caller can give the second run its own time limit.
                 tell(&first["came"]);
                 let mut second = pictured(&ready, seed)?;
                 first["beside"] = second["came"].take();
@@ -139,7 +139,8 @@ fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
     }
 }
 
-/// A run, to be looked at. Its world does not outlive it: a browser has little memory.
+/// Runs a scenario, and returns its result, story and trace. The world is dropped on return to save the browser's
+/// memory.
 fn pictured(ready: &Ready, seed: u64) -> Result<Value, Problem> {
     let result = run_kept(ready, first_era(ready), seed, None)?;
     Ok(json!({
@@ -149,7 +150,7 @@ fn pictured(ready: &Ready, seed: u64) -> Result<Value, Problem> {
     }))
 }
 
-/// What there is to choose from.
+/// Returns the releases, rules, settings, profiles and stories that the page offers, and the scenario schema.
 fn about() -> Value {
     let mut profiles = Profile::ALL;
     profiles.sort_by_key(|profile| *profile != Profile::default());
@@ -173,7 +174,7 @@ fn about() -> Value {
         },
         "profiles": profiles.map(|profile| json!({ "name": profile.name(), "about": profile.about() })),
         "stories": Story::all().iter().map(Story::json).collect::<Vec<_>>(),
-        "schema": serde_json::from_str::<Value>(&schema()).expect("a schema is JSON"),
+        "schema": serde_json::from_str::<Value>(&schema()).expect("the schema is valid JSON"),
     })
 }
 
@@ -183,7 +184,7 @@ fn matrix() -> Result<Value, Problem> {
     Ok(matrix_json(&demanded(&all, "")))
 }
 
-/// What a run came to: what `trial run --format json` says of it, and the same in words.
+/// Returns the result of a run as in `trial run --format json`, with a text summary added.
 fn came(ready: &Ready, result: &RunResult) -> Value {
     let wanted = ready.verdict(&result.era).filter(|_| !ready.is_changed);
     let mut came = report::json(ready, result, wanted);
@@ -192,7 +193,7 @@ fn came(ready: &Ready, result: &RunResult) -> Value {
     came
 }
 
-/// A problem for an editor. Places are counted in units of UTF-16, as JavaScript does.
+/// Converts a problem to JSON for the editor. Positions are in UTF-16 code units, as in JavaScript.
 fn in_json(problem: &Problem) -> Value {
     let mut object = json!({ "what": problem.what, "help": problem.help });
     if let Some(place) = &problem.place {

@@ -1,4 +1,4 @@
-//! Searches that begin in the playground: random plans on a reader's cluster, and the smallest scenario with a failure.
+//! The playground's searches: random plans on the user's cluster, and shrinking a failing scenario.
 
 use super::{Subject, Tell};
 use crate::explore::found::titled;
@@ -14,8 +14,8 @@ use crate::why::case::Case;
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// A plan is drawn, run and judged for each seed, as `trial explore --cluster` does it. Tells first what is searched, and what
-/// one should know of that; then of each plan what it came to.
+/// Generates, runs and checks a plan for each seed, like `trial explore --cluster`. Reports first the search parameters
+/// and notes, then the result of each plan.
 pub fn explore(
     subject: &Subject,
     profile: &str,
@@ -47,7 +47,7 @@ pub fn explore(
     Ok(Value::Null)
 }
 
-/// The smallest scenario that fails in the same way, for the same reason, as `trial shrink` finds it. Tells how far it has come.
+/// Finds the smallest scenario with the same failure and cause, like `trial shrink`, and reports progress.
 pub fn shrunk(subject: &Subject, tell: Tell<'_>) -> Result<Value, Problem> {
     let ready = subject.read()?;
     let mut case = Case::of(ready.scenario(), first_era(&ready), subject.seed_of(&ready)?);

@@ -1,4 +1,4 @@
-//! A scenario in an editor, and what its reader has chosen beside it.
+//! The scenario in the playground's editor, and the options that the user has selected.
 
 use crate::explore::line::read_seed;
 use crate::scenario::eras::{self, Override};
@@ -13,46 +13,46 @@ use kafka::era::Era;
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// A scenario and choices: those of `trial run`. What is empty is left to the file.
+/// A scenario with the options of `trial run`. An empty option means that the file's value applies.
 #[derive(Clone, Deserialize, Default, Debug)]
 #[serde(default, deny_unknown_fields)]
 pub struct Subject {
-    /// What its problems are said of.
+    /// The file name to show in error messages.
     pub name: String,
-    /// Its text.
+    /// The JSON text of the scenario.
     pub text: String,
-    /// A release.
+    /// The release to run.
     pub era: String,
-    /// A seed: as text, since numbers of JavaScript end at 2^53.
+    /// The seed, as text, because JavaScript numbers are exact only up to 2^53.
     pub seed: String,
-    /// Rules that are others: `NAME=VALUE`.
+    /// The rule overrides, each as `NAME=VALUE`.
     pub rules: Vec<String>,
-    /// Settings that are others: `SETTING=VALUE`.
+    /// The setting overrides, each as `SETTING=VALUE`.
     pub set: Vec<String>,
-    /// A second run beside the first: a release, or `SETTING=VALUE`.
+    /// The release or `SETTING=VALUE` of a second run to show next to the first.
     pub beside: String,
 }
 
 impl Subject {
-    /// Reads and checks it.
+    /// Parses and validates the scenario with its options.
     ///
     /// # Errors
-    /// The first problem there is.
+    /// The first problem in the scenario or the options.
     pub fn read(&self) -> Result<Ready, Problem> {
         read_text(self.source(), self.asked()?.as_ref(), &self.overrides()?, &self.given()?)
     }
 
-    /// The same, and the run beside it, if there is to be one.
+    /// Like [`Subject::read`], but also returns the scenario of the second run if `beside` is set.
     ///
     /// # Errors
-    /// The first problem there is.
+    /// The first problem in the scenario or the options.
     pub fn side_by_side(&self) -> Result<(Ready, Option<Ready>), Problem> {
         let beside = Some(self.beside.trim()).filter(|beside| !beside.is_empty());
         let parsed = to_run(self.source())?;
         side_by_side(parsed, self.asked()?.as_ref(), &self.overrides()?, &self.given()?, beside)
     }
 
-    /// Its text, with its name.
+    /// Returns the scenario's text and name as a source file.
     pub fn source(&self) -> Arc<Source> {
         Source::of(&self.name, &self.text)
     }
@@ -61,32 +61,38 @@ impl Subject {
         (!self.era.is_empty()).then(|| eras::read(&self.era)).transpose()
     }
 
-    /// Rules that are others.
+    /// Parses the rule overrides.
     ///
     /// # Errors
-    /// What is none.
+    /// If an entry is not a valid rule override.
     pub fn overrides(&self) -> Result<Vec<Override>, Problem> {
-        self.rules.iter().map(|rule| eras::read_override(rule).map_err(|help| no(rule, help))).collect()
+        self.rules
+            .iter()
+            .map(|rule| eras::read_override(rule).map_err(|help| invalid_override(rule, help)))
+            .collect()
     }
 
-    /// Settings that are others.
+    /// Parses the setting overrides.
     ///
     /// # Errors
-    /// What is none.
+    /// If an entry is not of the form `SETTING=VALUE`.
     pub fn given(&self) -> Result<Vec<Given>, Problem> {
-        self.set.iter().map(|setting| given::read(setting).map_err(|help| no(setting, help))).collect()
+        self.set
+            .iter()
+            .map(|setting| given::read(setting).map_err(|help| invalid_override(setting, help)))
+            .collect()
     }
 
-    /// The seed of its run.
+    /// Returns the seed of the run: the selected one, or else the file's.
     ///
     /// # Errors
-    /// If it is no number.
+    /// If the selected seed is not a number.
     pub fn seed_of(&self, ready: &Ready) -> Result<u64, Problem> {
         let asked = (!self.seed.is_empty()).then(|| read_seed(&self.seed)).transpose()?;
         Ok(seed_of(ready, asked))
     }
 }
 
-fn no(given: &str, help: String) -> Problem {
-    Problem::new(format!("`{given}` changes nothing")).help(help)
+fn invalid_override(given: &str, help: String) -> Problem {
+    Problem::new(format!("`{given}` is not a valid override")).help(help)
 }

@@ -1,4 +1,4 @@
-//! The playground answers what the command line says, and bad input with its place.
+//! Tests that the playground gives the same results as the command line, and reports bad input with its location.
 
 use super::answer;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ fn story(name: &str) -> Value {
 }
 
 #[test]
-fn a_problem_has_the_place_that_an_editor_marks() {
+fn a_problem_has_a_source_location() {
     let text = "{ \"title\": \"\u{1f600}\", \"clutser\": {} }";
     let (answer, _) = ask(&json!({ "do": "check", "subject": { "name": "mine.json", "text": text } }));
     let problem = &answer["problems"][0];
@@ -33,23 +33,26 @@ fn a_problem_has_the_place_that_an_editor_marks() {
 }
 
 #[test]
-fn a_run_is_that_of_the_command_line() {
+fn a_run_matches_the_command_line() {
     let subject = story("truncation/high-watermark");
     let (answer, _) = ask(&json!({ "do": "run", "subject": subject }));
     let answer = &answer["answer"];
     assert_eq!(answer["came"]["as_expected"], true);
     assert_eq!(answer["came"]["hash"], answer["trace"]["head"]["hash"]);
     let (_, releases) = ask(&json!({ "do": "releases", "subject": subject }));
-    assert!(releases.iter().any(|one| one["hash"] == answer["came"]["hash"]), "one is that of the story");
+    assert!(
+        releases.iter().any(|one| one["hash"] == answer["came"]["hash"]),
+        "one release has the story's hash"
+    );
     assert!(releases.iter().any(|one| one["is_broken"] == false));
     let mut changed = subject;
     changed["set"] = json!(["replica.lag.time.max.ms"]);
     let (answer, _) = ask(&json!({ "do": "run", "subject": changed }));
-    assert_eq!(answer["problems"][0]["what"], "`replica.lag.time.max.ms` changes nothing");
+    assert_eq!(answer["problems"][0]["what"], "`replica.lag.time.max.ms` is not a valid override");
 }
 
 #[test]
-fn two_runs_stand_side_by_side() {
+fn a_second_run_can_be_compared_with_the_first() {
     let mut subject = story("truncation/high-watermark");
     let (alone, _) = ask(&json!({ "do": "run", "subject": subject }));
     assert_eq!(
@@ -76,7 +79,7 @@ fn two_runs_stand_side_by_side() {
 }
 
 #[test]
-fn a_search_tells_how_far_it_is_and_ends_when_it_is_told() {
+fn a_search_reports_progress_and_can_be_cancelled() {
     let subject = story("truncation/high-watermark");
     let mut left = 3;
     let question = json!({ "do": "seeds", "subject": subject, "from": 1, "count": 100 });
@@ -93,9 +96,9 @@ fn a_search_tells_how_far_it_is_and_ends_when_it_is_told() {
 }
 
 #[test]
-fn a_profile_that_cannot_be_is_refused_as_on_the_command_line() {
+fn an_invalid_profile_is_rejected_as_on_the_command_line() {
     let (about, _) = ask(&json!({ "do": "about" }));
-    assert_eq!(about["answer"]["profiles"][0]["name"], "everything", "the usual one comes first");
+    assert_eq!(about["answer"]["profiles"][0]["name"], "everything", "the default profile comes first");
     let subject = story("truncation/high-watermark");
     for (profile, what) in
         [("quorum", "has no quorum of controllers"), ("quorums", "there is no profile `quorums`")]

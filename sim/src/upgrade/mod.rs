@@ -1,63 +1,63 @@
-//! What an upgrade would fix, and what it would make worse: every behaviour in which two releases differ ([`kafka::fixes`]), and
-//! the stories in which it can be seen.
+//! The upgrade report: every behaviour in which two releases differ ([`kafka::fixes`]), and the stories that show the
+//! differences.
 //!
-//! 1. [`Upgrade::between`] compares the releases: flaws that go, flaws that come, decisions that no flaw explains, defaults.
-//! 2. `seen` looks for a story that ends otherwise because of a change. It runs the story in both releases, and in the newer one
-//!    with the old decision: only what makes the difference is named.
-//! 3. `told` puts it into words, and into data.
+//! 1. [`Upgrade::between`] compares the releases: fixed bugs, new bugs, other rule changes, and defaults.
+//! 2. `stories` looks for a story that ends differently because of a change. It runs the story in both releases, and in
+//!    the newer one with the old value of the rule. A story is named only if that rule makes the difference.
+//! 3. `report` formats the result as text or JSON.
 
-mod seen;
-mod told;
+mod report;
+mod stories;
 
-pub(crate) use seen::effect;
-pub use seen::{Seen, stories};
-pub use told::{json, text};
+pub use report::{json, text};
+pub(crate) use stories::effect;
+pub use stories::{Seen, stories};
 
 use kafka::config::{ConfigKind, DefaultValue, Definition};
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::{RuleValue, Rules, quorum};
 
-/// What is otherwise in the newer of two releases. They may also be given in the other order: then it is what a way back costs.
+/// The differences between two releases. If `to` is older than `from`, they describe a downgrade.
 #[derive(Clone, Debug)]
 pub struct Upgrade {
-    /// The release that runs today.
+    /// The release before the upgrade.
     pub from: Release,
-    /// The one that may take its place.
+    /// The release after the upgrade.
     pub to: Release,
-    /// Flaws that it has no more.
+    /// The bugs that the upgrade fixes.
     pub gone: Vec<&'static Fix>,
-    /// Flaws that it brings.
+    /// The bugs that the upgrade introduces.
     pub new: Vec<&'static Fix>,
-    /// Decisions that differ, and that are no flaw's.
+    /// The rule changes that no fixed or new bug explains.
     pub decisions: Vec<Decision>,
-    /// Settings whose defaults differ, or that only one of them has.
+    /// The settings whose defaults differ, or that only one of the releases has.
     pub settings: Vec<Setting>,
 }
 
-/// A rule that decides otherwise.
+/// A rule that has different values in the two releases.
 #[derive(Clone, Debug)]
 pub struct Decision {
-    /// Its name.
+    /// The name of the rule.
     pub rule: &'static str,
-    /// What it decides.
+    /// The description of what the rule decides.
     pub about: &'static str,
-    /// What it decided before.
+    /// The rule's value before the upgrade.
     pub before: RuleValue,
-    /// What it decides afterwards.
+    /// The rule's value after the upgrade.
     pub after: RuleValue,
 }
 
-/// A setting that is not the same.
+/// A setting that an upgrade adds, removes, or gives another default.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Setting {
-    /// Whose.
+    /// Whether the setting belongs to a broker, topic, producer or consumer.
     pub kind: ConfigKind,
-    /// Its name.
+    /// The name of the setting.
     pub name: &'static str,
-    /// Its default before; none if the release does not know it.
+    /// The default before the upgrade; `None` if that release does not have the setting.
     pub before: Option<DefaultValue>,
-    /// Its default afterwards, likewise.
+    /// The default after the upgrade; `None` if that release does not have the setting.
     pub after: Option<DefaultValue>,
 }
 
@@ -67,7 +67,7 @@ const KINDS: [ConfigKind; 4] =
 impl Upgrade {
     /// Compares two releases.
     pub fn between(from: Release, to: Release) -> Upgrade {
-        // Who comes from a release with ZooKeeper alone keeps it as long as there is one.
+        // Assume that a cluster on a ZooKeeper-only release keeps ZooKeeper if the other release supports it.
         let keeps_zookeeper =
             from.has_zookeeper() && to.has_zookeeper() && !Era::of(from.min(to)).has_quorum();
         let flaws = |had: Release, has: Release| {
@@ -79,7 +79,8 @@ impl Upgrade {
         };
         let (gone, new) = (flaws(from, to), flaws(to, from));
         let explained = |rule: &str| gone.iter().chain(&new).any(|fix| fix.rules().contains(&rule));
-        // A rule whose flaw came and went between the two may have another value, and decides nothing otherwise.
+        // If a bug was both introduced and fixed between the two releases, its rule may change value without changing
+        // behaviour.
         let is_past = |rule: &str, value: &RuleValue| {
             let came_later =
                 |fix: &&Fix| !fix.introduced.is_empty() && !from.min(to).has_change(&fix.introduced);
@@ -110,7 +111,7 @@ impl Upgrade {
         Upgrade { from, to, gone, new, decisions, settings: all.filter_map(defaults).collect() }
     }
 
-    /// What made a rule decide otherwise: a sentence for each number.
+    /// Returns why a rule changed: one sentence for each KIP or KAFKA number.
     pub fn because_of(&self, rule: &str) -> Vec<String> {
         let flaws = self.gone.iter().chain(&self.new).filter(|fix| fix.rules().contains(&rule));
         let told: Vec<String> =
@@ -123,7 +124,7 @@ impl Upgrade {
         }
     }
 
-    /// Those of these rules that decide otherwise.
+    /// Returns those of `rules` that have different values in the two releases.
     fn changed(&self, rules: &[&'static str]) -> Vec<&'static str> {
         let (old, other) = (Rules::of(self.from).values(), Rules::of(self.to).values());
         let differs = |rule: &&str| {

@@ -1,4 +1,5 @@
-//! A sweep as one page: for each value what became of the records, and how long clients had to do without, as bars.
+//! Renders a sweep as an HTML page, with bars for each value: what happened to the records, and how long clients
+//! waited.
 
 use super::page::{escaped, filled};
 use crate::scenario::sweep::{Bars, Row};
@@ -6,19 +7,19 @@ use kafka::time::Micros;
 
 const PAGE: &str = include_str!("../../page/sweep.html");
 
-/// What the first line of every such page says.
+/// The first line of every sweep page. It marks the file as written by Trial.
 pub const MARK: &str = "<!doctype html><!-- written by trial sweep -->";
 
-/// A span of time of a run.
+/// Extracts one duration from the figures of a run.
 type Span = fn(&Bars) -> Micros;
 
-/// The spans that are drawn.
+/// The durations that are drawn as bars, with their labels.
 const TIMES: [(&str, Span); 2] = [
-    ("longest without a leader", |bars| bars.leaderless),
-    ("longest wait for an answer", |bars| bars.waited),
+    ("longest time without a leader", |bars| bars.leaderless),
+    ("longest wait for a response", |bars| bars.waited),
 ];
 
-/// The page of a sweep. `about` names file, release and seed.
+/// Renders the page of a sweep. `about` names the file, release and seed.
 pub fn page(title: &str, about: &str, rows: &[Row]) -> String {
     let all: Vec<(&Row, Option<Bars>)> = rows.iter().map(|row| (row, row.bars())).collect();
     let longest = |of: Span| all.iter().flat_map(|(_, bars)| bars).map(of).max();
@@ -42,7 +43,7 @@ pub fn page(title: &str, about: &str, rows: &[Row]) -> String {
     filled(MARK, PAGE, &parts)
 }
 
-/// A bar of all records: its parts are what became of them.
+/// Renders a bar of all records, divided into kept, lost, failed and unanswered.
 fn records(bars: &Bars) -> String {
     let parts =
         [("kept", bars.kept), ("lost", bars.lost), ("failed", bars.failed), ("unanswered", bars.unanswered)];
@@ -59,7 +60,7 @@ fn records(bars: &Bars) -> String {
     )
 }
 
-/// A bar of time, as long as it is beside the longest of all runs.
+/// Renders a bar for a duration, scaled to the longest duration of all runs.
 fn time(name: &str, time: Micros, longest: Micros) -> String {
     let tenths = (time.0 * 1000).checked_div(longest.0).unwrap_or(0);
     let (whole, tenth) = (tenths / 10, tenths % 10);

@@ -1,4 +1,4 @@
-//! Two runs of one scenario side by side: the second is in another release, or has another setting.
+//! Two runs of one scenario for comparison: the second run has another release or another setting.
 
 use crate::scenario::eras::{self, Override};
 use crate::scenario::given::{self, Given};
@@ -8,11 +8,11 @@ use crate::scenario::run::first_era;
 use crate::scenario::validate::{Ready, validate_with};
 use kafka::era::Era;
 
-/// Checks a scenario for the run that is asked for, and for the one `beside` it: `2.8.1`, or `min.insync.replicas=1`. All else is
-/// the same in both.
+/// Validates a scenario for the requested run, and for the second run that `beside` describes: `2.8.1`, or
+/// `min.insync.replicas=1`. Everything else is equal in both runs.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the scenario or the options.
 pub fn side_by_side(
     parsed: Parsed,
     asked: Option<&Era>,
@@ -22,14 +22,14 @@ pub fn side_by_side(
 ) -> Result<(Ready, Option<Ready>), Problem> {
     let first = validate_with(parsed.clone(), asked, overrides, set)?;
     let second = beside.map(|beside| match given::read(beside) {
-        // Of the same setting the last one counts.
+        // The value in `beside` replaces a `--set` value of the same setting.
         Ok(other) => {
             let others = set.iter().filter(|(name, _)| *name != other.0).cloned();
             let set: Vec<Given> = others.chain([other.clone()]).collect();
             validate_with(parsed, Some(first_era(&first)), overrides, &set)
         }
         Err(_) => {
-            let or = "a setting has a value, as in `min.insync.replicas=1`";
+            let or = "to compare a setting, give it a value, as in `min.insync.replicas=1`";
             let era = eras::read(beside).map_err(|problem| problem.help(or))?;
             validate_with(parsed, Some(&era), overrides, set)
         }

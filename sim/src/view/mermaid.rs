@@ -1,4 +1,4 @@
-//! A run as a Mermaid sequence diagram: the story, and the messages that brought its facts about.
+//! Renders a run as a Mermaid sequence diagram: the story, and the messages that caused its events.
 
 use super::{Kind, Picture};
 use crate::moments::{Fate, Message};
@@ -9,12 +9,12 @@ use std::fmt::Write;
 
 /// The diagram's first line: a comment.
 pub const MARK: &str = "%% written by trial view";
-/// So many characters of a text are shown.
+/// The maximum number of characters in a label. Longer labels are truncated.
 const LONGEST: usize = 160;
 /// Mermaid refuses a longer diagram by default (`maxTextSize`, in UTF-16 units).
 const MAX_TEXT_SIZE: usize = 50_000;
 
-/// A warning if Mermaid will not draw this diagram with its default configuration.
+/// Returns a warning if Mermaid will not draw this diagram with its default configuration.
 pub(crate) fn size_warning(diagram: &str) -> Option<String> {
     let size = diagram.encode_utf16().count();
     (size > MAX_TEXT_SIZE).then(|| {
@@ -25,7 +25,7 @@ pub(crate) fn size_warning(diagram: &str) -> Option<String> {
     })
 }
 
-/// The diagram.
+/// Renders a run as a Mermaid sequence diagram.
 pub fn mermaid(picture: &Picture<'_>) -> String {
     let Picture { head, world, moments, story, .. } = picture;
     let facts: BTreeSet<EventId> =
@@ -44,7 +44,7 @@ pub fn mermaid(picture: &Picture<'_>) -> String {
     let ends = arrows.values().flatten().flat_map(|message| [message.from, message.to]);
     seen.extend(ends.map(|node| usize::from(node.0)));
     let mut text = format!("{MARK}\nsequenceDiagram\n");
-    let mut line = |line: String| writeln!(text, "  {line}").expect("a string takes all");
+    let mut line = |line: String| writeln!(text, "  {line}").expect("writing to a string cannot fail");
     for node in &seen {
         line(format!("participant n{node} as {}", plain(&world.nodes.slots[*node].name)));
     }
@@ -55,7 +55,7 @@ pub fn mermaid(picture: &Picture<'_>) -> String {
     };
     line(format!("Note over {all}: {} ({})", plain(&head.title), head.era));
     for told in story {
-        // With what has arrived up to here.
+        // First draw the messages that arrived up to this story line.
         let later = arrows.split_off(&EventId(told.event.0 + 1));
         for (event, messages) in std::mem::replace(&mut arrows, later) {
             for message in messages {
@@ -76,7 +76,7 @@ pub fn mermaid(picture: &Picture<'_>) -> String {
     text
 }
 
-/// Text that means nothing to Mermaid.
+/// Truncates a label and escapes the characters that are special in Mermaid.
 fn plain(text: &str) -> String {
     let is_long = text.chars().count() > LONGEST;
     let shown = text.chars().take(LONGEST).chain(is_long.then_some('…'));

@@ -1,9 +1,10 @@
-//! A finished run, to be looked at: one page that needs nothing else, or data for other programs.
+//! Renders a finished run as a self-contained HTML page, or as data for other programs.
 //!
-//! 1. A [`Picture`] is all there is to show: the moments that the world has kept, the story beside them, what came of it.
-//! 2. [`trace`] writes it as data, in the format of `docs/trace.md`. [`page`] puts that and the files of `sim/page/` into one.
-//! 3. [`perfetto`] and [`mermaid`] write the same for programs that draw time lines and sequences.
-//! 4. [`beside`]: which run is shown beside another. [`bars`]: many runs with other settings, side by side.
+//! 1. A [`Picture`] is the view model: the timeline that the world recorded, the story, and the result.
+//! 2. [`trace`] writes the view model as JSON, in the format of `docs/trace.md`. [`page`] combines that JSON with the
+//!    files of `sim/page/` into one page.
+//! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
+//! 4. [`beside`] selects a second run for comparison. [`bars`] renders the runs of a sweep.
 
 pub mod bars;
 pub mod beside;
@@ -31,72 +32,72 @@ use crate::world::World;
 use kafka::rules::Rules;
 use std::collections::BTreeMap;
 
-/// What stands above a run.
+/// The page header: file, title, release and seed.
 #[derive(Clone, Default, Debug)]
 pub struct Head {
-    /// Its file.
+    /// The name of the scenario file.
     pub file: String,
-    /// Its title.
+    /// The title of the scenario.
     pub title: String,
-    /// What it is about, a line each.
+    /// The lines of the scenario's description.
     pub about: Vec<String>,
-    /// What it teaches.
+    /// The lesson of the scenario, if it applies to this run.
     pub lesson: Option<String>,
-    /// The release.
+    /// The Kafka release of the run.
     pub era: String,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Settings that took the place of the file's.
+    /// The settings that override those of the file.
     pub set: Vec<String>,
-    /// The rules that decided, or were overridden: name and value.
+    /// The name and value of each rule that decided something in the run or was overridden.
     pub rules: Vec<(String, String)>,
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Default, Debug)]
 pub struct End {
-    /// The verdict, in words.
+    /// The verdict, as text.
     pub verdict: String,
-    /// The same with the damage first.
+    /// The verdict as text, preceded by the damage to clients.
     pub in_full: String,
-    /// Whether a promise was broken.
+    /// Whether a property was violated.
     pub is_broken: bool,
-    /// What clients went through, in words.
+    /// The client figures, as text.
     pub clients: String,
-    /// What became of records: what each is called, what its application was told, who has it, its fate.
+    /// The audit rows of records: the record's name, the response to its application, where it is stored, and its fate.
     pub audit: Vec<[String; 4]>,
 }
 
-/// What led to a failure.
+/// The story lines that led to a failure.
 #[derive(Clone, Debug)]
 pub struct Causes {
     /// The failure's name.
     pub of: String,
-    /// Places in the story.
+    /// The indexes of those lines in the story that led to the failure.
     pub places: Vec<usize>,
 }
 
-/// All there is to show.
+/// The view model of a run: everything that the output formats show.
 pub struct Picture<'a> {
-    /// What stands above it.
+    /// The page header.
     pub head: Head,
-    /// The world at the end.
+    /// The world at the end of the run.
     pub world: &'a World,
-    /// What it was before.
+    /// The timeline of the cluster's state during the run.
     pub moments: &'a Moments,
-    /// The story.
+    /// The lines of the story.
     pub story: Vec<Told>,
-    /// What came of it; none if that was not asked.
+    /// The result of the run; `None` for a recording, which has no verdict.
     pub end: Option<End>,
-    /// What led to each failure, the strongest first.
+    /// The causes of each failure, the most severe failure first.
     pub causes: Vec<Causes>,
 }
 
 impl<'a> Picture<'a> {
-    /// A run of a scenario, whose moments were kept.
+    /// Builds the view model of a scenario run.
     ///
     /// # Panics
-    /// If they were not.
+    /// If the run did not record its timeline (`World::keep_moments`).
     pub fn of_run(ready: &Ready, result: &'a RunResult) -> Picture<'a> {
         let moments = kept(&result.world);
         let (story, places) =
@@ -138,18 +139,18 @@ impl<'a> Picture<'a> {
         Picture { head, world: &result.world, moments, story, end: Some(end), causes }
     }
 
-    /// A recording of a real cluster, as ours plays it.
+    /// Builds the view model of a real cluster's recording, as replayed in the simulator.
     ///
     /// # Panics
-    /// If no moments were kept.
+    /// If the replay did not record its timeline (`World::keep_moments`).
     pub fn of_recording(recording: &Recording, played: &'a Played) -> Picture<'a> {
         let moments = kept(&played.world);
         let violations: &[Violation] = &[];
         let (story, _) = story::told(&played.world.recorder, &played.world.nodes, moments, violations);
         let head = Head {
             file: recording.source.name.clone(),
-            title: format!("{}, as Trial plays it", recording.source.name),
-            about: vec!["What was done to a real cluster, done to a simulated one.".to_owned()],
+            title: format!("{}, replayed in Trial", recording.source.name),
+            about: vec!["The steps recorded on a real cluster, repeated on a simulated cluster.".to_owned()],
             era: recording.era.to_string(),
             rules: decided(&played.world.recorder, &[]),
             ..Head::default()
@@ -159,10 +160,10 @@ impl<'a> Picture<'a> {
 }
 
 fn kept(world: &World) -> &Moments {
-    world.moments.as_deref().expect("the moments of this run were kept")
+    world.moments.as_deref().expect("the run recorded its timeline")
 }
 
-/// The rules that decided, but for those that are named already.
+/// Returns the rules that decided something in the run, except those already in `named`.
 fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, String)> {
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()

@@ -1,7 +1,8 @@
-//! A run for <https://ui.perfetto.dev>, in the JSON that Chrome's tracing writes too.
+//! Renders a run for <https://ui.perfetto.dev>, in Chrome's JSON trace format.
 //!
-//! A process for each node, a track for its life and its part of the story, one for each replica, one for its messages, which are tied
-//! to where they arrive. Metrics are counters. Messages that carry nothing are left out.
+//! Each node is a process with a track for its status and story lines, a track for each replica, and a track for its
+//! messages. Flow arrows connect each message to its arrival. Metrics are counters. Idle messages, such as empty
+//! fetches, are left out.
 
 use super::{Kind, Picture};
 use crate::moments::{Fate, Part, Series, is_own};
@@ -11,14 +12,15 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use serde_json::{Value, json};
 
-/// The track of a node's life. Tracks start at 1, because older versions of Perfetto merge track 0 with another track.
+/// The track of a node's status and story lines. Tracks start at 1, because older versions of Perfetto merge track 0
+/// with another track.
 const LIFE: usize = 1;
-/// The track of its messages.
+/// The track of a node's messages.
 const MESSAGES: usize = 2;
-/// The track of its first replica.
+/// The track of a node's first replica.
 const REPLICAS: usize = 3;
 
-/// The run, as this program reads it.
+/// Converts a run to a Perfetto trace.
 pub fn perfetto(picture: &Picture<'_>) -> Value {
     let Picture { head, world, moments, story, .. } = picture;
     let at = |event: EventId| moments.time(event).0;
@@ -29,7 +31,7 @@ pub fn perfetto(picture: &Picture<'_>) -> Value {
     };
     let partitions: Vec<_> = moments.agreed.keys().filter(|of| is_own(**of)).collect();
     for node in 0..world.nodes.slots.len() {
-        track(node, LIFE, "what happens");
+        track(node, LIFE, "events");
         track(node, MESSAGES, "messages");
         for (place, of) in partitions.iter().enumerate() {
             if moments.replicas.contains_key(&(**of, NodeId(node as u16))) {
@@ -54,8 +56,8 @@ pub fn perfetto(picture: &Picture<'_>) -> Value {
         let place = partitions.iter().position(|own| *own == of).unwrap_or_default();
         for (from, until, (part, epoch)) in spans(&replica.part, &at, end) {
             let name = match part {
-                Part::Leader => format!("leads, epoch {epoch}"),
-                Part::Follower => format!("follows, epoch {epoch}"),
+                Part::Leader => format!("leader, epoch {epoch}"),
+                Part::Follower => format!("follower, epoch {epoch}"),
                 Part::Neither | Part::Down | Part::Unknown => continue,
             };
             events.push(slice(usize::from(node.0), REPLICAS + place, &name, from, until));
@@ -102,7 +104,7 @@ fn slice(node: usize, track: usize, name: &str, from: u64, until: u64) -> Value 
     json!({ "ph": "X", "name": name, "pid": node + 1, "tid": track, "ts": from, "dur": until.saturating_sub(from) })
 }
 
-/// From when until when something was what.
+/// Converts a series of changes to intervals: start time, end time and value.
 fn spans<T: Copy>(series: &Series<T>, at: &impl Fn(EventId) -> u64, end: Time) -> Vec<(u64, u64, T)> {
     let ends = series.0.iter().skip(1).map(|(event, _)| at(*event)).chain([end.0]);
     series.0.iter().zip(ends).map(|((event, is), until)| (at(*event), until, *is)).collect()

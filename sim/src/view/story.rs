@@ -1,4 +1,4 @@
-//! The lines of a story, each with the event after which one should look at the cluster.
+//! The story lines of the page. Each line has the event after which the page shows the cluster's state.
 
 use crate::checkers::Violation;
 use crate::moments::Moments;
@@ -10,27 +10,27 @@ use crate::world::nodes::Nodes;
 use kafka::time::Time;
 use serde_json::Value;
 
-/// What kind of a line it is.
+/// The kind of a story line.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// A step of the scenario begins.
+    /// The start of a scenario step.
     Step,
-    /// The author says what happens.
+    /// Narration by the scenario's author.
     Says,
-    /// He asks the reader.
+    /// A question from the author to the reader.
     Asks,
-    /// He answers.
+    /// The author's answer to a question.
     Answers,
-    /// A fact.
+    /// An event that a node reported.
     Fact,
-    /// A process ended, or its machine lost something.
+    /// A process ended, or its machine lost power or data.
     Fault,
     /// A property is violated.
     Violated,
 }
 
 impl Kind {
-    /// Its name.
+    /// Returns the name of this kind in the trace format.
     pub fn name(self) -> &'static str {
         match self {
             Kind::Step => "step",
@@ -47,25 +47,25 @@ impl Kind {
 /// A line of the story.
 #[derive(Clone, Debug)]
 pub struct Told {
-    /// The cluster is to be shown as it was after this event.
+    /// The page shows the cluster as it was after this event.
     pub event: EventId,
-    /// When.
+    /// The virtual time of the line.
     pub at: Time,
-    /// What kind it is.
+    /// The kind of the line.
     pub kind: Kind,
-    /// Who speaks: a node, or the controller on it.
+    /// The name of the source: a node, or the controller on that node.
     pub who: String,
-    /// The node's place.
+    /// The index of the node that reported the line.
     pub node: Option<usize>,
-    /// The words.
+    /// The text of the line.
     pub text: String,
-    /// The rule that decided.
+    /// The name and value of the rule that decided this event.
     pub rule: Option<(&'static str, &'static str)>,
-    /// The facts that it was made of.
+    /// The structured data from which the text was made.
     pub facts: Value,
 }
 
-/// The story, and the place in it of each entry of the recorder.
+/// Builds the story lines. Also returns, for each entry of the recorder, the index of its line.
 pub(super) fn told(
     recorder: &Recorder,
     nodes: &Nodes,
@@ -75,7 +75,7 @@ pub(super) fn told(
     let entries = recorder.entries();
     let mut story: Vec<Told> = Vec::new();
     let mut places = Vec::new();
-    // What has no event of its own stands where the story is.
+    // An entry without an event of its own gets the event of the preceding line.
     let mut now = moments.first;
     for (index, entry) in entries.iter().enumerate() {
         let plain = |event: EventId, kind: Kind, text: String| Told {
@@ -124,7 +124,7 @@ pub(super) fn told(
                 let text = format!("{property}\n{}", report.join("\n"));
                 Some(Told { at: *at, ..plain(now, Kind::Violated, text) })
             }
-            // The page draws the logs themselves.
+            // Log tables are left out, because the page draws the logs itself.
             Entry::Table { .. } => None,
         };
         places.push(told.as_ref().map(|_| story.len()));
@@ -133,8 +133,8 @@ pub(super) fn told(
     (story, places)
 }
 
-/// The last event before the next step or fact: what a step does has not happened yet when its heading is read, and whatever passed
-/// in silence before the author speaks has.
+/// Returns the last event before the next step or fact. At a step's heading the page must not show the step's effects
+/// yet, but at a narration line it must show all unreported events before that line.
 fn before(entries: &[Entry], moments: &Moments) -> EventId {
     let last = moments.last_until(Time::NEVER);
     let mut until = last;

@@ -1,6 +1,6 @@
-//! A run as data: the format of `docs/trace.md`.
+//! Converts a run to JSON, in the format of `docs/trace.md`.
 //!
-//! Everything is a list of changes: `[event, what it is from then on]`. Events are numbered from the first of the story.
+//! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the start of the story.
 
 use super::{Causes, Head, Picture, Told};
 use crate::metrics::Value as Metric;
@@ -11,15 +11,15 @@ use crate::world::{EventId, World};
 use kafka::ids::NodeId;
 use serde_json::{Map, Value, json};
 
-/// The version of the format. A page says why it cannot show a newer one.
+/// The version of the trace format. A page reports an error for a newer version.
 pub const VERSION: u32 = 1;
 
-/// Marks of a message.
+/// Bit flags of a message.
 const IDLE: u8 = 1;
 const HELD: u8 = 2;
 const LOST: u8 = 4;
 
-/// The run as data.
+/// Converts a run to a JSON trace.
 pub fn trace(picture: &Picture<'_>) -> Value {
     let Picture { head, world, moments, story, end, causes } = picture;
     let first = moments.first.0;
@@ -30,7 +30,7 @@ pub fn trace(picture: &Picture<'_>) -> Value {
     for (index, (at, cause)) in (0..).zip(&moments.events) {
         times.push(at.since(before).0);
         before = *at;
-        // What caused the first events was before the story.
+        // A cause before the start of the story is stored as 0.
         back.push(cause.0.checked_sub(first).map_or(0, |cause| index - cause.min(index)));
     }
     let mut sent = first;
@@ -112,7 +112,7 @@ fn head(head: &Head, picture: &Picture<'_>) -> Value {
     })
 }
 
-/// What was done to the cluster. In a recording every operation has a new client: that its process ends is no fault.
+/// Lists the injected faults. In a recording every operation uses a new client, so a client's exit is not a fault.
 fn faults(picture: &Picture<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
     let own = picture.moments.done.iter().filter(|done| done.event > picture.moments.first);
     let own = own.filter(|done| picture.end.is_some() || !is_client(picture.world, done.node));
@@ -162,7 +162,7 @@ fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64)
     })
 }
 
-/// The scenario's partitions; Kafka's own topic is not among them.
+/// Lists the scenario's partitions, without those of Kafka's internal topics.
 fn partitions(picture: &Picture<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
     let places = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<_>>();
     let agreed = |agreed: &Option<Agreed>| match agreed {
@@ -226,7 +226,7 @@ fn line(told: &Told, event: impl Fn(EventId) -> u64) -> Value {
     if let Some((name, value)) = told.rule {
         line["rule"] = json!({ "name": name, "value": value });
     }
-    // Said above already.
+    // Leave out the keys that the line already has.
     if let Value::Object(facts) = &told.facts {
         let said = ["time", "node", "text", "rule", "event", "cause"];
         let facts: Map<String, Value> = facts

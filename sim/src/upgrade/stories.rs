@@ -1,9 +1,9 @@
-//! Finds stories that end otherwise because of what an upgrade changes.
+//! Finds stories that end differently because of an upgrade.
 //!
-//! Candidates are the stories that name an issue as something to read, or a rule that no other issue of the upgrade changes: a story
-//! of one fix of a rule says nothing about its other fixes. Each is run in both releases; where it ends
-//! otherwise, it is run in each with the rules of a change as the other one has them. If neither run ends differently for
-//! that, something else made the difference.
+//! A story is a candidate for an issue if its `read` list names the issue, or names a rule that no other issue of the
+//! upgrade changes. (A story about one fix of a rule says nothing about the rule's other fixes.) Each candidate is run
+//! in both releases. If the results differ, it is run again in each release with the issue's rules taken from the other
+//! release. If neither result changes, something else caused the difference.
 
 use super::Upgrade;
 use crate::builtin::SCENARIOS;
@@ -23,36 +23,36 @@ use std::path::PathBuf;
 /// A story that shows a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Seen {
-    /// Its name.
+    /// The name of the story.
     pub story: &'static str,
-    /// What it comes to in the older release, and in the newer one.
+    /// The story's result before and after the upgrade, as text.
     pub came: [String; 2],
-    /// The rules that make the difference. An issue may have mended other things, too.
+    /// The rules that make the difference. The same issue may also have fixed other behaviour.
     pub rules: Vec<&'static str>,
 }
 
-/// What a run comes to, as far as people care.
+/// The result of a run, reduced to what matters to users.
 #[derive(Clone, Debug)]
 struct Came {
-    /// What went wrong, the worst first: each kind counted.
+    /// A count for each kind of damage, the most severe kind first.
     damage: Vec<u64>,
-    /// What was broken and lost; in words.
+    /// The violations and losses, as text.
     judged: String,
-    /// What clients went through; in words.
+    /// The client figures, as text.
     clients: String,
 }
 
-/// A story takes far fewer events.
+/// The event limit of one run. Built-in stories need far fewer events.
 const MOST_EVENTS: u64 = 300_000;
 
 impl Came {
-    /// Runs a story that can be read for this release, with these rules as another release has them. None if it does not come to its
-    /// end, or has rules of its own: then it is no story of that release.
+    /// Runs a story in `release`, with the values that `rules` have in `old`. Returns `None` if the run does not
+    /// finish, or if the story overrides rules itself and so does not represent the release.
     fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<Came> {
         Came::within(MOST_EVENTS, ready, release, rules, old)
     }
 
-    /// The same for a scenario that may take so many events.
+    /// Like `of`, with a limit of `events` events.
     fn within(
         events: u64,
         ready: &Ready,
@@ -66,7 +66,7 @@ impl Came {
         }
         for (rule, value) in Era::of(old).rules.values().into_iter().filter(|(rule, _)| rules.contains(rule))
         {
-            era.rules.set(rule, value).expect("a release has values that there are");
+            era.rules.set(rule, value).expect("a release uses only valid rule values");
         }
         let budget = Budget { events, ..Budget::default() };
         let result = run_regardless_within(ready, &era, seed_of(ready, None), budget)?;
@@ -89,7 +89,7 @@ impl Came {
         })
     }
 
-    /// Both in words, as short as tells them apart.
+    /// Describes two results by their verdicts, or by their client figures if the verdicts are equal.
     fn apart(one: &Came, other: &Came) -> [String; 2] {
         match one.judged == other.judged {
             true => [one.clients.clone(), other.clients.clone()],
@@ -98,10 +98,10 @@ impl Came {
     }
 }
 
-/// Waits are told apart by so much.
+/// Waiting times are compared in units of this duration.
 const NOTICED: Micros = Micros(5_000_000);
 
-/// A story in both releases, if it ends otherwise.
+/// A story that ends differently in the two releases, with both results.
 struct Otherwise {
     ready: [Ready; 2],
     came: [Came; 2],
@@ -118,15 +118,16 @@ fn otherwise(story: &str, upgrade: &Upgrade) -> Option<Otherwise> {
     (before.damage != after.damage).then_some(Otherwise { ready: [old, new], came: [before, after] })
 }
 
-/// What an upgrade does to a scenario of somebody's own.
+/// The effect of an upgrade on a user's scenario.
 pub(crate) struct Effect {
-    /// Whether clients fare worse afterwards.
+    /// Whether the result for clients is worse after the upgrade.
     pub is_worse: bool,
-    /// The rules that make a difference, each alone.
+    /// The rules that each cause the difference alone.
     pub rules: Vec<&'static str>,
 }
 
-/// That, for a scenario as it was read for both releases, which takes about so many events. None if clients fare alike.
+/// Returns the effect of an upgrade on a scenario that was validated for both releases and takes about `events` events.
+/// Returns `None` if the result for clients is the same.
 pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {
@@ -134,7 +135,7 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) ->
     };
     let (from, to) = (upgrade.from, upgrade.to);
     let (before, after) = (damage(old, from, &[], to)?, damage(new, to, &[], from)?);
-    // Waits are last, and hang on moments: they count only where nothing else differs.
+    // Waiting times depend on exact timing, so they come last and count only if nothing else differs.
     let kind = before.iter().zip(&after).position(|(before, after)| before != after)?;
     let names: Vec<&'static str> = Rules::list().iter().map(|rule| rule.name).collect();
     let changed = upgrade.changed(&names);
@@ -147,7 +148,7 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) ->
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
-/// The rules with each of which it is so. Many are tried at once, by halves.
+/// Returns each rule for which `is_so` holds with that rule alone. Searches by bisection.
 fn alone(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),
@@ -157,7 +158,7 @@ fn alone(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec
     }
 }
 
-/// For each change that a story shows, by its number: the story.
+/// Returns a story for each change that one shows, keyed by the change's KIP or KAFKA number.
 pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     let stories = Story::all();
     let changes: Vec<(&'static Fix, Vec<&'static str>)> = upgrade
@@ -188,13 +189,13 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     );
     let shows = |change: &(&'static Fix, Vec<&'static str>)| {
         let (fix, rules) = change;
-        // Who names the issue is about it; who names the rule may be.
+        // Prefer a story that names the issue to one that only names the rule.
         let mut candidates: Vec<&&Story> =
             told.iter().filter(|story| differ.contains_key(story.name) && tells(story, change)).collect();
         candidates.sort_by_key(|story| !story.read.contains(&fix.number));
         candidates.into_iter().find_map(|story| {
             let Otherwise { ready: [old, new], came: [before, after] } = &differ[story.name];
-            // A flaw is seen where the release that has it fares worse.
+            // A story shows a bug only if it ends worse in the release that has the bug.
             let is_shown = (before.damage > after.damage) == fix.is_flaw_of(upgrade.from);
             let changes = |ready, release, other, came: &Came| {
                 Came::of(ready, release, rules, other).is_some_and(|swapped| swapped.damage != came.damage)

@@ -1,4 +1,4 @@
-//! An upgrade in words, and as data.
+//! Formats the upgrade report as text or JSON.
 
 use super::{Decision, Seen, Setting, Upgrade};
 use crate::trace::layout::{page, wrapped};
@@ -10,53 +10,53 @@ use std::collections::BTreeMap;
 
 type Stories = BTreeMap<&'static str, Seen>;
 
-/// What people read: the weightiest first, brokers before clients. What is rarely met is counted, unless all is wanted.
+/// Formats the report as text: brokers before clients, and the most severe changes first. Rare changes are only
+/// counted, unless `all` is set.
 pub fn text(upgrade: &Upgrade, stories: &Stories, all: bool) -> String {
     let Upgrade { from, to, gone, new, decisions, settings } = upgrade;
     let mut page = Page { from: *from, to: *to, text: String::new(), all };
     if gone.is_empty() && new.is_empty() && decisions.is_empty() && settings.is_empty() {
-        page.say(0, &format!("Kafka {to} behaves as {from} does, as far as is known."));
+        page.say(0, &format!("Kafka {to} has no known differences in behaviour from {from}."));
         return page.text;
     }
     page.say(
         0,
         &format!(
-            "From Kafka {from} to {to}: {} {} away, {} {}, {} {} other defaults.",
+            "From Kafka {from} to {to}: {} {} fixed, {} {} introduced, {} default values change.",
             gone.len(),
-            if gone.len() == 1 { "flaw goes" } else { "flaws go" },
+            if gone.len() == 1 { "bug is" } else { "bugs are" },
             new.len(),
-            if new.len() == 1 { "comes" } else { "come" },
+            if new.len() == 1 { "is" } else { "are" },
             settings.iter().filter(|setting| setting.before.is_some() && setting.after.is_some()).count(),
-            "settings have",
         ),
     );
-    page.say(0, "A flaw with a * cannot be seen here; `--format json` says why.");
+    page.say(0, "A bug marked with * is not simulated; `--format json` gives the reason.");
     if from.has_zookeeper() && !to.has_zookeeper() {
         page.say(0, &format!("{to} has no ZooKeeper: a cluster that uses it must move to KRaft first, in 3.9 at the latest."));
     }
     let (priced, gone): (Vec<&Fix>, Vec<&Fix>) = gone.iter().partition(|fix| fix.has_price());
     if !priced.is_empty() {
-        page.heading("Changes that have a price: check them before you upgrade");
+        page.heading("Changes with a downside: check them before you upgrade");
         priced.iter().for_each(|fix| page.flaw(fix, story_of(fix, stories)));
     }
-    for (fixes, title) in [(&gone, "what ends"), (new, "what begins")] {
-        for (side, who) in [(Side::Broker, "Brokers"), (Side::Client, "Clients")] {
+    for (fixes, title) in [(&gone, "bugs that are fixed"), (new, "bugs that are introduced")] {
+        for (side, who) in [(Side::Broker, "Broker"), (Side::Client, "Client")] {
             let own: Vec<&Fix> = fixes.iter().copied().filter(|fix| fix.side == side).collect();
             if !own.is_empty() {
-                page.heading(&format!("{who}: {title}"));
+                page.heading(&format!("{who} {title}"));
                 page.flaws(&own, stories);
             }
         }
     }
     if !decisions.is_empty() {
-        page.heading("What is decided otherwise");
+        page.heading("Other changes in behaviour");
         decisions.iter().for_each(|decision| page.decision(decision));
     }
     page.settings(settings);
     page.text
 }
 
-/// The story that shows this behaviour, and not just another one of the same issue.
+/// Returns the story that shows this fix, and not just another fix of the same issue.
 fn story_of<'a>(fix: &Fix, stories: &'a Stories) -> Option<&'a Seen> {
     stories.get(fix.number.as_str()).filter(|seen| seen.rules.iter().all(|rule| fix.rules().contains(rule)))
 }
@@ -69,9 +69,9 @@ struct Page {
 }
 
 const WEIGHTS: [(Weight, &str); 3] = [
-    (Weight::Outcome, "An incident ends otherwise"),
-    (Weight::Nuisance, "A pause, a storm of requests, or what somebody is told"),
-    (Weight::Rare, "Rarely met"),
+    (Weight::Outcome, "Changes the outcome of an incident"),
+    (Weight::Nuisance, "Causes a pause, a flood of requests, or a misleading response"),
+    (Weight::Rare, "Rare"),
 ];
 
 impl Page {
@@ -111,9 +111,9 @@ impl Page {
         };
         self.say(3, &format!("{}{mark}  {only}{}", fix.number, fix.before));
         match self.to.next_of(&fix.first_in) {
-            // A flaw that comes is there after the upgrade.
+            // The upgrade introduces this bug, so name the later release that fixes it.
             Some(release) if fix.is_flaw_of(self.to) => {
-                self.say(5, &format!("→ from {release} on: {}", fix.after))
+                self.say(5, &format!("→ fixed in {release}: {}", fix.after))
             }
             _ => self.say(5, &format!("→ {}", fix.after)),
         }
@@ -152,7 +152,7 @@ impl Page {
         };
         for (title, names) in [
             (
-                "Settings that are gone: take them out of your files",
+                "Removed settings: delete them from your configuration",
                 names(&|setting| setting.after.is_none()),
             ),
             ("New settings", names(&|setting| setting.before.is_none())),
@@ -183,7 +183,7 @@ fn in_words(default: Option<DefaultValue>) -> String {
     }
 }
 
-/// What programs read: an object for each change.
+/// Formats the report as JSON, with one object for each change.
 pub fn json(upgrade: &Upgrade, stories: &Stories) -> Vec<Json> {
     let (from, to) = (upgrade.from.to_string(), upgrade.to.to_string());
     let mut all = Vec::new();
