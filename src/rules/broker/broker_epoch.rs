@@ -1,30 +1,30 @@
-//! Whether a control request says for which life of the broker it is meant.
+//! A broker that restarts quickly can receive requests that the controller sent to its previous incarnation.
 //!
-//! A broker that dies and comes back quickly can be reached by what the controller sent to its former life. From 2.2
-//! (KIP-380) each control request carries the broker epoch, the zxid of the registration. A request for a *newer*
-//! life than the broker knows of itself can happen too, since the controller may hear of a registration first: up to
-//! 2.5.0 the broker takes that for a bug and answers with an unexpected error (KAFKA-9839).
+//! From 2.2 (KIP-380) each control request carries the broker epoch, which is the zxid of the broker's registration. A
+//! request can also carry a *newer* epoch than the broker knows, because the controller may learn of the registration
+//! first. Up to 2.5.0 the broker treats that as a bug and responds with an unexpected error (KAFKA-9839).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::BrokerEpoch;
 
 rule! {
-    /// Whether a control request says for which life of the broker it is meant.
+    /// Whether a broker checks the broker epoch in requests from the controller.
     BrokerEpochCheck("broker-epoch", Storing) {
-        /// No. The broker obeys a request for an earlier life.
+        /// Requests carry no broker epoch, so the broker obeys a request that was sent to its previous incarnation.
         None("none", "before KIP-380", [(Release::FIRST, Release::new(2, 2, 0))]),
-        /// Yes. The broker answers STALE_BROKER_EPOCH for an earlier life, and UNKNOWN_SERVER_ERROR for a later one.
+        /// The broker responds with STALE_BROKER_EPOCH to an older broker epoch, and with UNKNOWN_SERVER_ERROR to a
+        /// newer one.
         Exact("exact", "KIP-380", [(Release::new(2, 2, 0), Release::new(2, 5, 1))]),
-        /// Yes. The broker answers STALE_BROKER_EPOCH for an earlier life, and accepts a later one.
+        /// The broker responds with STALE_BROKER_EPOCH to an older broker epoch, and accepts a newer one.
         Fenced("fenced", "KAFKA-9839", [(Release::new(2, 5, 1), Release::NEXT)]),
     }
 }
 
-/// Whether a request meant for the life `request` (none: the sender does not say) may be carried out in the life `own`.
+/// Checks the broker epoch of a control request (`None` if it has none) against the broker's `own` epoch.
 ///
 /// # Errors
-/// STALE_BROKER_EPOCH, or in the middle years UNKNOWN_SERVER_ERROR.
+/// STALE_BROKER_EPOCH for an older epoch. From 2.2.0 to 2.5.0, UNKNOWN_SERVER_ERROR for a newer epoch.
 pub fn validate(
     rule: BrokerEpochCheck,
     own: BrokerEpoch,
@@ -41,11 +41,11 @@ pub fn validate(
     }
 }
 
-/// Whether a broker that is registered in the life `registered` is let go because it has asked for it in the life `asked`
-/// (none: it does not say). A later life than the controller has heard of is believed in every release.
+/// Checks the broker epoch of a ControlledShutdown request (`asked`, `None` if it has none) against the epoch of the
+/// broker's registration. In every release the controller accepts a newer epoch than it knows.
 ///
 /// # Errors
-/// STALE_BROKER_EPOCH.
+/// STALE_BROKER_EPOCH if the request has an older epoch than `registered`.
 pub fn validate_shutdown(
     rule: BrokerEpochCheck,
     registered: BrokerEpoch,
@@ -67,12 +67,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_former_life_that_asks_for_leave() {
+    fn controlled_shutdown_with_a_stale_epoch_is_rejected() {
         use BrokerEpochCheck::{Exact, Fenced, None};
-        let is_let_go =
+        let accepts =
             |rule, asked: i64| validate_shutdown(rule, BrokerEpoch(7), Some(BrokerEpoch(asked))).is_ok();
-        assert!(is_let_go(None, 6) && !is_let_go(Exact, 6) && !is_let_go(Fenced, 6));
-        assert!([None, Exact, Fenced].into_iter().all(|rule| is_let_go(rule, 7) && is_let_go(rule, 8)));
+        assert!(accepts(None, 6) && !accepts(Exact, 6) && !accepts(Fenced, 6));
+        assert!([None, Exact, Fenced].into_iter().all(|rule| accepts(rule, 7) && accepts(rule, 8)));
         assert!(
             [None, Exact, Fenced]
                 .iter()
@@ -81,14 +81,14 @@ mod tests {
     }
 
     #[test]
-    fn a_broker_in_life_7_and_what_it_hears() {
+    fn a_broker_in_epoch_7_validates_older_equal_and_newer_epochs() {
         use BrokerEpochCheck::{Exact, Fenced, None};
         let mut table = String::new();
         for request in [6, 7, 8] {
             table += &format!("for {request}:");
             for rule in [None, Exact, Fenced] {
                 let outcome = match validate(rule, BrokerEpoch(7), Some(BrokerEpoch(request))) {
-                    Ok(()) => "heard".to_owned(),
+                    Ok(()) => "accepted".to_owned(),
                     Err(error) => error.to_string(),
                 };
                 table += &format!(" {rule} {outcome}");
@@ -96,9 +96,9 @@ mod tests {
             table += "\n";
         }
         let expected = "\
-for 6: none heard exact STALE_BROKER_EPOCH fenced STALE_BROKER_EPOCH
-for 7: none heard exact heard fenced heard
-for 8: none heard exact UNKNOWN_SERVER_ERROR fenced heard
+for 6: none accepted exact STALE_BROKER_EPOCH fenced STALE_BROKER_EPOCH
+for 7: none accepted exact accepted fenced accepted
+for 8: none accepted exact UNKNOWN_SERVER_ERROR fenced accepted
 ";
         assert_eq!(table, expected);
     }

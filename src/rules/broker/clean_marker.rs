@@ -1,24 +1,26 @@
-//! When a starting broker deletes the file that says that it has stopped cleanly.
+//! A broker that finds the clean shutdown file skips log recovery, so the file must not survive a failed start.
 //!
-//! Before 2.8 it went once all logs were loaded: a start that failed in between left it, and the next one trusted logs that
-//! nobody had loaded. (A log that cannot be read ends the start with a KafkaException. From 1.0 to 2.7 other errors of a
-//! directory were caught, and took the mark away.) The ticket's own damage was to the time index, whose file is
-//! preallocated while a broker runs; we do not preallocate it.
+//! Before 2.8 the broker deleted the file only after it had loaded all logs. A start that failed earlier left the file
+//! behind, and the next start trusted logs that had not been loaded. (An unreadable log ends the start with a
+//! KafkaException. From 1.0 to 2.7 other errors of a directory were caught, and the file was deleted.) In KAFKA-10471
+//! the damage was to the time index, whose file is preallocated while a broker runs. The simulator does not preallocate
+//! it.
 
 use crate::era::Release;
 
 rule! {
-    /// When a starting broker deletes the file that says that it has stopped cleanly.
+    /// When a starting broker deletes the clean shutdown file.
     CleanMarker("clean-marker", Storing) {
-        /// After it has loaded all logs. If it dies before that, the file stays, and the next start trusts it.
+        /// The broker deletes the clean shutdown file after it has loaded all logs. If the broker crashes before that,
+        /// the next start finds the file and skips recovery.
         GoesAfterLoading("goes-after-loading", "before KAFKA-10471", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// Before it loads the first log.
+        /// The broker deletes the clean shutdown file before it loads the first log.
         GoesBeforeLoading("goes-before-loading", "KAFKA-10471", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
 
 impl CleanMarker {
-    /// Whether the mark goes before the logs are loaded.
+    /// Returns whether the broker deletes the clean shutdown file before it loads the logs.
     pub fn goes_first(self) -> bool {
         match self {
             CleanMarker::GoesAfterLoading => false,
@@ -29,11 +31,12 @@ impl CleanMarker {
 
 #[cfg(test)]
 mod tests {
-    use super::CleanMarker;
+    use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!CleanMarker::GoesAfterLoading.goes_first());
-        assert!(CleanMarker::GoesBeforeLoading.goes_first());
+    fn the_file_is_deleted_before_loading_from_2_8() {
+        assert!(!CleanMarker::of(Release::new(2, 7, 2)).goes_first());
+        assert!(CleanMarker::of(Release::new(2, 8, 0)).goes_first());
     }
 }

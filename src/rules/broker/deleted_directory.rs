@@ -1,18 +1,17 @@
-//! Whether a broker starts that finds the directory of a deleted partition.
-//!
-//! A deleted partition's directory is renamed to `topic-0.<digits>-delete`, and removed a minute later. A broker that
-//! starts in between loads it like any log.
+//! A broker renames the directory of a deleted partition to `topic-0.<digits>-delete`, and removes it a minute later. A
+//! broker that starts in between loads the directory like any other log.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a broker starts that finds the directory of a deleted partition.
+    /// Whether a broker can start if it finds the directory of a deleted partition.
     DeletedDirectory("deleted-directory", Storing) {
-        /// Not if the topic has a period in its name. The broker cannot read the directory's name.
+        /// The broker fails to start if the deleted topic has a period in its name, because it cannot parse the
+        /// directory's name.
         CutAtFirstPeriod("cut-at-first-period", "before KAFKA-5232", [(Release::FIRST, Release::new_0(10, 2, 2))]),
-        /// Not if all segments are gone from it already.
+        /// The broker fails to start if the deleted partition's directory has no segments left.
         NeedsASegment("needs-a-segment", "before KAFKA-8564", [(Release::new(2, 2, 1), Release::new(2, 2, 2))]),
-        /// Yes. It removes the directory later.
+        /// The broker starts, and removes the deleted partition's directory later.
         Loaded("loaded", "KAFKA-5232, KAFKA-8564", [
             (Release::new_0(10, 2, 2), Release::new(2, 2, 1)),
             (Release::new(2, 2, 2), Release::NEXT),
@@ -21,7 +20,7 @@ rule! {
 }
 
 impl DeletedDirectory {
-    /// Whether a directory of this name, with these files, can be loaded.
+    /// Returns whether the broker can load a deleted partition's directory with this name and these files.
     pub fn loads(self, name: &str, files: &[String]) -> bool {
         match self {
             DeletedDirectory::CutAtFirstPeriod => {
@@ -40,7 +39,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn a_period_or_missing_segments_fail_the_start_until_their_fixes() {
         for (release, expected) in [
             (Release::new_0(10, 2, 1), (false, true)),
             (Release::new_0(10, 2, 2), (true, true)),

@@ -1,22 +1,22 @@
-//! Whether creating, renaming and deleting files is made durable by flushing their directory.
+//! Creating, renaming or deleting a file is durable only after its directory is flushed.
 //!
-//! A flushed file whose name was never flushed may be gone after a power failure, and a checkpoint that was renamed
-//! into its place may be the old one again.
+//! Without that flush, a power failure can remove a file whose contents were flushed, and can bring back the old
+//! version of a checkpoint that was replaced by a rename.
 
 use crate::era::Release;
 
 rule! {
     /// Whether a broker flushes a directory after it has created or renamed files in it.
     DirectoryFlush("directory-flush", Storing) {
-        /// No. After a power failure a file may be missing, or have its old name.
+        /// The broker never flushes directories. After a power failure a file may be missing, or have its old name.
         Never("never", "before KAFKA-3968", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// After a rename, and with the first flush of a new segment.
+        /// The broker flushes the directory after a rename, and with the first flush of a new segment.
         WithFiles("with-files", "KAFKA-3968", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }
 
 impl DirectoryFlush {
-    /// Whether a rename is followed by a flush of the directory.
+    /// Returns whether the broker flushes the directory after a rename.
     pub fn after_rename(self) -> bool {
         match self {
             DirectoryFlush::Never => false,
@@ -24,8 +24,9 @@ impl DirectoryFlush {
         }
     }
 
-    /// Whether a flush of segments also flushes their directory. `newest_flushed`: base offset of the newest segment
-    /// flushed; `recovery_point`: where the last flush ended. A segment that begins there or later is a new file.
+    /// Returns whether a flush of segments also flushes their directory. `newest_flushed` is the base offset of the
+    /// newest flushed segment, and `recovery_point` is where the previous flush ended. A segment that starts at or
+    /// after the recovery point is a new file.
     pub fn with_segments(self, newest_flushed: Option<i64>, recovery_point: i64) -> bool {
         match self {
             DirectoryFlush::Never => false,
@@ -39,8 +40,8 @@ mod tests {
     use super::DirectoryFlush::{Never, WithFiles};
 
     #[test]
-    fn situations() {
-        // newest segment flushed, recovery point: never, with-files
+    fn the_directory_is_flushed_only_with_a_new_segment() {
+        // Columns: newest flushed segment, recovery point, result for `never`, result for `with-files`.
         for (newest, point, never, with_files) in [
             (None, 0, false, false),
             (Some(0), 0, false, true),   // the first flush of a new log

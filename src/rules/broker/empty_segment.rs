@@ -1,23 +1,22 @@
-//! What a log does when it has to roll a segment that is still empty.
+//! A log rolls an empty segment if an index has no room for a single entry.
 //!
-//! That happens if an index has no room for a single entry. Here the cause is a `segment.index.bytes` below 24; in the
-//! reported incidents the cause was never found.
+//! In the simulator the cause is a `segment.index.bytes` below 24. In the reported incidents the cause was never found.
 
 use crate::era::Release;
 
 rule! {
-    /// What a log does when it has to roll a segment that is still empty.
+    /// What a broker does when it has to roll a log segment that is still empty.
     EmptySegment("empty-segment", Storing) {
-        /// The append fails, since the new segment would have the same name. A leader refuses all records, and a
-        /// follower's fetcher ends.
+        /// The append fails, because the new segment would have the same name as the empty one. A leader rejects all
+        /// records, and a follower's fetcher stops.
         AlreadyExists("already-exists", "before KAFKA-6388", [(Release::FIRST, Release::new(2, 1, 1))]),
-        /// It deletes the segment and creates it again.
+        /// The broker deletes the empty segment and creates it again.
         MadeAgain("made-again", "KAFKA-6388", [(Release::new(2, 1, 1), Release::NEXT)]),
     }
 }
 
 impl EmptySegment {
-    /// Whether the append fails.
+    /// Returns whether an append fails if it has to roll an empty segment.
     pub fn fails(self) -> bool {
         self == EmptySegment::AlreadyExists
     }
@@ -29,7 +28,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn rolling_an_empty_segment_fails_before_2_1_1() {
         for (release, expected) in [(Release::new(2, 1, 0), true), (Release::new(2, 1, 1), false)] {
             let rule = EmptySegment::of(release);
             assert_eq!(rule.fails(), expected, "{release}");

@@ -1,23 +1,23 @@
-//! Whether the checkpoint of high watermarks contains replicas whose leader is down.
+//! A partition that is missing from the high watermark checkpoint loses its high watermark.
 //!
-//! A starting broker reads the checkpoint when the controller names a replica to it for the first time, and writes it anew
-//! every few seconds. Up to 0.8.1 it made no replica whose leader was down; so the file lost that line, and with it all that
-//! was known of the partition's high watermark.
+//! A starting broker reads the checkpoint when the controller first sends it a replica's state, and rewrites the file
+//! every few seconds. Up to 0.8.1 the broker did not create a replica whose leader was down, so the rewritten file lost
+//! that partition's line.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the checkpoint of high watermarks contains replicas whose leader is down.
+    /// Whether a broker's high watermark checkpoint includes replicas whose leader is down.
     LeaderlessCheckpoint("leaderless-checkpoint", Storing) {
-        /// No. No release since 0.8.2 does this.
+        /// The checkpoint omits replicas whose leader is down. No release since 0.8.2 does this.
         LeftOut("left-out", "before KAFKA-1647", []),
-        /// Yes. The broker creates these replicas, too.
+        /// The broker also creates replicas whose leader is down, so the checkpoint includes them.
         Included("included", "KAFKA-1647", [(Release::FIRST, Release::NEXT)]),
     }
 }
 
 impl LeaderlessCheckpoint {
-    /// Whether a broker told to follow a leader that is down makes the replica.
+    /// Returns whether a broker creates a follower replica whose leader is down.
     pub fn makes_replica(self) -> bool {
         match self {
             LeaderlessCheckpoint::LeftOut => false,
@@ -32,11 +32,9 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!LeaderlessCheckpoint::LeftOut.makes_replica());
-        assert!(LeaderlessCheckpoint::Included.makes_replica());
+    fn every_supported_release_checkpoints_leaderless_replicas() {
         for release in [Release::FIRST, Release::new(3, 9, 1)] {
-            assert_eq!(LeaderlessCheckpoint::of(release), LeaderlessCheckpoint::Included, "{release}");
+            assert!(LeaderlessCheckpoint::of(release).makes_replica(), "{release}");
         }
     }
 }

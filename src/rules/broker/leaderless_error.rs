@@ -1,30 +1,31 @@
-//! Which error a Metadata response has for a partition without a live leader.
+//! Some releases report a missing listener when the leader is in fact down. Clients handle both errors alike.
 //!
-//! From 2.0 on a client that is new enough is told if the leader lives but lacks the listener it was asked through
-//! (KIP-103). To know the one from the other a broker looks whether *it itself* is alive, not the leader: so it nearly
-//! always says LISTENER_NOT_FOUND, until KAFKA-10312. Clients do the same for both.
+//! From 2.0 a broker tells recent clients if the leader is alive but lacks the listener that the request came through
+//! (KIP-103). To distinguish the two cases, the broker checks by mistake whether *it* is alive instead of the leader.
+//! It therefore nearly always returns LISTENER_NOT_FOUND, until KAFKA-10312.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// Which error a Metadata response has for a partition without a live leader.
+    /// Which error a broker returns in a Metadata response for a partition without a live leader.
     LeaderlessError("leaderless-error", Storing) {
-        /// LEADER_NOT_AVAILABLE.
+        /// The broker returns LEADER_NOT_AVAILABLE.
         LeaderNotAvailable("leader-not-available", "KAFKA-10312", [
             (Release::FIRST, Release::new(2, 0, 0)),
             (Release::new(2, 7, 0), Release::NEXT),
         ]),
-        /// LISTENER_NOT_FOUND, if the request has version 6 or later.
+        /// The broker returns LISTENER_NOT_FOUND if the Metadata request has version 6 or later.
         ListenerNotFound("listener-not-found", "KAFKA-6546", [(Release::new(2, 0, 0), Release::new(2, 7, 0))]),
     }
 }
 
-/// The first version of Metadata whose senders know LISTENER_NOT_FOUND.
+/// The first version of Metadata whose clients understand LISTENER_NOT_FOUND.
 const KNOWS_LISTENERS: i16 = 6;
 
 impl LeaderlessError {
-    /// The error for a client that asked in this version. `knows_itself`: the broker is among those it takes for alive.
+    /// Returns the error for a Metadata request of this version. `knows_itself` is whether the broker's metadata cache
+    /// lists the broker itself as alive.
     pub fn error(self, version: i16, knows_itself: bool) -> KafkaError {
         match self {
             LeaderlessError::ListenerNotFound if knows_itself && version >= KNOWS_LISTENERS => {

@@ -1,24 +1,25 @@
-//! What a Metadata response says about a partition without a live leader.
+//! The ISR of a leaderless partition shows an operator which brokers could lead it. The leader epoch lets a client
+//! detect stale metadata.
 //!
-//! Which error it is says rule `leaderless-error`. Beside it brokers first told the replicas alone; from 2.4 the ISR
-//! too, so that an operator sees who could lead; from 2.5 the epoch as well, by which a client tells old news from new.
+//! Brokers always report the replicas, from 2.4 also the ISR, and from 2.5 also the leader epoch. The rule
+//! `leaderless-error` decides the error code.
 
 use crate::era::Release;
 use crate::ids::{BrokerId, LeaderEpoch};
 
 rule! {
-    /// What a Metadata response says about a partition without a live leader.
+    /// What a broker includes in a Metadata response for a partition without a live leader.
     LeaderlessMetadata("leaderless-metadata", Storing) {
-        /// Neither the ISR nor the leader epoch.
+        /// The Metadata response has neither the ISR nor the leader epoch.
         Nothing("nothing", "before KAFKA-8442", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The ISR.
+        /// The Metadata response has the ISR, but not the leader epoch.
         Isr("isr", "KAFKA-8442", [(Release::new(2, 4, 0), Release::new(2, 5, 0))]),
-        /// The ISR and the leader epoch.
+        /// The Metadata response has the ISR and the leader epoch.
         IsrAndEpoch("isr-and-epoch", "KAFKA-9261", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
-/// The ISR and the epoch to tell.
+/// Returns the ISR and the leader epoch to report for a partition without a live leader.
 pub fn told(
     rule: LeaderlessMetadata,
     isr: &[BrokerId],
@@ -36,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_a_partition_without_a_leader_in_epoch_3() {
+    fn each_value_reports_more_about_a_leaderless_partition() {
         let isr = [BrokerId(1)];
         for (rule, expected) in [
             (LeaderlessMetadata::Nothing, (vec![], None)),

@@ -1,20 +1,21 @@
-//! What a broker answers when its only log directory fails.
+//! A broker cannot run without a log directory. Before it halts, clients see either an error code or only a disconnect.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a broker answers when its only log directory fails.
+    /// How a broker responds to requests when its only log directory fails.
     LogDirectoryFailure("log-directory-failure", Storing) {
-        /// Nothing. It halts.
+        /// The broker halts at once, without a response.
         HaltsAtOnce("halts-at-once", "before KIP-112", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// KAFKA_STORAGE_ERROR to the requests that it handles. Then it halts, because it has no other directory.
+        /// The broker responds with KAFKA_STORAGE_ERROR to the requests in progress. Then it halts, because it has no
+        /// other log directory.
         AnswersFirst("answers-first", "KIP-112", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LogDirectoryFailure {
-    /// What a request that hit the failure is answered, if it is.
+    /// Returns the error for a request that hit the disk failure, or `None` if the broker does not respond.
     pub fn answer(self) -> Option<KafkaError> {
         match self {
             LogDirectoryFailure::HaltsAtOnce => None,
@@ -26,10 +27,14 @@ impl LogDirectoryFailure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn the_error_code_is_as_old_as_the_answer() {
-        assert_eq!(LogDirectoryFailure::HaltsAtOnce.answer(), None);
-        assert_eq!(LogDirectoryFailure::AnswersFirst.answer(), Some(KafkaError::KafkaStorageError));
+    fn the_broker_returns_a_storage_error_from_1_0() {
+        assert_eq!(LogDirectoryFailure::of(Release::new_0(11, 0, 3)).answer(), None);
+        assert_eq!(
+            LogDirectoryFailure::of(Release::new(1, 0, 0)).answer(),
+            Some(KafkaError::KafkaStorageError)
+        );
     }
 }

@@ -1,20 +1,21 @@
-//! Whether a topic with a long name can be deleted. Its directories get another name first, which is longer by some 45
-//! letters, and a file system takes 255.
+//! A broker renames a partition's directory before it deletes it. The new name is about 45 characters longer, and a
+//! file system allows 255.
 
 use crate::era::Release;
 
 rule! {
-    /// What becomes of the directory of a deleted topic whose name is longer than about 200 letters.
+    /// How a broker deletes the directory of a topic whose name is longer than about 200 characters.
     LongTopicName("long-topic-name", Storing) {
-        /// It cannot be renamed: the log directory counts as failed, and each broker of the topic ends itself.
+        /// The rename of the directory fails. Each broker that hosts the topic marks the log directory as failed and
+        /// exits.
         Fails("fails", "before KAFKA-4893", [(Release::FIRST, Release::new(2, 2, 2))]),
-        /// Its new name is shortened.
+        /// The broker shortens the new name of the directory, so the rename succeeds.
         Shortened("shortened", "KAFKA-4893", [(Release::new(2, 2, 2), Release::NEXT)]),
     }
 }
 
 impl LongTopicName {
-    /// Whether a directory can get a name of so many letters.
+    /// Returns whether the broker can rename a directory to a name of `letters` characters.
     pub fn fits(self, letters: usize) -> bool {
         self == LongTopicName::Shortened || letters <= 255
     }
@@ -25,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn a_name_over_255_characters_fits_only_if_it_is_shortened() {
         assert!(LongTopicName::Fails.fits(255));
         assert!(!LongTopicName::Fails.fits(256));
         assert!(LongTopicName::Shortened.fits(256));

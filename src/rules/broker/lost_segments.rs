@@ -1,20 +1,21 @@
-//! Where a log begins that has lost its segments, after records before it had been deleted. Its start was written down
-//! in a checkpoint.
+//! The log start offset is stored in a checkpoint, so it survives the loss of a log's segments. It is above 0 if
+//! records were deleted earlier.
 
 use crate::era::Release;
 
 rule! {
-    /// Where a log begins again that has lost what was behind its start.
+    /// At which offset a broker restarts a log that has lost all records after its log start offset.
     LostSegments("lost-segments", Storing) {
-        /// At offset 0, below its own start: new records cannot be read until they have caught up with it.
+        /// The log restarts at offset 0, below its log start offset. New records cannot be read until their offsets
+        /// reach the log start offset.
         AtZero("at-zero", "before KAFKA-8306", [(Release::FIRST, Release::new(2, 2, 1))]),
-        /// At its start.
+        /// The log restarts at its log start offset.
         AtStart("at-start", "KAFKA-8306", [(Release::new(2, 2, 1), Release::NEXT)]),
     }
 }
 
 impl LostSegments {
-    /// Whether it begins at its start.
+    /// Returns whether a log without segments restarts at its log start offset.
     pub fn begins_at_start(self) -> bool {
         self == LostSegments::AtStart
     }
@@ -23,10 +24,11 @@ impl LostSegments {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!LostSegments::AtZero.begins_at_start());
-        assert!(LostSegments::AtStart.begins_at_start());
+    fn the_log_restarts_at_its_start_offset_from_2_2_1() {
+        assert!(!LostSegments::of(Release::new(2, 2, 0)).begins_at_start());
+        assert!(LostSegments::of(Release::new(2, 2, 1)).begins_at_start());
     }
 }

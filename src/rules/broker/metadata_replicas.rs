@@ -1,22 +1,21 @@
-//! In which order a Metadata response names the replicas of a partition.
+//! A client that takes the first replica in a Metadata response for the preferred leader can be wrong in 0.10.2.
 //!
-//! 0.10.2 keeps them in a set. For the small ids that brokers have that is their order by number, and who takes the first for the
-//! preferred leader errs.
+//! That release keeps the replicas in a set, which orders small broker ids by number.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// In which order a Metadata response names the replicas of a partition.
+    /// In which order a broker lists the replicas of a partition in a Metadata response.
     MetadataReplicas("metadata-replicas", Storing) {
-        /// By number.
+        /// The broker lists the replicas in order of broker id.
         ByNumber("by-number", "before KAFKA-5329", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// As they are assigned, the preferred leader first.
+        /// The broker lists the replicas in order of assignment, with the preferred leader first.
         AsAssigned("as-assigned", "KAFKA-5329", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
-/// These replicas as they are told.
+/// Returns the `assigned` replicas in the order of a Metadata response.
 pub fn told(rule: MetadataReplicas, assigned: &[BrokerId]) -> Vec<BrokerId> {
     let mut replicas = assigned.to_vec();
     if rule == MetadataReplicas::ByNumber {
@@ -30,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_that_is_assigned_to_2_0_and_1() {
+    fn replicas_are_listed_by_id_or_in_assignment_order() {
         let ids = |ids: [i32; 3]| ids.map(BrokerId).to_vec();
         for (rule, expected) in
             [(MetadataReplicas::ByNumber, ids([0, 1, 2])), (MetadataReplicas::AsAssigned, ids([2, 0, 1]))]

@@ -1,24 +1,24 @@
-//! What a broker tells an idempotent producer that wants an id, if the controller has given it none for
-//! `request.timeout.ms`.
+//! A broker may wait `request.timeout.ms` for a block of producer ids from the controller and get none. The error that
+//! it returns then decides whether an idempotent producer retries.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a producer is told if the broker gets no ids from the controller.
+    /// How a broker responds to InitProducerId when it gets no producer ids from the controller.
     MissingProducerIds("missing-producer-ids", Storing) {
-        /// Nothing: it waits.
+        /// The broker does not respond, and the producer keeps waiting.
         Nothing("nothing", "KIP-98", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// REQUEST_TIMED_OUT.
+        /// The broker responds with REQUEST_TIMED_OUT.
         TimedOut("timed-out", "KAFKA-12620", [(Release::new(3, 0, 0), Release::new(3, 3, 2))]),
-        /// COORDINATOR_LOAD_IN_PROGRESS, after which any producer asks again. From 3.6 on it is told so at once; here
-        /// it waits.
+        /// The broker responds with COORDINATOR_LOAD_IN_PROGRESS, which every producer retries. Kafka responds at once
+        /// from 3.6, but the simulated broker still waits for the timeout.
         Loading("loading", "KAFKA-14417", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl MissingProducerIds {
-    /// The error, if there is one.
+    /// Returns the error of the InitProducerId response, or `None` if the broker does not respond.
     pub fn error(self) -> Option<KafkaError> {
         match self {
             MissingProducerIds::Nothing => None,
@@ -31,11 +31,16 @@ impl MissingProducerIds {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(MissingProducerIds::Nothing.error(), None);
-        assert_eq!(MissingProducerIds::TimedOut.error(), Some(KafkaError::RequestTimedOut));
-        assert_eq!(MissingProducerIds::Loading.error(), Some(KafkaError::CoordinatorLoadInProgress));
+    fn the_error_changes_in_3_0_0_and_3_3_2() {
+        assert_eq!(MissingProducerIds::of(Release::new(2, 8, 2)).error(), None);
+        assert_eq!(MissingProducerIds::of(Release::new(3, 0, 0)).error(), Some(KafkaError::RequestTimedOut));
+        assert_eq!(MissingProducerIds::of(Release::new(3, 3, 1)).error(), Some(KafkaError::RequestTimedOut));
+        assert_eq!(
+            MissingProducerIds::of(Release::new(3, 3, 2)).error(),
+            Some(KafkaError::CoordinatorLoadInProgress)
+        );
     }
 }

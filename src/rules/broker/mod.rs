@@ -1,4 +1,4 @@
-//! What a broker decides as a process: starting, stopping, its disk, and the requests that control it.
+//! Rules for a broker as a process: startup, shutdown, storage and requests from the controller.
 
 pub mod broker_epoch;
 pub mod clean_marker;

@@ -1,20 +1,20 @@
-//! Whether what a log knows of its idempotent producers is on disk as soon as it is written down. If not, a power
-//! failure may leave a file that nobody can read, and the log is read instead.
+//! A power failure may leave an unflushed producer snapshot unreadable. The broker then rebuilds the producer state
+//! from the log.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a snapshot of producers is flushed.
+    /// Whether a broker flushes a producer state snapshot after writing it.
     ProducerSnapshot("producer-snapshot", Storing) {
-        /// No.
+        /// The broker writes the producer snapshot without flushing it.
         Written("written", "KIP-98", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// Yes.
+        /// The broker flushes the producer snapshot.
         Flushed("flushed", "KAFKA-9892", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
 
 impl ProducerSnapshot {
-    /// Whether it is flushed.
+    /// Returns whether the broker flushes a producer snapshot.
     pub fn is_flushed(self) -> bool {
         self == ProducerSnapshot::Flushed
     }
@@ -23,10 +23,11 @@ impl ProducerSnapshot {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!ProducerSnapshot::Written.is_flushed());
-        assert!(ProducerSnapshot::Flushed.is_flushed());
+    fn snapshots_are_flushed_from_2_8() {
+        assert!(!ProducerSnapshot::of(Release::new(2, 7, 2)).is_flushed());
+        assert!(ProducerSnapshot::of(Release::new(2, 8, 0)).is_flushed());
     }
 }

@@ -1,26 +1,26 @@
-//! Which leader epochs a recovery writes into the leader epoch cache.
+//! A log whose leader epoch checkpoint is lost or out of date depends on recovery to rebuild it.
 //!
-//! Only a log whose leader epoch checkpoint is lost, or behind, depends on it. From 2.1.1 to 2.6.0 batches of epoch 0,
-//! the first of every partition, count as if they had none: the cache lacks them.
+//! From 2.1.1 to 2.6.0, recovery treats batches of epoch 0, the first epoch of every partition, as if they had no
+//! epoch, so the cache lacks that entry.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// Which leader epochs a recovery writes into the leader epoch cache.
+    /// Which leader epochs a broker adds to the leader epoch cache during log recovery.
     RecoveredEpochs("recovered-epochs", Storing) {
-        /// All epochs that are newer than the newest one there.
+        /// Log recovery adds every epoch that is newer than the latest one in the cache.
         Newer("newer", "KAFKA-10432", [
             (Release::FIRST, Release::new(2, 1, 1)),
             (Release::new(2, 6, 1), Release::NEXT),
         ]),
-        /// The same, but never epoch 0.
+        /// Log recovery adds every epoch that is newer than the latest one in the cache, except epoch 0.
         NewerButZero("newer-but-zero", "KAFKA-7897", [(Release::new(2, 1, 1), Release::new(2, 6, 1))]),
     }
 }
 
 impl RecoveredEpochs {
-    /// Whether a batch of `epoch` is entered, after `newest`.
+    /// Returns whether recovery adds a batch's `epoch` to a cache whose latest epoch is `newest`.
     pub fn enters(self, epoch: LeaderEpoch, newest: Option<LeaderEpoch>) -> bool {
         let newer = epoch > newest.unwrap_or(LeaderEpoch::NONE);
         match self {

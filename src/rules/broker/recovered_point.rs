@@ -1,21 +1,22 @@
-//! Up to which offset a log counts as flushed after a start.
+//! Log recovery checks only records after the recovery point, so the recovery point must not pass unflushed records.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Up to which offset a log counts as flushed after a start.
+    /// Where a starting broker sets the recovery point of a log, the offset up to which the log counts as flushed.
     RecoveredPoint("recovered-point", Storing) {
-        /// Up to its end. The next recovery skips records that were recovered and never flushed.
+        /// The broker sets the recovery point to the log end offset. The next recovery skips records that were
+        /// recovered but never flushed.
         LogEnd("log-end", "before KAFKA-10101", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// Up to the offset that was flushed before. Only after a clean stop up to its end.
+        /// The broker keeps the checkpointed recovery point. It uses the log end offset only after a clean shutdown.
         Checkpointed("checkpointed", "KAFKA-10101", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
 
 impl RecoveredPoint {
-    /// The recovery point of a log just loaded. `clean`: the last life ended in order; `checkpointed`: what
-    /// `recovery-point-offset-checkpoint` said; `end`: the log end offset found.
+    /// Returns the recovery point of a log that was just loaded. `clean` is whether the last shutdown was clean,
+    /// `checkpointed` is the offset in `recovery-point-offset-checkpoint`, and `end` is the log end offset.
     pub fn after_loading(self, clean: bool, checkpointed: Offset, end: Offset) -> Offset {
         match self {
             RecoveredPoint::LogEnd => end,
@@ -31,8 +32,8 @@ mod tests {
     use crate::ids::Offset;
 
     #[test]
-    fn situations() {
-        // clean, checkpointed, log end: log-end, checkpointed
+    fn an_unclean_start_keeps_the_checkpointed_recovery_point() {
+        // Columns: clean, checkpointed offset, log end offset, result for `log-end`, result for `checkpointed`.
         for (clean, before, end, log_end, checkpointed) in [
             (true, 5, 9, 9, 9),
             (false, 5, 9, 9, 5),

@@ -1,19 +1,20 @@
-//! Whether the snapshot of producers at the start of a segment knows the first batch of that segment.
+//! A producer snapshot that is ahead of the log causes false duplicates after a truncation.
 //!
-//! A log checks a batch, rolls, and then appends. In two releases the check already changes the entry of a known
-//! producer.
+//! A log validates a batch, rolls the segment, and then appends. In 1.0.0 and 1.0.1 the validation already updates the
+//! state of a known producer.
 //!
-//! Left out: the same for batches of transactions, and for the later batches of the same fetch. A follower that loaded
+//! Left out: this effect for transactional batches, and for the later batches of the same fetch. A follower that loaded
 //! such a snapshot could also lose its fetcher thread.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the snapshot of producers at the start of a segment knows the first batch of that segment.
+    /// Whether the producer snapshot that a broker writes at a segment roll includes the new segment's first batch.
     RolledProducers("rolled-producers", Storing) {
-        /// Yes. If the log is truncated there, it takes a batch that it has lost for a duplicate.
+        /// The snapshot includes the new segment's first batch. If the log is truncated to that offset, the broker
+        /// treats a retry of the lost batch as a duplicate.
         Ahead("ahead", "before KAFKA-6683", [(Release::new(1, 0, 0), Release::new(1, 0, 2))]),
-        /// No. It knows what lies below its offset.
+        /// The snapshot includes only the batches below its offset.
         AsTheLog("as-the-log", "KAFKA-6683", [
             (Release::FIRST, Release::new(1, 0, 0)),
             (Release::new(1, 0, 2), Release::NEXT),
@@ -22,7 +23,7 @@ rule! {
 }
 
 impl RolledProducers {
-    /// Whether the snapshot is ahead of the log.
+    /// Returns whether the producer snapshot includes a batch that is not yet in the log.
     pub fn is_ahead(self) -> bool {
         self == RolledProducers::Ahead
     }
@@ -34,7 +35,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn the_snapshot_is_ahead_only_in_1_0_0_and_1_0_1() {
         for (release, expected) in
             [(Release::new_0(11, 0, 3), false), (Release::new(1, 0, 1), true), (Release::new(1, 0, 2), false)]
         {

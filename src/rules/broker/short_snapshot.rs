@@ -1,16 +1,15 @@
-//! What a log does with a snapshot of producers that is cut short.
+//! A power failure can leave an incomplete producer snapshot (see the rule `producer-snapshot`).
 //!
-//! A power failure leaves such a file (rule `producer-snapshot`). Every release deletes one that is whole and fails its
-//! CRC.
+//! Every release deletes a snapshot that is complete but fails its CRC check.
 
 use crate::era::Release;
 
 rule! {
-    /// What a log does with a snapshot of producers that is cut short.
+    /// What a broker does when it loads an incomplete producer snapshot file.
     ShortSnapshot("short-snapshot", Storing) {
-        /// The log cannot be loaded, and the broker does not start.
+        /// The broker cannot load the log, and does not start.
         Fails("fails", "before KAFKA-5747", [(Release::new_0(11, 0, 0), Release::new_0(11, 0, 1))]),
-        /// It deletes the snapshot, and reads an older one or the records.
+        /// The broker deletes the snapshot, and rebuilds the producer state from an older snapshot or from the log.
         Deleted("deleted", "KAFKA-5747", [
             (Release::FIRST, Release::new_0(11, 0, 0)),
             (Release::new_0(11, 0, 1), Release::NEXT),
@@ -19,7 +18,7 @@ rule! {
 }
 
 impl ShortSnapshot {
-    /// Whether the log cannot be loaded.
+    /// Returns whether an incomplete producer snapshot prevents the log from loading.
     pub fn fails(self) -> bool {
         self == ShortSnapshot::Fails
     }
@@ -31,7 +30,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn an_incomplete_snapshot_fails_the_start_in_0_11_0_0() {
         for (release, expected) in [(Release::new_0(11, 0, 0), true), (Release::new_0(11, 0, 1), false)] {
             let rule = ShortSnapshot::of(release);
             assert_eq!(rule.fails(), expected, "{release}");

@@ -1,22 +1,20 @@
-//! Where a broker that shuts down looks for the controller.
-//!
-//! A broker that is cut off from ZooKeeper and asks there waits until it is connected again: it cannot be stopped in
-//! order. What UpdateMetadata told it is at hand.
+//! A broker that looks up the controller in ZooKeeper cannot shut down cleanly while it is disconnected from ZooKeeper:
+//! it waits until it reconnects. The metadata cache, which UpdateMetadata fills, is always available.
 
 use crate::era::Release;
 
 rule! {
-    /// Where a broker that shuts down looks for the controller.
+    /// Where a broker looks up the controller for a controlled shutdown.
     ShutdownController("shutdown-controller", Storing) {
-        /// In ZooKeeper.
+        /// The broker reads the controller's id from ZooKeeper.
         InZooKeeper("in-zookeeper", "before KAFKA-9189", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// In its metadata cache.
+        /// The broker reads the controller's id from its metadata cache.
         InMetadata("in-metadata", "KAFKA-9189", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }
 
 impl ShutdownController {
-    /// Whether ZooKeeper is asked.
+    /// Returns whether the broker looks up the controller in ZooKeeper.
     pub fn asks_zookeeper(self) -> bool {
         match self {
             ShutdownController::InZooKeeper => true,

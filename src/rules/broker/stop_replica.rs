@@ -1,33 +1,37 @@
-//! Which StopReplica requests a broker refuses because they are too old.
+//! A delayed StopReplica request must not stop a replica that has since received newer state.
 //!
-//! Up to 2.5 only the controller's epoch tells. From 2.6 (KIP-570) the request carries the leader epoch at which it
-//! was decided, and a replica that has heard of a newer one refuses. Up to 3.4.0 it refuses its own epoch, too: but a
-//! reassignment that is taken back, and a broker that shuts down, stop replicas without a new one. Two numbers stand for "do
-//! not check": -1 (the sender knows none) and -2 (the topic is being deleted, which does not raise the epoch).
+//! Up to 2.5 the broker checks only the controller epoch. From 2.6 (KIP-570) the request carries the leader epoch at
+//! the time of the decision, and a replica with a newer epoch rejects it. Up to 3.4.0 the replica also rejects its
+//! current epoch, although a cancelled reassignment and a controlled shutdown stop replicas without a new epoch. Two
+//! values disable the check: -1 (the sender knows no epoch) and -2 (the topic is being deleted, which does not bump the
+//! epoch).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// Which StopReplica requests a broker refuses because they are too old.
+    /// Which StopReplica requests a broker rejects as stale.
     StopReplicaCheck("stop-replica", Storing) {
-        /// Requests of a controller that has been replaced.
+        /// The broker rejects only requests with an old controller epoch.
         ControllerEpoch("controller-epoch", "before KIP-570", [(Release::FIRST, Release::new(2, 6, 0))]),
-        /// The same, and requests without a newer leader epoch than the replica has seen.
+        /// The broker rejects requests with an old controller epoch, or with a leader epoch that is not newer than the
+        /// replica's.
         LeaderEpoch("leader-epoch", "KIP-570", [(Release::new(2, 6, 0), Release::new(3, 4, 1))]),
-        /// The same, and requests with an older leader epoch than the replica has seen.
+        /// The broker rejects requests with an old controller epoch, or with a leader epoch that is older than the
+        /// replica's.
         OlderEpoch("older-epoch", "KAFKA-13972", [(Release::new(3, 4, 1), Release::NEXT)]),
     }
 }
 
-/// `LeaderAndIsr.EpochDuringDelete`: the topic goes, whatever the epoch.
+/// `LeaderAndIsr.EpochDuringDelete`: the topic is being deleted, so the broker skips the leader epoch check.
 pub const EPOCH_DURING_DELETE: LeaderEpoch = LeaderEpoch(-2);
 
-/// Whether a replica in epoch `current` (none: not hosted here) may be stopped by a request decided at epoch `request`.
+/// Checks the leader epoch of a StopReplica `request` against the replica's `current` epoch (`None` if the broker does
+/// not host the replica).
 ///
 /// # Errors
-/// FENCED_LEADER_EPOCH.
+/// FENCED_LEADER_EPOCH if the request is stale.
 pub fn validate(
     rule: StopReplicaCheck,
     current: Option<LeaderEpoch>,
@@ -38,8 +42,8 @@ pub fn validate(
         (_, None, _) | (_, _, None) => Ok(()),
         (_, Some(current), Some(request)) => {
             let unchecked = request == EPOCH_DURING_DELETE || request == LeaderEpoch::NONE;
-            let same_will_do = rule == StopReplicaCheck::OlderEpoch && request == current;
-            if unchecked || same_will_do || request > current {
+            let is_equal_and_allowed = rule == StopReplicaCheck::OlderEpoch && request == current;
+            if unchecked || is_equal_and_allowed || request > current {
                 Ok(())
             } else {
                 Err(KafkaError::FencedLeaderEpoch)
@@ -53,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replica_in_epoch_5_and_what_stops_it() {
+    fn a_replica_in_epoch_5_rejects_stale_requests() {
         let mut table = String::new();
         for request in [None, Some(-2), Some(-1), Some(4), Some(5), Some(6)] {
             for rule in [

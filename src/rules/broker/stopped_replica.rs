@@ -1,21 +1,19 @@
-//! What happens to requests that wait at a replica when the controller stops it.
-//!
-//! A producer with `acks=all` whose leader is moved away, and stopped, cannot be answered with success any more.
+//! An `acks=all` produce request can never succeed once the leader's replica has been moved away and stopped.
 
 use crate::era::Release;
 
 rule! {
-    /// What happens to requests that wait at a replica when the controller stops it.
+    /// What a broker does with the delayed requests of a replica when it receives StopReplica.
     StoppedReplica("stopped-replica", Storing) {
-        /// They wait until they time out.
+        /// The delayed requests wait until they time out.
         KeepsWaiting("keeps-waiting", "before KAFKA-9198", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The broker checks them again, and refuses them if the replica is gone.
+        /// The broker checks the delayed requests again, and fails them if the replica is gone.
         Answers("answers", "KAFKA-9198", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
 impl StoppedReplica {
-    /// Whether StopReplica looks at what waits.
+    /// Returns whether StopReplica makes the broker check the replica's delayed requests.
     pub fn answers(self) -> bool {
         match self {
             StoppedReplica::KeepsWaiting => false,
@@ -30,7 +28,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn what_waits_is_answered_from_2_4_on() {
+    fn delayed_requests_are_completed_from_2_4() {
         for (release, answers) in [(Release::new(2, 3, 1), false), (Release::new(2, 4, 0), true)] {
             assert_eq!(StoppedReplica::of(release).answers(), answers, "{release}");
         }

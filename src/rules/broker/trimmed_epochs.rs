@@ -1,16 +1,17 @@
-//! Whether `leader-epoch-checkpoint` is flushed when entries are cut from its start or its end.
+//! An unflushed `leader-epoch-checkpoint` can be corrupt after a power failure.
 //!
-//! 3.7 saves the flush, since it is done under the lock of the log. From 3.8 on a thread in the background does it;
-//! here it is done at once.
+//! 3.7 skips the flush, because it would run under the log's lock. From 3.8 a background thread flushes the file. The
+//! simulator flushes it at once.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether `leader-epoch-checkpoint` is flushed when entries are cut from its start or its end.
+    /// Whether a broker flushes `leader-epoch-checkpoint` after it removes entries from the start or the end.
     TrimmedEpochs("trimmed-epochs", Storing) {
-        /// No. After a power failure the file may be empty, or so damaged that the broker does not start.
+        /// The broker does not flush the checkpoint. After a power failure the file may be empty, or so corrupt that
+        /// the broker does not start.
         Written("written", "KAFKA-15046", [(Release::new(3, 7, 0), Release::new(3, 8, 0))]),
-        /// Yes, before it takes the place of the old file.
+        /// The broker flushes the new checkpoint before it replaces the old file.
         Flushed("flushed", "KAFKA-16541", [
             (Release::FIRST, Release::new(3, 7, 0)),
             (Release::new(3, 8, 0), Release::NEXT),
@@ -19,7 +20,7 @@ rule! {
 }
 
 impl TrimmedEpochs {
-    /// Whether the file is flushed.
+    /// Returns whether the broker flushes the leader epoch checkpoint after it removes entries.
     pub fn are_flushed(self) -> bool {
         self == TrimmedEpochs::Flushed
     }
@@ -31,7 +32,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn only_3_7_skips_the_flush() {
         for (release, expected) in
             [(Release::new(3, 6, 2), true), (Release::new(3, 7, 0), false), (Release::new(3, 8, 0), true)]
         {

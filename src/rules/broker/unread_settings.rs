@@ -1,32 +1,32 @@
-//! What becomes of a LeaderAndIsr request if the broker's session expires while it reads the settings of a new log.
+//! A LeaderAndIsr request that fails halfway can leave followers without a fetcher.
 //!
-//! The broker gives its replicas their roles one by one, leaders first. Only then does it start fetchers and tell its
-//! coordinators. A replica that has its role refuses the same order a second time.
+//! The broker applies the new roles one replica at a time, leaders first. Only then does it start fetchers and notify
+//! its coordinators. A replica that already has its new role rejects a repeat of the request.
 //!
-//! Left out: Kafka goes through the partitions in the order of a hash map. Here it is the order of the request.
+//! Left out: Kafka processes the partitions in hash map order. The simulator uses the order of the request.
 
 use crate::era::Release;
 
 rule! {
-    /// What becomes of a LeaderAndIsr request if the broker's session expires while it reads the settings of a new log.
+    /// How a broker handles LeaderAndIsr if its ZooKeeper session expires while it reads a new log's topic config.
     UnreadSettings("unread-settings", Storing) {
-        /// It waits for the next session.
+        /// The broker waits for a new session, and then continues with the request.
         Waits("waits", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// It fails at that partition. Followers before it are in their new epoch, and get no fetcher until the next
-        /// election.
+        /// The request fails at that partition. Followers that were already processed have their new epoch, but get no
+        /// fetcher until the next election.
         BreaksOff("breaks-off", "before KAFKA-9769", [(Release::new(1, 1, 0), Release::new(2, 7, 0))]),
-        /// The broker skips that partition, and carries out the rest.
+        /// The broker skips that partition, and processes the rest of the request.
         Skips("skips", "KAFKA-9769", [(Release::new(2, 7, 0), Release::NEXT)]),
     }
 }
 
 impl UnreadSettings {
-    /// Whether the request waits for the next session.
+    /// Returns whether the LeaderAndIsr request waits for a new ZooKeeper session.
     pub fn waits(self) -> bool {
         self == UnreadSettings::Waits
     }
 
-    /// Whether the rest of the request fails, too.
+    /// Returns whether the rest of the LeaderAndIsr request fails too.
     pub fn breaks_off(self) -> bool {
         self == UnreadSettings::BreaksOff
     }
@@ -38,7 +38,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn the_request_fails_halfway_from_1_1_to_2_6() {
         for (release, expected) in [
             (Release::new(1, 0, 2), (true, false)),
             (Release::new(1, 1, 0), (false, true)),

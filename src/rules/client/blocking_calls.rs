@@ -1,24 +1,25 @@
-//! How long the calls of a transactional producer block. A call that gives up says nothing of the operation, which goes on.
+//! Transactional calls without a timeout can block forever. After a timeout, the operation continues in the background
+//! and its outcome is unknown.
 
 use crate::command::TransactionCall;
 use crate::era::Release;
 
 rule! {
-    /// Which calls of a transactional producer end after `max.block.ms`. The others wait for ever.
+    /// Which calls of a transactional producer time out after `max.block.ms`. The other calls can block forever.
     BlockingCalls("blocking-calls", Producing) {
-        /// None.
+        /// No transactional call times out.
         None("none", "KIP-98", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// `initTransactions()`.
+        /// Only `initTransactions()` times out.
         Init("init", "KAFKA-6446", [(Release::new(2, 0, 0), Release::new(2, 3, 0))]),
-        /// The same, `commitTransaction()` and `abortTransaction()`.
+        /// `initTransactions()`, `commitTransaction()` and `abortTransaction()` time out.
         NotOffsets("not-offsets", "KAFKA-7763", [(Release::new(2, 3, 0), Release::new(2, 7, 0))]),
-        /// All.
+        /// All transactional calls time out, including `sendOffsetsToTransaction()`.
         All("all", "KAFKA-10309", [(Release::new(2, 7, 0), Release::NEXT)]),
     }
 }
 
 impl BlockingCalls {
-    /// Whether this call ends in a TimeoutException at some time.
+    /// Returns whether `call` eventually throws a TimeoutException.
     pub fn gives_up(self, call: TransactionCall) -> bool {
         match self {
             BlockingCalls::None => false,
@@ -34,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn each_value_adds_calls_that_time_out() {
         use BlockingCalls::{All, Init, None, NotOffsets};
         for (call, expected) in [
             (TransactionCall::Init, [false, true, true, true]),

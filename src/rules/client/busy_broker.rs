@@ -1,21 +1,19 @@
-//! Which open requests keep a consumer from sending a fetch to a broker.
-//!
-//! A broker answers the requests of a connection in order, so a fetch that is sent early saves a round trip.
+//! A broker responds to the requests of a connection in order, so a fetch that is sent early saves a round trip.
 
 use crate::era::Release;
 
 rule! {
-    /// Which open requests keep a consumer from sending a fetch to a broker.
+    /// Which in-flight requests keep a consumer from sending a fetch to a broker.
     BusyBroker("busy-broker", Clients) {
-        /// Any request to that broker.
+        /// The consumer sends no fetch while any request to that broker is in flight.
         AnyRequest("any-request", "before KAFKA-8052", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// Only another fetch.
+        /// The consumer holds back a fetch only while another fetch to that broker is in flight.
         Fetch("fetch", "KAFKA-8052", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl BusyBroker {
-    /// Whether a fetch waits for a request of another kind.
+    /// Returns whether a fetch waits for in-flight requests of other types.
     pub fn waits_for_others(self) -> bool {
         self == BusyBroker::AnyRequest
     }
@@ -24,10 +22,11 @@ impl BusyBroker {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [BusyBroker::AnyRequest, BusyBroker::Fetch];
-        assert_eq!(rules.map(|rule| rule.waits_for_others()), [true, false]);
+    fn a_fetch_waits_for_other_requests_up_to_2_2() {
+        assert!(BusyBroker::of(Release::new(2, 2, 2)).waits_for_others());
+        assert!(!BusyBroker::of(Release::new(2, 3, 0)).waits_for_others());
     }
 }

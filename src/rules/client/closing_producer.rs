@@ -1,22 +1,22 @@
-//! What `close()` does about a transaction that is open.
+//! An application that is shut down in the middle of a transaction calls only `close()`.
 //!
-//! In every release it first waits until each batch is acknowledged or has failed. An application that is shut down in the middle of a
-//! transaction calls nothing else.
+//! In every release, `close()` first waits until each batch is acknowledged or has failed.
 
 use crate::era::Release;
 
 rule! {
-    /// What a producer that is closed does about a transaction that is open.
+    /// What a producer's `close()` does with an open transaction.
     ClosingProducer("closing-producer", Transactions) {
-        /// Nothing: it holds readers back until it times out, or a successor takes the id.
+        /// The producer leaves the transaction open. It blocks `read_committed` consumers until it times out, or until
+        /// a new producer takes over the transactional id.
         LeavesOpen("leaves-open", "KIP-98", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// It aborts it, and waits for a commit or abort that is under way.
+        /// The producer aborts the transaction, or waits for a commit or abort that is in progress.
         Aborts("aborts", "KAFKA-6635", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl ClosingProducer {
-    /// Whether the transaction must have ended before `close()` returns.
+    /// Returns whether the transaction must end before `close()` returns.
     pub fn ends_transaction(self) -> bool {
         self == ClosingProducer::Aborts
     }
@@ -25,11 +25,11 @@ impl ClosingProducer {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(
-            ClosingProducer::Aborts.ends_transaction() && !ClosingProducer::LeavesOpen.ends_transaction()
-        );
+    fn close_ends_the_transaction_from_2_3() {
+        assert!(!ClosingProducer::of(Release::new(2, 2, 2)).ends_transaction());
+        assert!(ClosingProducer::of(Release::new(2, 3, 0)).ends_transaction());
     }
 }

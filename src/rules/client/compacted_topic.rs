@@ -1,32 +1,31 @@
-//! What a leader answers to a record without a key for a compacted topic.
+//! Compaction keeps the last record of each key, so every record needs a key (`LogValidator.validateKey`).
 //!
-//! Compaction keeps the last record of each key, so every record must have one (`LogValidator.validateKey`). Whoever sends one
-//! without is refused in every release, and with it the whole batch. What the producer makes of that differs:
+//! Every release rejects the whole batch if a record has no key. The error decides what the producer does next:
 //!
-//! | leader           | producer that asks by   | is told              | and                                            |
-//! |------------------|-------------------------|----------------------|------------------------------------------------|
-//! | up to 2.3        | any version             | CORRUPT_MESSAGE      | sends it again, as long as `retries` last      |
-//! | from 2.4 on      | version 8 (2.4) on      | INVALID_RECORD       | fails at once                                  |
-//! | from 2.4 on      | a version before        | the same             | does not know that code: UNKNOWN_SERVER_ERROR  |
+//! | leader    | Produce version  | error           | the producer                                 |
+//! |-----------|------------------|-----------------|----------------------------------------------|
+//! | up to 2.3 | any              | CORRUPT_MESSAGE | retries until `retries` is exhausted         |
+//! | from 2.4  | 8 (2.4) or later | INVALID_RECORD  | fails at once                                |
+//! | from 2.4  | before 8         | INVALID_RECORD  | does not know the code: UNKNOWN_SERVER_ERROR |
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader answers to a record without a key for a compacted topic.
+    /// Which error a leader returns for a record without a key in a compacted topic.
     CompactedTopic("compacted-topic", Compacting) {
-        /// That the record is corrupt. The producer sends it again.
+        /// The leader returns CORRUPT_MESSAGE, and the producer retries the batch.
         Corrupt("corrupt-message", "before KIP-467", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// That the record is invalid. The producer gives up.
+        /// The leader returns INVALID_RECORD, and the producer fails the batch.
         Invalid("invalid-record", "KIP-467", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
-/// The first version of Produce whose clients know INVALID_RECORD.
+/// The first version of Produce whose clients understand INVALID_RECORD.
 const KNOWS_INVALID_RECORDS: i16 = 8;
 
 impl CompactedTopic {
-    /// What a producer makes of the refusal that asked by this version of Produce.
+    /// Returns the error as a producer sees it that uses this version of Produce.
     pub fn refusal(self, version: i16) -> KafkaError {
         match self {
             CompactedTopic::Corrupt => KafkaError::CorruptMessage,
@@ -49,9 +48,9 @@ mod tests {
             (8, [KafkaError::CorruptMessage, KafkaError::InvalidRecord]),
             (11, [KafkaError::CorruptMessage, KafkaError::InvalidRecord]),
         ] {
-            let told = [Corrupt, Invalid].map(|rule| rule.refusal(version));
-            assert_eq!(told, expected, "version {version}");
-            assert_eq!(told.map(KafkaError::is_retriable), [true, false]);
+            let errors = [Corrupt, Invalid].map(|rule| rule.refusal(version));
+            assert_eq!(errors, expected, "version {version}");
+            assert_eq!(errors.map(KafkaError::is_retriable), [true, false]);
         }
     }
 }

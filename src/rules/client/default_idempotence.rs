@@ -1,30 +1,29 @@
-//! Whether a producer is idempotent by default.
+//! KIP-679 made idempotence the default, but the first releases with it did not apply the default.
 //!
-//! KIP-679 made it the default. Its first releases had the new default in their documentation, and asked whether the
-//! setting had been written: only where it had did they number anything (KAFKA-13598). Since then a setting that contradicts
-//! the default turns it off (KAFKA-13673).
+//! They documented the new default, but used sequence numbers only if `enable.idempotence` was set explicitly
+//! (KAFKA-13598). Since the fix, a setting that conflicts with the default disables idempotence (KAFKA-13673).
 //!
-//! | `enable.idempotence` | other settings allow it | up to 3.0.0, and 3.1.0 | since                      |
-//! |----------------------|-------------------------|------------------------|----------------------------|
-//! | not written          | yes                     | off                    | **on**                     |
-//! | not written          | no                      | off                    | off: its log alone says so |
-//! | `true`               | yes                     | on                     | on                         |
-//! | `true`               | no                      | refused                | refused                    |
-//! | `false`              |                         | off                    | off                        |
+//! | `enable.idempotence` | other settings allow it | up to 3.0.0, and 3.1.0 | later releases               |
+//! |----------------------|-------------------------|------------------------|------------------------------|
+//! | not set              | yes                     | off                    | **on**                       |
+//! | not set              | no                      | off                    | off, with only a log message |
+//! | `true`               | yes                     | on                     | on                           |
+//! | `true`               | no                      | rejected               | rejected                     |
+//! | `false`              |                         | off                    | off                          |
 
 use crate::era::Release;
 
 rule! {
     /// Whether a producer is idempotent by default.
     DefaultIdempotence("default-idempotence", Clients) {
-        /// No.
+        /// The producer is not idempotent by default.
         Off("off", "KIP-98", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// No, although the documentation says so. Only an explicit setting counts.
+        /// The producer is idempotent only if `enable.idempotence` is set, although the documented default is `true`.
         Documented("documented", "KAFKA-13598", [
             (Release::new(3, 0, 0), Release::new(3, 0, 1)),
             (Release::new(3, 1, 0), Release::new(3, 1, 1)),
         ]),
-        /// Yes, unless another setting contradicts it.
+        /// The producer is idempotent by default, unless another setting conflicts with idempotence.
         On("on", "KIP-679", [
             (Release::new(3, 0, 1), Release::new(3, 1, 0)),
             (Release::new(3, 1, 1), Release::NEXT),
@@ -32,19 +31,20 @@ rule! {
     }
 }
 
-/// What a producer's settings come to.
+/// Whether a producer's settings result in idempotence.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Idempotence {
-    /// It numbers nothing.
+    /// The producer sends no sequence numbers.
     Off,
-    /// It numbers what it sends.
+    /// The producer sends sequence numbers.
     On,
-    /// It does not start: its settings contradict each other.
+    /// The producer does not start, because its settings conflict.
     Refused,
 }
 
 impl DefaultIdempotence {
-    /// Decides by `enable.idempotence`, if it was written, and by whether the other settings allow it.
+    /// Returns whether the producer is idempotent. `written` is the explicit value of `enable.idempotence`, and
+    /// `is_allowed` is whether the other settings allow idempotence.
     pub fn decide(self, written: Option<bool>, is_allowed: bool) -> Idempotence {
         match (written, self) {
             (Some(true), _) if !is_allowed => Idempotence::Refused,
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn the_default_applies_only_without_explicit_or_conflicting_settings() {
         use Idempotence::{Off, On, Refused};
         for (written, is_allowed, expected) in [
             (None, true, [Off, Off, On]),

@@ -1,11 +1,11 @@
-//! What a transactional producer throws when something before has failed.
+//! An application detects that its producer is fenced by the exception's type, which a KafkaException wrapper hides.
 //!
-//! | the error before             | wrapped | fenced | stale | sends-too |
-//! |------------------------------|---------|--------|-------|-----------|
-//! | fenced, then a call          | KafkaException | itself | itself | itself |
-//! | a stale epoch, then a call   | KafkaException | (it is fenced) | itself | itself |
-//! | either of them, then a send  | KafkaException | KafkaException | KafkaException | itself |
-//! | any other                    | KafkaException, in all of them | | | |
+//! | earlier error, then           | wrapped | fenced         | stale    | sends-too |
+//! |-------------------------------|---------|----------------|----------|-----------|
+//! | fenced, then a call           | wrapped | original       | original | original  |
+//! | a stale epoch, then a call    | wrapped | (it is fenced) | original | original  |
+//! | either of them, then `send()` | wrapped | wrapped        | wrapped  | original  |
+//! | any other error               | wrapped | wrapped        | wrapped  | wrapped   |
 
 use crate::command::ClientError;
 use crate::era::Release;
@@ -14,19 +14,22 @@ use crate::error::KafkaError;
 rule! {
     /// What a transactional producer throws when an earlier call or send has failed.
     EarlierError("earlier-error", Producing) {
-        /// A KafkaException because of it.
+        /// The producer throws a KafkaException that wraps the earlier error.
         Wrapped("wrapped", "KIP-98", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// The same, but calls of a fenced producer throw ProducerFencedException.
+        /// Transactional calls of a fenced producer throw ProducerFencedException. Other errors are wrapped in a
+        /// KafkaException.
         Fenced("fenced", "apache/kafka#6717", [(Release::new(2, 3, 0), Release::new(2, 7, 0))]),
-        /// Calls of a producer with a stale epoch throw InvalidProducerEpochException as well.
+        /// Transactional calls throw ProducerFencedException or InvalidProducerEpochException unwrapped. `send()` still
+        /// wraps them in a KafkaException.
         Stale("stale", "KIP-588", [(Release::new(2, 7, 0), Release::new(3, 1, 1))]),
-        /// And so does `send()`.
+        /// Both transactional calls and `send()` throw ProducerFencedException or InvalidProducerEpochException
+        /// unwrapped.
         SendsToo("sends-too", "KAFKA-13412", [(Release::new(3, 1, 1), Release::NEXT)]),
     }
 }
 
 impl EarlierError {
-    /// What is thrown because of `before`, by `send()` or by another call.
+    /// Returns the exception that `send()` (if `by_send`) or another call throws after the earlier error `before`.
     pub fn thrown(self, before: ClientError, by_send: bool) -> ClientError {
         let itself = match before {
             ClientError::Kafka(KafkaError::ProducerFenced) => self != EarlierError::Wrapped,
@@ -42,7 +45,7 @@ impl EarlierError {
     }
 }
 
-/// An exception as a code of the protocol.
+/// Returns the protocol error code that corresponds to a client exception.
 pub fn cause(error: ClientError) -> KafkaError {
     match error {
         ClientError::Kafka(error) | ClientError::Because(error) => error,
@@ -59,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_fencing_errors_are_thrown_unwrapped() {
         use EarlierError::{Fenced, SendsToo, Stale, Wrapped};
         let all = [Wrapped, Fenced, Stale, SendsToo];
         let fenced = ClientError::Kafka(KafkaError::ProducerFenced);

@@ -1,20 +1,20 @@
-//! Whether a producer with `batch.size=0` can send records without a key. It goes on to another partition after
-//! `batch.size` bytes: with 0 that is always so.
+//! For records without a key, the producer switches partition after `batch.size` bytes. With `batch.size=0` that
+//! condition is always true.
 
 use crate::era::Release;
 
 rule! {
-    /// What becomes of a record without a key if `batch.size` is 0.
+    /// What a producer does with a record without a key if `batch.size` is 0.
     EmptyBatchSize("empty-batch-size", Producing) {
-        /// It is sent, in a batch of its own.
+        /// The producer sends the record in a batch of its own.
         Sent("sent", "KAFKA-14303", [(Release::FIRST, Release::new(3, 3, 0)), (Release::new(3, 3, 2), Release::NEXT)]),
-        /// `send()` looks for a partition for ever, and never returns.
+        /// `send()` loops forever while it chooses a partition, and never returns.
         NeverReturns("never-returns", "KIP-794", [(Release::new(3, 3, 0), Release::new(3, 3, 2))]),
     }
 }
 
 impl EmptyBatchSize {
-    /// Whether `send()` never returns; `batch_size`: `batch.size`.
+    /// Returns whether `send()` loops forever with this `batch.size`.
     pub fn never_returns(self, batch_size: u32) -> bool {
         self == EmptyBatchSize::NeverReturns && batch_size == 0
     }
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn send_hangs_only_with_a_batch_size_of_0() {
         assert!(EmptyBatchSize::NeverReturns.never_returns(0));
         assert!(!EmptyBatchSize::NeverReturns.never_returns(1));
         assert!(!EmptyBatchSize::Sent.never_returns(0));

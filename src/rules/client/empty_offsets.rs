@@ -1,10 +1,9 @@
-//! What `sendOffsetsToTransaction` does when it is given no offsets, for example by a consumer that has no assignment
-//! yet.
+//! An application passes no offsets to `sendOffsetsToTransaction` if, for example, its consumer has no assignment yet.
 
 use crate::era::Release;
 
 rule! {
-    /// What `sendOffsetsToTransaction` does when it is given no offsets.
+    /// What a producer does when `sendOffsetsToTransaction` is called with no offsets.
     EmptyOffsets("empty-offsets", Producing) {
         /// The producer adds the group to the transaction, which starts the transaction at its coordinator. Then it
         /// sends a TxnOffsetCommit request without partitions.
@@ -15,7 +14,7 @@ rule! {
 }
 
 impl EmptyOffsets {
-    /// Whether the call returns without a request.
+    /// Returns whether `sendOffsetsToTransaction` returns without sending a request.
     pub fn returns_at_once(self) -> bool {
         self == EmptyOffsets::Skipped
     }
@@ -24,10 +23,11 @@ impl EmptyOffsets {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!EmptyOffsets::Sent.returns_at_once());
-        assert!(EmptyOffsets::Skipped.returns_at_once());
+    fn empty_offsets_send_no_request_from_3_1() {
+        assert!(!EmptyOffsets::of(Release::new(3, 0, 2)).returns_at_once());
+        assert!(EmptyOffsets::of(Release::new(3, 1, 0)).returns_at_once());
     }
 }

@@ -1,32 +1,34 @@
-//! What a transactional producer remembers of a batch that has failed for good, and names as the cause from then on.
+//! An application that sees a retriable error may send the record again, in the same transaction or the next, so the
+//! record may be written twice.
 //!
-//! An application that is told of an error that passes may send the record again, in the same transaction or the next. So it may be
-//! written twice.
+//! A transactional producer stores the error of a batch that has failed permanently, and reports it as the cause of
+//! later failures.
 
 use crate::command::ClientError;
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// Which error a transactional producer names when a batch has failed for good.
+    /// Which error a transactional producer reports after a batch has failed permanently.
     FailedBatch("failed-batch", Producing) {
-        /// The last one, also if it is one that passes.
+        /// The producer reports the batch's last error, even if that error is retriable.
         LastError("last-error", "before KAFKA-19176", [(Release::FIRST, Release::new(4, 1, 0))]),
-        /// TRANSACTION_ABORTABLE instead of one that passes: abort, and begin again.
+        /// The producer reports TRANSACTION_ABORTABLE instead of a retriable error, so the application aborts and
+        /// starts again.
         Abortable("abortable", "KAFKA-19176", [(Release::new(4, 1, 0), Release::NEXT)]),
     }
 }
 
 impl FailedBatch {
-    /// What is remembered of this error.
+    /// Returns the error that the producer stores when a batch fails with `error`.
     pub fn remembered(self, error: ClientError) -> ClientError {
-        let passes = match error {
+        let is_retriable = match error {
             ClientError::Kafka(error) => error.is_retriable() || error == KafkaError::InvalidTxnState,
             ClientError::TimedOut | ClientError::Disconnected => true,
             _ => false,
         };
         match self {
-            FailedBatch::Abortable if passes => ClientError::Kafka(KafkaError::TransactionAbortable),
+            FailedBatch::Abortable if is_retriable => ClientError::Kafka(KafkaError::TransactionAbortable),
             _ => error,
         }
     }
@@ -37,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_retriable_errors_become_abortable() {
         let abortable = ClientError::Kafka(KafkaError::TransactionAbortable);
         let stale = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
         let few = ClientError::Kafka(KafkaError::NotEnoughReplicas);

@@ -1,25 +1,26 @@
-//! With which sequence number an idempotent producer may begin if the leader does not know it.
+//! A leader that has no state for a producer cannot tell a gap in its sequence numbers from state that was lost.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// With which sequence number an idempotent producer may begin if the leader does not know it.
+    /// Which first sequence number a leader accepts from an idempotent producer that it has no state for.
     FirstSequence("first-sequence", Producing) {
-        /// With 0. The leader refuses any other number as a gap: OUT_OF_ORDER_SEQUENCE_NUMBER.
+        /// The leader accepts only 0, and rejects any other number with OUT_OF_ORDER_SEQUENCE_NUMBER.
         Zero("zero", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// With 0. Any other number means that the leader has forgotten the producer: UNKNOWN_PRODUCER_ID.
+        /// The leader accepts only 0. For any other number it assumes that it has lost the producer's state, and
+        /// returns UNKNOWN_PRODUCER_ID.
         ZeroOrUnknown("zero-or-unknown", "KAFKA-5793", [(Release::new(1, 0, 0), Release::new(2, 5, 0))]),
-        /// With any number.
+        /// The leader accepts any sequence number.
         Any("any", "KIP-360", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl FirstSequence {
-    /// Whether the first batch that a leader sees of a producer may have this base sequence.
+    /// Checks the base sequence of the first batch that a leader receives from a producer.
     ///
     /// # Errors
-    /// What the leader answers if not.
+    /// The error that the leader returns if it does not accept the base sequence.
     pub fn check(self, base_sequence: i32) -> Result<(), KafkaError> {
         match self {
             _ if base_sequence == 0 => Ok(()),
@@ -29,8 +30,8 @@ impl FirstSequence {
         }
     }
 
-    /// What the leader answers who does not begin with 0 after a marker, of whose epoch it knows nothing else. Logs ask the
-    /// rule `marker-only`, which also tells 2.0.0 from 2.0.1.
+    /// Returns the error for a nonzero first sequence when the leader knows the producer's epoch only from a
+    /// transaction marker. The log uses the rule `marker-only` instead, which also distinguishes 2.0.0 from 2.0.1.
     pub fn after_a_marker(self) -> KafkaError {
         match self {
             FirstSequence::ZeroOrUnknown => KafkaError::UnknownProducerId,
@@ -44,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn each_value_has_its_own_result_for_a_nonzero_first_sequence() {
         for rule in [FirstSequence::Zero, FirstSequence::ZeroOrUnknown, FirstSequence::Any] {
             assert_eq!(rule.check(0), Ok(()));
         }

@@ -1,22 +1,21 @@
-//! With which partition a producer begins the next request after one has reached `max.request.size`.
-//!
-//! The producer goes round the partitions that a broker leads, and takes one batch of each.
+//! The producer iterates over the partitions that a broker leads, and takes one batch from each. A bad starting point
+//! can starve a partition.
 
 use crate::era::Release;
 
 rule! {
-    /// With which partition a producer begins the next request after one has reached `max.request.size`.
+    /// With which partition a producer starts the next request after a request has reached `max.request.size`.
     FullRequest("full-request", Producing) {
-        /// With the one behind the partition that did not fit, by one counter for all brokers. It can pass over the same
-        /// partition every time.
+        /// The producer starts after the partition that did not fit, and uses one index for all brokers. It can skip
+        /// the same partition every time.
         OneTurn("one-turn", "before KAFKA-13834", [(Release::FIRST, Release::new(3, 3, 0))]),
-        /// With the partition that did not fit. Each broker has its own counter.
+        /// The producer starts with the partition that did not fit, and keeps one index for each broker.
         TurnPerBroker("turn-per-broker", "KAFKA-13834", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
 impl FullRequest {
-    /// Where the next request begins, if the partition at this place did not fit.
+    /// Returns the index at which the next request starts, if the partition at `full_at` did not fit.
     pub fn next(self, full_at: usize) -> usize {
         match self {
             FullRequest::OneTurn => full_at + 1,
@@ -24,7 +23,7 @@ impl FullRequest {
         }
     }
 
-    /// Whether each broker has its own counter.
+    /// Returns whether the producer keeps a separate drain index for each broker.
     pub fn is_per_broker(self) -> bool {
         self == FullRequest::TurnPerBroker
     }
@@ -33,10 +32,13 @@ impl FullRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [FullRequest::OneTurn, FullRequest::TurnPerBroker];
-        assert_eq!(rules.map(|rule| rule.next(1)), [2, 1]);
+    fn the_partition_that_did_not_fit_goes_first_from_3_3() {
+        assert_eq!(FullRequest::of(Release::new(3, 2, 3)).next(1), 2);
+        assert_eq!(FullRequest::of(Release::new(3, 3, 0)).next(1), 1);
+        assert!(!FullRequest::of(Release::new(3, 2, 3)).is_per_broker());
+        assert!(FullRequest::of(Release::new(3, 3, 0)).is_per_broker());
     }
 }

@@ -1,30 +1,30 @@
-//! When a producer forgets the metadata of a topic that it no longer sends to.
-//!
-//! While no broker is reachable, `send()` buffers a record for a known topic for `delivery.timeout.ms`. For a forgotten
-//! topic it blocks for `max.block.ms` and then fails.
+//! While no broker is reachable, `send()` buffers a record for a known topic for `delivery.timeout.ms`. For a topic
+//! whose metadata has expired, `send()` blocks for `max.block.ms` and then fails.
 
 use crate::era::Release;
 
 rule! {
-    /// When a producer forgets the metadata of a topic that it no longer sends to.
+    /// When a producer drops the metadata of a topic that it has stopped sending to.
     IdleTopic("idle-topic", Clients) {
         /// The topic expires five minutes after the first metadata refresh that follows the last send. The producer
-        /// forgets it one refresh later.
+        /// drops it one refresh later.
         RefreshAfterExpiry("refresh-after-expiry", "before KAFKA-7831", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// The topic expires at the same time, and the refresh that finds it expired removes it.
+        /// The topic expires five minutes after the first metadata refresh that follows the last send. The refresh that
+        /// finds it expired drops it.
         AtExpiry("at-expiry", "KAFKA-7831", [(Release::new(2, 3, 0), Release::new(2, 5, 0))]),
-        /// The first refresh removes it that comes at least `metadata.max.idle.ms` after the last send.
+        /// The producer drops the topic at the first metadata refresh at least `metadata.max.idle.ms` after the last
+        /// send.
         AfterMaxIdle("after-max-idle", "KAFKA-8904", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl IdleTopic {
-    /// Whether the idle time starts with the last send. Otherwise it starts with the next Metadata response.
+    /// Returns whether a topic's idle time starts at the last send, rather than at the next Metadata response.
     pub fn counts_from_send(self) -> bool {
         self == IdleTopic::AfterMaxIdle
     }
 
-    /// Whether the producer still caches the Metadata response with which a topic expires.
+    /// Returns whether the producer still caches a topic's metadata from the response that expires the topic.
     pub fn keeps_last_response(self) -> bool {
         self == IdleTopic::RefreshAfterExpiry
     }
@@ -33,15 +33,17 @@ impl IdleTopic {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        for (rule, from_send, keeps) in [
-            (IdleTopic::RefreshAfterExpiry, false, true),
-            (IdleTopic::AtExpiry, false, false),
-            (IdleTopic::AfterMaxIdle, true, false),
-        ] {
-            assert_eq!((rule.counts_from_send(), rule.keeps_last_response()), (from_send, keeps), "{rule}");
-        }
+    fn topic_expiry_changes_in_2_3_and_2_5() {
+        assert!(IdleTopic::of(Release::new(2, 2, 2)).keeps_last_response());
+        assert!(!IdleTopic::of(Release::new(2, 3, 0)).keeps_last_response());
+        assert!(!IdleTopic::of(Release::new(2, 4, 1)).keeps_last_response());
+        assert!(!IdleTopic::of(Release::new(2, 5, 0)).keeps_last_response());
+        assert!(!IdleTopic::of(Release::new(2, 2, 2)).counts_from_send());
+        assert!(!IdleTopic::of(Release::new(2, 3, 0)).counts_from_send());
+        assert!(!IdleTopic::of(Release::new(2, 4, 1)).counts_from_send());
+        assert!(IdleTopic::of(Release::new(2, 5, 0)).counts_from_send());
     }
 }

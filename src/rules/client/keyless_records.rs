@@ -1,43 +1,43 @@
-//! When a producer changes the partition for records without a key.
+//! The partitioner's choice for records without a key decides batch sizes and the load on each broker.
 //!
-//! | since it has gone there                   | round-robin | sticky      | uniform-sticky |
-//! |-------------------------------------------|-------------|-------------|----------------|
-//! | a record                                  | **goes on** | stays       | stays          |
-//! | the next record needs another batch       | goes on     | **goes on** | stays          |
-//! | `batch.size` bytes, and no batch is open  | goes on     | goes on     | **goes on**    |
-//! | `batch.size` bytes, and one is open       | goes on     | stays       | stays          |
-//! | twice as many                             | goes on     | stays       | **goes on**    |
+//! | since the last switch                    | round-robin  | sticky       | uniform-sticky |
+//! |------------------------------------------|--------------|--------------|----------------|
+//! | one record                               | **switches** | stays        | stays          |
+//! | the next record needs a new batch        | switches     | **switches** | stays          |
+//! | `batch.size` bytes, and no batch is open | switches     | switches     | **switches**   |
+//! | `batch.size` bytes, and a batch is open  | switches     | stays        | stays          |
+//! | twice `batch.size` bytes                 | switches     | stays        | **switches**   |
 //!
-//! Round robin makes many small batches. The first sticky one makes few, and favours slow brokers: there batches wait and
-//! fill up, while a quick one takes them half empty.
+//! Round robin creates many small batches. The first sticky partitioner creates few, but favours slow brokers: their
+//! batches wait and fill up, while a fast broker takes batches half empty.
 
 use crate::era::Release;
 
 rule! {
-    /// When a producer changes the partition for records without a key.
+    /// When a producer switches to another partition for records without a key.
     KeylessRecords("keyless-records", Producing) {
-        /// With every record. It takes the next partition.
+        /// The producer switches to the next partition with every record.
         RoundRobin("round-robin", "before KIP-480", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// When a new batch begins. It takes any other partition.
+        /// The producer switches to a random other partition when it starts a new batch.
         Sticky("sticky", "KIP-480", [(Release::new(2, 4, 0), Release::new(3, 3, 0))]),
-        /// After `batch.size` bytes. It takes any partition, but prefers those with short queues.
+        /// The producer picks a random partition after `batch.size` bytes, and prefers partitions with short queues.
         UniformSticky("uniform-sticky", "KIP-794", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
-/// What a partition has got since records without a key go there.
+/// The state of the partition that currently receives the records without a key.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct SoFar {
-    /// Bytes.
+    /// The bytes appended to the partition since the producer switched to it.
     pub bytes: u64,
-    /// Whether the next record needs another batch: the last one has no room for it, or is gone.
+    /// Whether the next record needs a new batch, because the last batch is full or has been sent.
     pub needs_a_batch: bool,
-    /// Whether a batch still takes records.
+    /// Whether the partition has a batch that still accepts records.
     pub is_open: bool,
 }
 
 impl KeylessRecords {
-    /// Whether the next record without a key goes to another partition.
+    /// Returns whether the next record without a key goes to another partition.
     pub fn goes_on(self, so_far: SoFar, batch_size: u64) -> bool {
         match self {
             KeylessRecords::RoundRobin => true,
@@ -48,12 +48,12 @@ impl KeylessRecords {
         }
     }
 
-    /// Whether partitions have their turns in order; else the next one is drawn.
+    /// Returns whether the producer picks partitions in order, rather than at random.
     pub fn takes_turns(self) -> bool {
         self == KeylessRecords::RoundRobin
     }
 
-    /// Whether the same partition may be drawn again.
+    /// Returns whether the random choice may be the current partition again.
     pub fn may_stay(self) -> bool {
         self == KeylessRecords::UniformSticky
     }
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn each_partitioner_switches_at_its_own_threshold() {
         use KeylessRecords::{RoundRobin, Sticky, UniformSticky};
         for (bytes, needs_a_batch, is_open, expected) in [
             (10, false, true, [true, false, false]),

@@ -1,24 +1,24 @@
-//! What a producer does when a broker refuses a batch of several records as too large.
-//!
-//! This happens when records compress worse than expected, or when `batch.size` is above `max.message.bytes`. A split uses
-//! up no retry and waits for no back-off.
+//! A batch can be too large if its records compress worse than expected, or if `batch.size` is above
+//! `max.message.bytes`. Splitting a batch does not count as a retry and has no backoff.
 
 use crate::era::Release;
 
 rule! {
-    /// What a producer does when a broker refuses a batch of several records as too large.
+    /// What a producer does when a broker rejects a batch of several records as too large.
     LargeBatch("large-batch", Producing) {
-        /// All its records fail.
+        /// The producer fails all records of the batch.
         Fails("fails", "before KIP-126", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// It splits the batch into parts of `batch.size`. If these are too large as well, it sends them again and again.
+        /// The producer splits the batch into parts of `batch.size`. If the parts are also too large, it resends them
+        /// again and again.
         Split("split", "KAFKA-3995", [(Release::new_0(11, 0, 0), Release::new(4, 2, 0))]),
-        /// The same, but it halves a part that is still too large.
+        /// The producer splits the batch into parts of `batch.size`, and halves any part that is still too large.
         Halved("halved", "KAFKA-8350", [(Release::new(4, 2, 0), Release::NEXT)]),
     }
 }
 
 impl LargeBatch {
-    /// How large the parts may be, if it is split. `part`: its size, if it is a part itself.
+    /// Returns the maximum size of the parts, or `None` if the batch is not split. `part` is the size of the rejected
+    /// batch if it came from an earlier split.
     pub fn split_into(self, batch_size: u64, part: Option<u64>) -> Option<u64> {
         match self {
             LargeBatch::Fails => None,
@@ -33,7 +33,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_halving_shrinks_a_part_that_is_still_too_large() {
         let rules = [LargeBatch::Fails, LargeBatch::Split, LargeBatch::Halved];
         assert_eq!(rules.map(|rule| rule.split_into(100, None)), [None, Some(100), Some(100)]);
         assert_eq!(rules.map(|rule| rule.split_into(100, Some(80))), [None, Some(100), Some(40)]);

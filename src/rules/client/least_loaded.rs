@@ -1,21 +1,19 @@
-//! Which broker a client asks for metadata, or for its coordinator.
-//!
-//! A broker without a connection has no requests in flight, and neither has one that is gone.
+//! An unconnected broker has no requests in flight, so a dead broker can look like the least loaded one.
 
 use crate::era::Release;
 
 rule! {
-    /// Which broker a client asks for metadata, or for its coordinator.
+    /// Which broker a client picks for a Metadata or FindCoordinator request.
     LeastLoaded("least-loaded", Clients) {
-        /// The one with the fewest requests in flight, even if the client has to connect to it first.
+        /// The client picks the broker with the fewest requests in flight, even if it has to connect first.
         FewestRequests("fewest-requests", "before KAFKA-8275", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// One that is connected, else one that the client is connecting to, else any other.
+        /// The client prefers a connected broker, then a broker that it is connecting to, then any other.
         ConnectedFirst("connected-first", "KAFKA-8275", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl LeastLoaded {
-    /// Whether a new connection is better than one with so many requests in flight.
+    /// Returns whether the client prefers a new connection to an existing one with `in_flight` requests.
     pub fn prefers_new(self, in_flight: u64) -> bool {
         self == LeastLoaded::FewestRequests && in_flight > 0
     }
@@ -26,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_fewest_requests_prefers_a_new_connection_to_a_busy_one() {
         let rules = [LeastLoaded::FewestRequests, LeastLoaded::ConnectedFirst];
         assert_eq!(rules.map(|rule| rule.prefers_new(0)), [false, false]);
         assert_eq!(rules.map(|rule| rule.prefers_new(1)), [true, false]);

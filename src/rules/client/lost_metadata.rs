@@ -1,21 +1,19 @@
-//! When a client asks for metadata again after it has lost the connection on which it wanted to ask.
-//!
-//! A producer may connect to its old leader again during that time.
+//! While a producer backs off before its next Metadata request, it may reconnect to its old leader.
 
 use crate::era::Release;
 
 rule! {
-    /// When a client asks for metadata again after it has lost the connection on which it wanted to ask.
+    /// When a client retries a Metadata request after it has lost the connection that it chose for the request.
     LostMetadata("lost-metadata", Clients) {
-        /// At once.
+        /// The client retries the Metadata request at once.
         AtOnce("at-once", "before KAFKA-8933", [(Release::FIRST, Release::new(2, 4, 1))]),
-        /// After `retry.backoff.ms`.
+        /// The client retries the Metadata request after `retry.backoff.ms`.
         AfterBackOff("after-back-off", "KAFKA-8933", [(Release::new(2, 4, 1), Release::NEXT)]),
     }
 }
 
 impl LostMetadata {
-    /// Whether the loss counts as a failed update.
+    /// Returns whether the lost connection counts as a failed metadata update, which starts the backoff.
     pub fn backs_off(self) -> bool {
         self == LostMetadata::AfterBackOff
     }
@@ -24,10 +22,11 @@ impl LostMetadata {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [LostMetadata::AtOnce, LostMetadata::AfterBackOff];
-        assert_eq!(rules.map(|rule| rule.backs_off()), [false, true]);
+    fn a_lost_connection_starts_the_backoff_from_2_4_1() {
+        assert!(!LostMetadata::of(Release::new(2, 4, 0)).backs_off());
+        assert!(LostMetadata::of(Release::new(2, 4, 1)).backs_off());
     }
 }

@@ -1,21 +1,20 @@
-//! In which order the requests of a broken connection fail.
-//!
-//! A producer puts each failed batch at the front of its queue. Without idempotence the last one that fails is sent first.
+//! A producer puts each failed batch at the front of its queue. Without idempotence, the batch that fails last is
+//! therefore resent first.
 
 use crate::era::Release;
 
 rule! {
-    /// In which order the requests of a broken connection fail.
+    /// In which order a client fails the in-flight requests of a broken connection.
     LostRequests("lost-requests", Producing) {
-        /// The newest fails first, so batches are sent again in their old order.
+        /// The newest request fails first, so the producer resends batches in their original order.
         NewestFirst("newest-first", "before PR 4642", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// The oldest fails first, so batches without sequence numbers are sent again in reverse order.
+        /// The oldest request fails first, so the producer resends batches without sequence numbers in reverse order.
         OldestFirst("oldest-first", "PR 4642", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LostRequests {
-    /// Whether they fail against the order in which they were sent.
+    /// Returns whether in-flight requests fail in the reverse of the order in which they were sent.
     pub fn are_reversed(self) -> bool {
         self == LostRequests::NewestFirst
     }
@@ -24,10 +23,11 @@ impl LostRequests {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [LostRequests::NewestFirst, LostRequests::OldestFirst];
-        assert_eq!(rules.map(|rule| rule.are_reversed()), [true, false]);
+    fn the_newest_request_fails_first_up_to_1_1() {
+        assert!(LostRequests::of(Release::new(1, 1, 1)).are_reversed());
+        assert!(!LostRequests::of(Release::new(2, 0, 0)).are_reversed());
     }
 }

@@ -1,74 +1,75 @@
-//! What an idempotent producer does when its sequence numbers do not fit what the leader remembers.
+//! A sequence error can make an idempotent producer fail a batch, retry it unchanged, or retry it with new sequence
+//! numbers.
 //!
-//! A refused batch is sent again as it is, or with other numbers, or fails:
+//! | error                             | new-producer-id | start-again                    | new-epoch               |
+//! |-----------------------------------|-----------------|--------------------------------|-------------------------|
+//! | OUT_OF_ORDER, earlier batch first | fail            | retry after the earlier batch  | as for start-again      |
+//! | OUT_OF_ORDER, next in sequence    | fail            | fail                           | retry from 0, new epoch |
+//! | UNKNOWN_PRODUCER_ID               | fail            | retry from 0 if all acked data | retry from 0, new epoch |
+//! |                                   |                 | was deleted, or else fail      |                         |
 //!
-//! | refused with        | new-producer-id | start-again                            | new-epoch                              |
-//! |---------------------|-----------------|----------------------------------------|----------------------------------------|
-//! | OUT_OF_ORDER, while | fails           | again: one before it has to be through | the same                               |
-//! | another is due      |                 |                                        |                                        |
-//! | OUT_OF_ORDER, due   | fails           | fails                                  | again, from 0 in a new epoch           |
-//! | UNKNOWN_PRODUCER_ID | fails           | again, from 0, if all that was acked   | again, from 0 in a new epoch           |
-//! |                     |                 | has been deleted; else fails           |                                        |
-//!
-//! Where a batch fails for its sequence number, the producer asks for a new id, and every partition begins with 0.
+//! When a batch fails with a sequence error, the producer requests a new id, and every partition restarts at sequence
+//! 0.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What an idempotent producer does when its sequence numbers do not fit what the leader remembers.
+    /// What an idempotent producer does when its sequence numbers do not match the leader's producer state.
     LostSequence("lost-sequence", Producing) {
-        /// It fails the batch, and continues with a new producer id.
+        /// The producer fails the batch, and continues with a new producer id.
         NewProducerId("new-producer-id", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// It begins with 0 again, with the same id and epoch, if the leader can only have forgotten it.
+        /// The producer restarts at sequence 0 with the same id and epoch, if the leader can only have lost its state
+        /// because its records were deleted.
         StartAgain("start-again", "KAFKA-5793", [(Release::new(1, 0, 0), Release::new(2, 5, 0))]),
-        /// It begins with 0 again in a new epoch. So nobody can mistake an old batch for a new one.
+        /// The producer bumps its epoch and restarts at sequence 0, so a leader cannot mistake an old batch for a new
+        /// one.
         NewEpoch("new-epoch", "KIP-360", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
-/// What a producer knows of a refused batch and its partition.
+/// The producer's state for a rejected batch and its partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Refused {
-    /// Whether it was given another sequence number since it was last sent.
+    /// Whether the batch has been given a new sequence number since it was last sent.
     pub is_renumbered: bool,
-    /// Whether its sequence number is the one after the last that was acked.
+    /// Whether the batch's sequence number directly follows the last acknowledged one.
     pub is_due: bool,
-    /// Whether a batch before it was given up whose outcome is open.
+    /// Whether an earlier batch has expired with an unknown outcome.
     pub is_unresolved: bool,
-    /// Whether it is the one after such a batch.
+    /// Whether this batch directly follows a batch that expired with an unknown outcome.
     pub follows_the_unresolved: bool,
-    /// Whether every record that was acked lies below the leader's log start offset; `None` if the answer does not tell
-    /// where that is.
+    /// Whether every acknowledged record is below the leader's log start offset, or `None` if the response has no log
+    /// start offset.
     pub is_deleted: Option<bool>,
 }
 
-/// What becomes of a batch that was refused for its sequence number.
+/// What the producer does with a batch that was rejected with a sequence error.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Then {
-    /// It fails.
+    /// The producer fails the batch.
     Fail,
-    /// It is sent again as it is.
+    /// The producer retries the batch unchanged.
     Again,
-    /// The partition's batches in flight are numbered from 0, and sent again.
+    /// The producer renumbers the partition's in-flight batches from 0, and resends them.
     FromZero,
-    /// The same, in the producer's next epoch.
+    /// The producer bumps its epoch, renumbers the partition's in-flight batches from 0, and resends them.
     FromZeroInNewEpoch,
 }
 
-/// What a transactional producer makes of a gap that a batch may have left which it has given up.
+/// How a transactional producer handles the sequence gap that an expired batch may have left.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum GivenUp {
-    /// Nothing: the next batch has the same number.
+    /// The producer ignores the gap: the next batch reuses the sequence number.
     Forgets,
-    /// It is done for: no number is safe any more.
+    /// The producer fails permanently, because no sequence number is safe to use.
     Ends,
-    /// It aborts and takes a new epoch.
+    /// The producer aborts the transaction and bumps its epoch.
     AbortsInNewEpoch,
 }
 
 impl LostSequence {
-    /// Decides about a batch; `None` if the refusal is not about sequence numbers.
+    /// Returns what to do with a rejected batch, or `None` if `error` is not a sequence error.
     pub fn decide(self, error: KafkaError, refused: Refused) -> Option<Then> {
         let waits = !refused.is_unresolved && (refused.is_renumbered || !refused.is_due);
         let is_unknown = match error {
@@ -91,14 +92,14 @@ impl LostSequence {
         })
     }
 
-    /// How batches of a transaction are numbered: their producer cannot take a new epoch by itself, so it begins again in the one
-    /// that it has.
+    /// Returns the value that applies to transactional batches. A transactional producer cannot bump its epoch by
+    /// itself, so it restarts the sequence in its current epoch.
     pub fn in_transactions(self) -> LostSequence {
         if self == LostSequence::NewEpoch { LostSequence::StartAgain } else { self }
     }
 
-    /// What becomes of a transactional producer when it has given up a batch that may be in the log. `raises`: whether its
-    /// coordinator gives it a new epoch.
+    /// Returns what a transactional producer does after it has expired a batch that may be in the log. `raises` is
+    /// whether the coordinator supports epoch bumps.
     pub fn given_up(self, raises: bool) -> GivenUp {
         match self {
             LostSequence::NewProducerId => GivenUp::Forgets,
@@ -107,12 +108,12 @@ impl LostSequence {
         }
     }
 
-    /// Whether a gap that a given up batch may have left is closed by a new epoch, and not by a new producer id.
+    /// Returns whether the producer resolves a possible sequence gap with an epoch bump, rather than a new producer id.
     pub fn bumps_the_epoch(self) -> bool {
         self == LostSequence::NewEpoch
     }
 
-    /// Whether a sequence number is used up only when its batch has been acked.
+    /// Returns whether the producer advances its sequence number only when a batch is acknowledged.
     pub fn counts_what_is_acked(self) -> bool {
         self == LostSequence::NewProducerId
     }
@@ -123,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn each_value_handles_sequence_errors_as_in_the_table() {
         use KafkaError::{OutOfOrderSequenceNumber as Gap, UnknownProducerId as Unknown};
         use LostSequence::{NewEpoch, NewProducerId, StartAgain};
         let due = Refused {

@@ -1,24 +1,26 @@
-//! Which metadata a client believes when a response is older than what it knows.
+//! Brokers learn of a new leader at different times, so stale metadata can send a client back to a former leader.
 //!
-//! Brokers learn of a new leader at different times, so a client that asks two of them can be sent back to a former
-//! leader. But a topic that was deleted and made again counts its epochs from 0: only its id tells that from old news.
+//! Leader epochs reveal stale metadata. But a topic that is deleted and recreated restarts its epochs at 0, and only
+//! the topic id distinguishes that from stale metadata.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, TopicId};
 
 rule! {
-    /// Which metadata a client believes when a response is older than what it knows.
+    /// Whether a client accepts a Metadata response that has an older leader epoch than the client has seen.
     MetadataEpochs("metadata-epochs", Clients) {
-        /// The last response.
+        /// The client always accepts the latest Metadata response.
         LastTold("last-told", "before KAFKA-7738", [(Release::FIRST, Release::new(2, 2, 0))]),
-        /// The response with the newer leader epoch.
+        /// The client ignores metadata with an older leader epoch.
         NewerEpoch("newer-epoch", "KAFKA-7738", [(Release::new(2, 2, 0), Release::new(2, 4, 0))]),
-        /// The same, but only from brokers of 2.4 or later. Older brokers could send a wrong epoch.
+        /// The client ignores metadata with an older leader epoch, but only from brokers of 2.4 or later. Older brokers
+        /// could send a wrong epoch.
         NewerReliableEpoch("newer-reliable-epoch", "KAFKA-9212", [(Release::new(2, 4, 0), Release::new(2, 8, 2))]),
-        /// The same, but a topic that was deleted and made again counts anew, if the client has not heard of it as missing in
-        /// between.
+        /// The client ignores metadata with an older leader epoch, unless the topic id has changed. It misses the
+        /// change if a response in between reported the topic as missing.
         OfKnownTopic("of-known-topic", "KAFKA-12257", [(Release::new(3, 0, 0), Release::new(3, 0, 1))]),
-        /// The same, but a topic that was deleted and made again counts anew.
+        /// The client ignores metadata with an older leader epoch, unless the topic id shows that the topic was
+        /// recreated.
         OfTopic("of-topic", "KAFKA-13488", [
             (Release::new(2, 8, 2), Release::new(3, 0, 0)),
             (Release::new(3, 0, 1), Release::NEXT),
@@ -26,25 +28,26 @@ rule! {
     }
 }
 
-/// What to make of what was told about one partition.
+/// What a client does with the metadata that it received for one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// Believe it, with this epoch.
+    /// Accept the metadata, with this leader epoch.
     Believe(Option<LeaderEpoch>),
-    /// Keep what is known.
+    /// Keep the cached metadata.
     Ignore,
 }
 
 impl MetadataEpochs {
-    /// The first version of Metadata whose epochs can be relied on (KAFKA-9212).
+    /// The first version of Metadata whose leader epochs are reliable (KAFKA-9212).
     const RELIABLE: i16 = 9;
 
-    /// Whether a client remembers the newest leader epoch it has seen, in whatever answer.
+    /// Returns whether a client tracks the newest leader epoch that it has seen in any response.
     pub fn remembers_epochs(self) -> bool {
         self != MetadataEpochs::LastTold
     }
 
-    /// Whether epochs count anew, since this is another topic of the same name: the id that the last answer had, and this one.
+    /// Returns whether the topic was recreated, so that its leader epochs restart. `before` and `now` are the topic ids
+    /// in the previous and the current response.
     pub fn is_new_topic(self, before: Option<TopicId>, now: Option<TopicId>) -> bool {
         match self {
             MetadataEpochs::LastTold | MetadataEpochs::NewerEpoch | MetadataEpochs::NewerReliableEpoch => {
@@ -55,7 +58,8 @@ impl MetadataEpochs {
         }
     }
 
-    /// Decides about one partition: the newest epoch `seen` so far, the epoch `told` now in an answer of `version`.
+    /// Decides whether to accept a partition's metadata. `seen` is the newest leader epoch so far, and `told` is the
+    /// epoch in a Metadata response of `version`.
     pub fn decide(self, seen: Option<LeaderEpoch>, told: Option<LeaderEpoch>, version: i16) -> Told {
         match self {
             MetadataEpochs::LastTold => Told::Believe(told),
@@ -75,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn an_older_leader_epoch_is_ignored_where_epochs_are_checked() {
         use MetadataEpochs::{LastTold, NewerEpoch, NewerReliableEpoch};
         let epoch = |number: i32| Some(LeaderEpoch(number));
         let believe = |number: i32| Told::Believe(epoch(number));
@@ -95,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn topics() {
+    fn a_changed_topic_id_marks_a_recreated_topic() {
         use MetadataEpochs::{NewerReliableEpoch, OfKnownTopic, OfTopic};
         let id = |number: u128| Some(TopicId(number));
         for (before, now, newer_reliable, of_known, of_topic) in [

@@ -1,20 +1,20 @@
-//! Whether a consumer reads partitions whose position it knows while it looks for that of others. A partition without a
-//! leader has none to ask.
+//! A consumer cannot look up its position in a partition without a leader, which may stall its other partitions too.
 
 use crate::era::Release;
 
 rule! {
-    /// What a consumer reads while it does not know where to begin in every partition.
+    /// Whether a consumer fetches while some of its partitions still have no position.
     MissingPositions("missing-positions", Clients) {
-        /// Nothing: one partition without a leader keeps a consumer that starts from reading any.
+        /// The consumer fetches nothing until every partition has a position, so one leaderless partition blocks a
+        /// starting consumer.
         StopAll("stop-all", "before KAFKA-6397", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// The others.
+        /// The consumer fetches from the partitions that have a position.
         StopThose("stop-those", "KAFKA-6397", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
 impl MissingPositions {
-    /// Whether it reads nothing until it knows all.
+    /// Returns whether the consumer fetches nothing until all partitions have a position.
     pub fn stop_all(self) -> bool {
         self == MissingPositions::StopAll
     }
@@ -23,10 +23,11 @@ impl MissingPositions {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(MissingPositions::StopAll.stop_all());
-        assert!(!MissingPositions::StopThose.stop_all());
+    fn one_missing_position_blocks_all_partitions_up_to_1_0() {
+        assert!(MissingPositions::of(Release::new(1, 0, 2)).stop_all());
+        assert!(!MissingPositions::of(Release::new(1, 1, 0)).stop_all());
     }
 }

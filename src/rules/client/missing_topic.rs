@@ -1,19 +1,20 @@
-//! Whether a consumer goes on asking for a topic that no broker knows. Who subscribes to it before it is made depends on that.
+//! A consumer that subscribes to a topic before the topic exists finds it only at a later metadata refresh.
 
 use crate::era::Release;
 
 rule! {
-    /// When a consumer asks again for a topic that the brokers do not know.
+    /// When a consumer requests metadata again for a topic that the brokers do not know.
     MissingTopic("missing-topic", Clients) {
-        /// When its metadata is `metadata.max.age.ms` old: a topic that is made a moment later is unread for five minutes.
+        /// The consumer waits until its metadata is `metadata.max.age.ms` old, so a topic that is created a moment
+        /// later is not read for five minutes.
         WhenOld("when-old", "before KAFKA-4631", [(Release::FIRST, Release::new_0(10, 2, 1))]),
-        /// After its back-off, until the topic is there.
+        /// The consumer retries after each backoff until the topic exists.
         AtOnce("at-once", "KAFKA-4631", [(Release::new_0(10, 2, 1), Release::NEXT)]),
     }
 }
 
 impl MissingTopic {
-    /// Whether an answer that does not know a topic makes the consumer ask again.
+    /// Returns whether an unknown topic in a Metadata response makes the consumer request metadata again.
     pub fn asks_again(self) -> bool {
         self == MissingTopic::AtOnce
     }
@@ -22,10 +23,11 @@ impl MissingTopic {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!MissingTopic::WhenOld.asks_again());
-        assert!(MissingTopic::AtOnce.asks_again());
+    fn an_unknown_topic_is_requested_again_from_0_10_2_1() {
+        assert!(!MissingTopic::of(Release::new_0(10, 2, 0)).asks_again());
+        assert!(MissingTopic::of(Release::new_0(10, 2, 1)).asks_again());
     }
 }

@@ -1,4 +1,4 @@
-//! What producers and consumers decide by themselves.
+//! Rules for the behaviour of producers and consumers.
 
 pub mod blocking_calls;
 pub mod busy_broker;

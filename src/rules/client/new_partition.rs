@@ -1,19 +1,20 @@
-//! What `send()` does with a record for a partition that the producer has not heard of: one that was just added.
+//! A partition that was just added to a topic is missing from the producer's metadata, and possibly from a broker's.
 
 use crate::era::Release;
 
 rule! {
-    /// What a producer does with a record for a partition that it does not know.
+    /// What a producer's `send()` does with a record for a partition that is not in its metadata.
     NewPartition("new-partition", Producing) {
-        /// It asks for metadata once. If the brokers do not know the partition yet either, `send()` throws.
+        /// The producer refreshes its metadata once. If the partition is still unknown, `send()` throws.
         Throws("throws", "before KAFKA-6833", [(Release::FIRST, Release::new(2, 1, 1))]),
-        /// It asks until `max.block.ms` is over.
+        /// The producer keeps refreshing its metadata for up to `max.block.ms`.
         Waits("waits", "KAFKA-6833", [(Release::new(2, 1, 1), Release::NEXT)]),
     }
 }
 
 impl NewPartition {
-    /// Whether a send is given up; `has_asked`: there was an answer since, which knows the topic.
+    /// Returns whether `send()` throws for an unknown partition. `has_asked` is whether a Metadata response with the
+    /// topic has arrived since the call.
     pub fn gives_up(self, has_asked: bool) -> bool {
         self == NewPartition::Throws && has_asked
     }
@@ -24,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn send_throws_only_after_a_metadata_refresh() {
         assert!(!NewPartition::Throws.gives_up(false));
         assert!(NewPartition::Throws.gives_up(true));
         assert!(!NewPartition::Waits.gives_up(true));

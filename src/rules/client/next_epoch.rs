@@ -1,20 +1,20 @@
-//! With which numbers the partitions of an idempotent producer go on when it has taken a new epoch because of one of
-//! them. A leader expects 0 of a new epoch.
+//! A leader expects sequence 0 in a new producer epoch, so an epoch bump for one partition affects all partitions.
 
 use crate::era::Release;
 
 rule! {
-    /// How an idempotent producer numbers its other partitions when one has made it take a new epoch.
+    /// How an idempotent producer numbers batches for its other partitions after one partition causes an epoch bump.
     NextEpoch("next-epoch", Producing) {
-        /// Each from 0.
+        /// The producer restarts every partition at sequence 0.
         FromZero("from-zero", "KAFKA-12152", [(Release::FIRST, Release::new(2, 5, 0)), (Release::new(2, 7, 1), Release::NEXT)]),
-        /// They go on counting: the next batch of each is refused, and makes it take yet another epoch.
+        /// The other partitions continue their sequences. The next batch of each is rejected, which causes another
+        /// epoch bump.
         GoOn("go-on", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 1))]),
     }
 }
 
 impl NextEpoch {
-    /// Whether a partition goes on counting.
+    /// Returns whether the other partitions continue their sequence numbers after an epoch bump.
     pub fn goes_on(self) -> bool {
         self == NextEpoch::GoOn
     }
@@ -23,10 +23,13 @@ impl NextEpoch {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!NextEpoch::FromZero.goes_on());
-        assert!(NextEpoch::GoOn.goes_on());
+    fn sequences_continue_after_an_epoch_bump_from_2_5_0_to_2_7_0() {
+        assert!(!NextEpoch::of(Release::new(2, 4, 1)).goes_on());
+        assert!(NextEpoch::of(Release::new(2, 5, 0)).goes_on());
+        assert!(NextEpoch::of(Release::new(2, 7, 0)).goes_on());
+        assert!(!NextEpoch::of(Release::new(2, 7, 1)).goes_on());
     }
 }

@@ -1,21 +1,19 @@
-//! How a consumer asks for the start or the end of several partitions.
-//!
-//! It does so for each partition that has no position.
+//! A consumer sends ListOffsets for each partition that has no position, so batching the lookups saves round trips.
 
 use crate::era::Release;
 
 rule! {
-    /// How a consumer asks for the start or the end of several partitions.
+    /// How a consumer looks up the start or end offsets of several partitions.
     OffsetLookup("offset-lookup", Clients) {
-        /// It asks for one partition, and waits for the answer before it asks for the next.
+        /// The consumer looks up one partition at a time, and waits for each response.
         OneByOne("one-by-one", "before KAFKA-4937", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// It asks all leaders at once, each for all its partitions.
+        /// The consumer sends one request to each leader in parallel, covering all of that leader's partitions.
         ByLeader("by-leader", "KAFKA-4937", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl OffsetLookup {
-    /// Whether it asks for one more partition while so many have no answer.
+    /// Returns whether the consumer starts another offset lookup while `open` lookups are pending.
     pub fn asks(self, open: usize) -> bool {
         self == OffsetLookup::ByLeader || open == 0
     }
@@ -26,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn one_by_one_waits_for_the_pending_lookup() {
         let rules = [OffsetLookup::OneByOne, OffsetLookup::ByLeader];
         assert_eq!(rules.map(|rule| rule.asks(0)), [true, true]);
         assert_eq!(rules.map(|rule| rule.asks(1)), [false, true]);

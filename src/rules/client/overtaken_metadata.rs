@@ -1,22 +1,20 @@
-//! What a client does if it needs a new topic while it waits for metadata of its old ones.
-//!
-//! The response says nothing about the new topic.
+//! A Metadata response says nothing about a topic that the client added after it sent the request.
 
 use crate::era::Release;
 
 rule! {
-    /// What a client does if it needs a new topic while it waits for metadata of its old ones.
+    /// What a client does if it needs a new topic while a Metadata request for its other topics is in flight.
     OvertakenMetadata("overtaken-metadata", Clients) {
-        /// It takes the response for the update that it needs. A group may not read the topic until `metadata.max.age.ms` is
-        /// over.
+        /// The client treats the response as the update that it needs. A group may not read the new topic until
+        /// `metadata.max.age.ms` has passed.
         Counts("counts", "before KAFKA-7831", [(Release::FIRST, Release::new(2, 2, 1))]),
-        /// It asks again at once.
+        /// The client sends another Metadata request as soon as the response arrives.
         AsksAgain("asks-again", "KAFKA-7831", [(Release::new(2, 2, 1), Release::NEXT)]),
     }
 }
 
 impl OvertakenMetadata {
-    /// Whether it asks again after a response.
+    /// Returns whether the client requests metadata again after a response.
     pub fn asks_again(self, has_new_topics: bool) -> bool {
         self == OvertakenMetadata::AsksAgain && has_new_topics
     }
@@ -27,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn metadata_is_requested_again_only_for_new_topics() {
         let rules = [OvertakenMetadata::Counts, OvertakenMetadata::AsksAgain];
         assert_eq!(rules.map(|rule| rule.asks_again(false)), [false, false]);
         assert_eq!(rules.map(|rule| rule.asks_again(true)), [false, true]);

@@ -1,20 +1,20 @@
-//! Whether `poll` returns when the position has moved, but over nothing that an application is given: markers and aborted
-//! records.
+//! Transaction markers and aborted records advance a consumer's position without giving the application any records. An
+//! application that waits for a position sees the change only when `poll` returns.
 
 use crate::era::Release;
 
 rule! {
-    /// What `poll` does when its consumer has only passed over aborted records and markers.
+    /// What a consumer's `poll` does when it has only skipped aborted records and transaction markers.
     PassedOver("passed-over", Clients) {
-        /// It waits on, for records or until its time is over.
+        /// The consumer keeps waiting for records until the poll timeout.
         WaitsOn("waits-on", "KIP-98", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// It returns nothing: the application may look at its position.
+        /// The consumer returns an empty result at once, so the application can check its position.
         Returns("returns", "KAFKA-12980", [(Release::new(3, 2, 0), Release::NEXT)]),
     }
 }
 
 impl PassedOver {
-    /// Whether `poll` returns.
+    /// Returns whether `poll` returns early when the position has advanced without any records.
     pub fn returns(self) -> bool {
         self == PassedOver::Returns
     }
@@ -23,10 +23,11 @@ impl PassedOver {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(!PassedOver::WaitsOn.returns());
-        assert!(PassedOver::Returns.returns());
+    fn poll_returns_after_skipped_records_from_3_2() {
+        assert!(!PassedOver::of(Release::new(3, 1, 2)).returns());
+        assert!(PassedOver::of(Release::new(3, 2, 0)).returns());
     }
 }

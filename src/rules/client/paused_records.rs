@@ -1,21 +1,19 @@
-//! What a consumer does with fetched records of a partition that its application has paused.
-//!
-//! An application with worker threads may pause a partition after every `poll`.
+//! An application with worker threads may pause a partition after every `poll`, so discarding its records is costly.
 
 use crate::era::Release;
 
 rule! {
     /// What a consumer does with fetched records of a partition that its application has paused.
     PausedRecords("paused-records", Clients) {
-        /// It throws them away, and fetches them again later.
+        /// The consumer discards the fetched records, and fetches them again later.
         Dropped("dropped", "before KAFKA-7548", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// It keeps them.
+        /// The consumer keeps the fetched records until the partition is resumed.
         Kept("kept", "KAFKA-7548", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
 impl PausedRecords {
-    /// Whether `poll` throws them away.
+    /// Returns whether `poll` discards the fetched records of a paused partition.
     pub fn are_dropped(self) -> bool {
         self == PausedRecords::Dropped
     }
@@ -24,10 +22,11 @@ impl PausedRecords {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [PausedRecords::Dropped, PausedRecords::Kept];
-        assert_eq!(rules.map(|rule| rule.are_dropped()), [true, false]);
+    fn paused_records_are_discarded_up_to_2_3() {
+        assert!(PausedRecords::of(Release::new(2, 3, 1)).are_dropped());
+        assert!(!PausedRecords::of(Release::new(2, 4, 0)).are_dropped());
     }
 }

@@ -1,51 +1,52 @@
-//! What a consumer checks after a change of leader.
-//!
-//! A consumer that has read up to an offset may find that the new leader's log was cut below it. Without a check it
-//! goes on at its offset, in other records than it would have read (or past what it never read).
+//! A new leader's log may have been truncated below a consumer's position. Without validation, the consumer continues
+//! at its offset in a diverged log, and may skip records that it never read.
 
 use crate::era::Release;
 use crate::ids::{LeaderEpoch, Offset};
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 
 rule! {
-    /// What a consumer checks after a change of leader.
+    /// How a consumer validates its position after a leader change.
     PositionValidation("position-validation", Clients) {
-        /// Nothing. It continues at its offset.
+        /// The consumer does not validate its position, and continues at its offset.
         None("none", "before KIP-320", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// It asks the new leader where the epoch of its last record ended. It mistakes "unknown" (-1) for an offset.
+        /// The consumer asks the new leader for the end offset of its last record's epoch. It mistakes "unknown" (-1)
+        /// for an offset.
         EndOffset("end-offset", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 6, 0))]),
-        /// The same, but "unknown" means that the log was truncated at an unknown offset.
+        /// The consumer asks the new leader for the end offset of its last record's epoch. It treats "unknown" (-1) as
+        /// a truncation at an unknown offset.
         LeaderEpoch("leader-epoch", "KAFKA-9840", [(Release::new(2, 6, 0), Release::NEXT)]),
-        /// The same, and so does an answer about an older epoch than it asked for. No release did this: consumers do not
-        /// notice an unclean leader with a longer log.
+        /// The consumer also treats a response for an older epoch than it requested as a truncation. No release does
+        /// this, so real consumers do not notice an unclean leader with a longer log.
         SameEpoch("same-epoch", "no release", []),
     }
 }
 
-/// What the answer says of the consumer's position.
+/// The result of validating a consumer's position against an OffsetsForLeaderEpoch response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum PositionCheck {
-    /// The log still holds everything below it.
+    /// The leader's log still has every record below the position.
     Valid,
-    /// The log was cut: here it parts from what the consumer has read.
+    /// The log was truncated, and diverges at this offset from the records that the consumer has read.
     TruncatedAt(Offset, Option<LeaderEpoch>),
-    /// The log was cut, nobody knows where.
+    /// The log was truncated at an unknown offset.
     Truncated,
 }
 
 impl PositionValidation {
-    /// Whether a consumer tracks leader epochs at all: sends the one it knows with each question, and checks.
+    /// Returns whether a consumer tracks leader epochs: it sends its current epoch with each request, and validates its
+    /// position.
     pub fn tracks_epochs(self) -> bool {
         self != PositionValidation::None
     }
 
-    /// Whether "no leader" is another leader, too: the position is in doubt, and nobody is asked for records until there is one.
-    /// Later releases go on asking the former leader.
+    /// Returns whether the loss of a leader counts as a leader change, so that the consumer stops fetching until it can
+    /// validate its position. Later releases keep fetching from the former leader.
     pub fn stops_without_leader(self) -> bool {
         self == PositionValidation::EndOffset
     }
 
-    /// Reads the new leader's answer for a consumer at `position`, which has asked about the epoch `asked`.
+    /// Validates `position` against the new leader's response to a request for the end of epoch `asked`.
     pub fn decide(
         self,
         position: Offset,
@@ -76,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn truncation_is_detected_from_the_epoch_end_offset() {
         use PositionCheck::{Truncated, TruncatedAt, Valid};
         let cut = |offset, epoch| TruncatedAt(Offset(offset), Some(LeaderEpoch(epoch)));
         for (position, epoch, end_offset, end_offset_rule, leader_epoch_rule) in [
@@ -96,7 +97,7 @@ mod tests {
             assert_eq!(decided(PositionValidation::LeaderEpoch), leader_epoch_rule, "{position} {answer:?}");
             assert_eq!(decided(PositionValidation::SameEpoch), leader_epoch_rule, "{position} {answer:?}");
         }
-        // Asked about epoch 1: the leader has epoch 0 up to 9, and nothing of 1.
+        // The request is for epoch 1. The leader has epoch 0 up to offset 9, and no records of epoch 1.
         let answer = EpochEndOffset { leader_epoch: Some(LeaderEpoch(0)), end_offset: Offset(9) };
         let decided = |rule: PositionValidation| rule.decide(Offset(5), Some(LeaderEpoch(1)), answer);
         assert_eq!(decided(PositionValidation::LeaderEpoch), Valid);

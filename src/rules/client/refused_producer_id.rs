@@ -1,20 +1,20 @@
-//! What an idempotent producer makes of a passing error when it asks for its id.
+//! An idempotent producer cannot send without a producer id, so a fatal InitProducerId error stops it completely.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What an idempotent producer does when it is refused an id for now.
+    /// What an idempotent producer does when InitProducerId fails with a retriable error.
     RefusedProducerId("refused-producer-id", Producing) {
-        /// If its request timed out at the broker it takes that for final: every send fails until it is restarted.
+        /// The producer treats REQUEST_TIMED_OUT as fatal: every send fails until the producer is restarted.
         Final("final", "before KAFKA-14417", [(Release::FIRST, Release::new(3, 3, 2))]),
-        /// It asks again.
+        /// The producer retries InitProducerId.
         AsksAgain("asks-again", "KAFKA-14417", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
 impl RefusedProducerId {
-    /// Whether this error ends it.
+    /// Returns whether this InitProducerId error is fatal for the producer.
     pub fn is_final(self, error: KafkaError) -> bool {
         self == RefusedProducerId::Final && error == KafkaError::RequestTimedOut
     }
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_a_timeout_is_fatal_before_the_fix() {
         assert!(RefusedProducerId::Final.is_final(KafkaError::RequestTimedOut));
         assert!(!RefusedProducerId::Final.is_final(KafkaError::CoordinatorLoadInProgress));
         assert!(!RefusedProducerId::AsksAgain.is_final(KafkaError::RequestTimedOut));

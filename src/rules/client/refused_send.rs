@@ -1,22 +1,23 @@
-//! What a record that never left its producer means for the transaction: it was too large, or its topic unknown for too long.
+//! A record can fail before it leaves the producer, because it is too large or its topic stays unknown for too long. A
+//! commit after that would lack the record.
 
 use crate::command::ClientError;
 use crate::era::Release;
 
 rule! {
-    /// What a transactional producer makes of a `send()` that it has refused itself.
+    /// What happens to a transaction when the producer itself rejects a record in `send()`.
     RefusedSend("refused-send", Producing) {
-        /// Nothing: the transaction can be committed without that record.
+        /// The producer can still commit the transaction, without the rejected record.
         Forgotten("forgotten", "before KAFKA-9279", [(Release::FIRST, Release::new(3, 2, 0))]),
-        /// The transaction can only be aborted.
+        /// The producer can only abort the transaction.
         CostsTransaction("costs-transaction", "KAFKA-9279", [(Release::new(3, 2, 0), Release::NEXT)]),
     }
 }
 
 impl RefusedSend {
-    /// Whether the transaction can only be aborted, after a send was refused for this reason.
+    /// Returns whether the transaction must be aborted after `send()` has rejected a record with `error`.
     pub fn costs_transaction(self, error: ClientError) -> bool {
-        // Other exceptions are thrown, and not given to the callback: the application cannot miss them.
+        // Other exceptions are thrown rather than passed to the callback, so the application cannot miss them.
         self == RefusedSend::CostsTransaction
             && matches!(error, ClientError::Kafka(_) | ClientError::TimedOut)
     }
@@ -28,7 +29,7 @@ mod tests {
     use crate::error::KafkaError;
 
     #[test]
-    fn situations() {
+    fn only_errors_passed_to_the_callback_force_an_abort() {
         let too_large = ClientError::Kafka(KafkaError::MessageTooLarge);
         for (error, expected) in [
             (too_large, [false, true]),

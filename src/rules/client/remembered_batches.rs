@@ -1,19 +1,19 @@
-//! How many batches of an idempotent producer a leader remembers, so that it recognises them when they are sent again.
+//! The number of batches that a leader can deduplicate limits an idempotent producer's requests in flight.
 
 use crate::era::Release;
 
 rule! {
-    /// How many batches of an idempotent producer a leader remembers, so that it recognises them when they are sent again.
+    /// How many recent batches of an idempotent producer a leader remembers to detect duplicates.
     RememberedBatches("remembered-batches", Producing) {
-        /// The last one. The producer may have only one request in flight.
+        /// The leader remembers the last batch, so the producer may have only one request in flight.
         One("one", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// The last five. The producer may have five requests in flight.
+        /// The leader remembers the last five batches, so the producer may have five requests in flight.
         Five("five", "KAFKA-5494", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }
 
 impl RememberedBatches {
-    /// The number.
+    /// Returns how many batches the leader remembers for each producer.
     pub fn count(self) -> usize {
         match self {
             RememberedBatches::One => 1,
@@ -25,10 +25,11 @@ impl RememberedBatches {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(RememberedBatches::One.count(), 1);
-        assert_eq!(RememberedBatches::Five.count(), 5);
+    fn a_leader_remembers_five_batches_from_1_0() {
+        assert_eq!(RememberedBatches::of(Release::new_0(11, 0, 3)).count(), 1);
+        assert_eq!(RememberedBatches::of(Release::new(1, 0, 0)).count(), 5);
     }
 }

@@ -1,28 +1,29 @@
-//! What a transactional producer does with a call that is made again, because it had given up after `max.block.ms`.
+//! After a transactional call times out (`max.block.ms`), the application must repeat it to learn the outcome.
 //!
-//! | meanwhile the operation  | takes-the-answer                       | needs-it-open                       |
-//! |--------------------------|----------------------------------------|-------------------------------------|
-//! | is still going on        | waits for it                           | the same                            |
-//! | has ended                | returns what came of it                | IllegalStateException: it has moved on |
-//! | and another call is made | IllegalStateException: repeat the first | does it, if the new state allows it |
+//! | in the meantime             | takes-the-answer                        | needs-it-open                   |
+//! |-----------------------------|-----------------------------------------|---------------------------------|
+//! | the operation still runs    | waits for it                            | waits for it                    |
+//! | the operation has completed | returns its result                      | IllegalStateException           |
+//! | a different call is made    | IllegalStateException: repeat the first | runs if the new state allows it |
 
 use crate::era::Release;
 
 rule! {
-    /// What a call of a transactional producer does that is made again after it had timed out.
+    /// What a transactional producer does when a call that timed out is repeated.
     RepeatedCall("repeated-call", Producing) {
-        /// It returns what came of the first, whenever that ends.
+        /// The repeated call returns the result of the first call, whenever that completes.
         TakesAnswer("takes-the-answer", "KAFKA-13412", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(3, 1, 1), Release::NEXT),
         ]),
-        /// It fails if the first has ended meanwhile, however well.
+        /// The repeated call fails if the first call has completed in the meantime, even successfully.
         NeedsItOpen("needs-it-open", "KAFKA-7763", [(Release::new(2, 3, 0), Release::new(3, 1, 1))]),
     }
 }
 
 impl RepeatedCall {
-    /// Whether what came of the first call is kept until the same is called again, and no other call is allowed before.
+    /// Returns whether the producer keeps the result of a timed-out call until the call is repeated, and rejects other
+    /// calls until then.
     pub fn keeps_the_answer(self) -> bool {
         self == RepeatedCall::TakesAnswer
     }
@@ -31,10 +32,13 @@ impl RepeatedCall {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(RepeatedCall::TakesAnswer.keeps_the_answer());
-        assert!(!RepeatedCall::NeedsItOpen.keeps_the_answer());
+    fn the_result_is_not_kept_from_2_3_0_to_3_1_0() {
+        assert!(RepeatedCall::of(Release::new(2, 2, 2)).keeps_the_answer());
+        assert!(!RepeatedCall::of(Release::new(2, 3, 0)).keeps_the_answer());
+        assert!(!RepeatedCall::of(Release::new(3, 1, 0)).keeps_the_answer());
+        assert!(RepeatedCall::of(Release::new(3, 1, 1)).keeps_the_answer());
     }
 }

@@ -1,21 +1,19 @@
-//! When a producer sends a failed batch again if the partition has a new leader.
-//!
-//! The back-off gives a broker time to recover. A new leader does not need that time.
+//! The retry backoff gives a broker time to recover. A new leader does not need that time.
 
 use crate::era::Release;
 
 rule! {
-    /// When a producer sends a failed batch again if the partition has a new leader.
+    /// When a producer retries a failed batch if the partition has a new leader.
     RetryAtNewLeader("retry-at-new-leader", Producing) {
-        /// After `retry.backoff.ms`.
+        /// The producer retries after `retry.backoff.ms`.
         AfterBackOff("after-back-off", "before KAFKA-15415", [(Release::FIRST, Release::new(3, 6, 1))]),
-        /// As soon as it knows of the new leader epoch.
+        /// The producer retries as soon as it learns of the new leader epoch.
         AtOnce("at-once", "KAFKA-15415", [(Release::new(3, 6, 1), Release::NEXT)]),
     }
 }
 
 impl RetryAtNewLeader {
-    /// Whether a new leader ends the back-off.
+    /// Returns whether a new leader ends the retry backoff.
     pub fn ends_back_off(self) -> bool {
         self == RetryAtNewLeader::AtOnce
     }
@@ -24,10 +22,11 @@ impl RetryAtNewLeader {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let rules = [RetryAtNewLeader::AfterBackOff, RetryAtNewLeader::AtOnce];
-        assert_eq!(rules.map(|rule| rule.ends_back_off()), [false, true]);
+    fn a_new_leader_ends_the_backoff_from_3_6_1() {
+        assert!(!RetryAtNewLeader::of(Release::new(3, 6, 0)).ends_back_off());
+        assert!(RetryAtNewLeader::of(Release::new(3, 6, 1)).ends_back_off());
     }
 }

@@ -1,18 +1,18 @@
-//! What an idempotent producer does when the request of a batch ends that has expired in flight.
-//!
-//! The producer may have a new epoch by then, and another batch may have the same sequence number.
+//! By the time the request of an expired batch completes, the producer may have a new epoch, and another batch may have
+//! the same sequence number.
 
 use crate::era::Release;
 
 rule! {
-    /// What an idempotent producer does when the request of a batch ends that has expired in flight.
+    /// What an idempotent producer does when a request completes whose batch has already expired in flight.
     SameSequence("same-sequence", Producing) {
-        /// It forgets any batch of that number. If that batch needs a retry it gets none, and expires.
+        /// The producer stops tracking any in-flight batch with the same sequence number. That batch is then never
+        /// retried, and expires.
         MixedUp("mixed-up", "KAFKA-8483", [
             (Release::new(2, 3, 0), Release::new(3, 0, 2)),
             (Release::new(3, 1, 0), Release::new(3, 1, 1)),
         ]),
-        /// It leaves other batches alone.
+        /// The producer keeps tracking other batches that have the same sequence number.
         ToldApart("told-apart", "KAFKA-13794", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(3, 0, 2), Release::new(3, 1, 0)),
@@ -22,7 +22,8 @@ rule! {
 }
 
 impl SameSequence {
-    /// Whether it forgets another batch, by the sequence numbers of both.
+    /// Returns whether the producer stops tracking the batch with sequence `other` when the batch with sequence
+    /// `expired` completes.
     pub fn forgets(self, expired: i32, other: i32) -> bool {
         self == SameSequence::MixedUp && expired == other
     }
@@ -33,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_a_batch_with_the_same_sequence_is_dropped() {
         let rules = [SameSequence::MixedUp, SameSequence::ToldApart];
         assert_eq!(rules.map(|rule| rule.forgets(0, 0)), [true, false]);
         assert_eq!(rules.map(|rule| rule.forgets(0, 1)), [false, false]);

@@ -1,28 +1,29 @@
-//! When a client gives up an attempt to connect that nobody answers.
-//!
-//! A machine without power refuses nothing. While a client connects to it, it opens no other connection to ask for metadata.
+//! A machine without power does not refuse connections, so an attempt to connect to it hangs. In the meantime the
+//! client opens no other connection for metadata.
 
 use crate::era::Release;
 
 rule! {
-    /// When a client gives up an attempt to connect that nobody answers.
+    /// When a client abandons a connection attempt that gets no response.
     SetupTimeout("setup-timeout", Clients) {
-        /// When the operating system does, after about two minutes.
+        /// The client waits for the operating system's timeout, which is about two minutes.
         OfSystem("of-system", "before KIP-601", [(Release::FIRST, Release::new(2, 7, 0))]),
-        /// After `socket.connection.setup.timeout.ms`. An idle producer notices that only after `request.timeout.ms`.
+        /// The attempt times out after `socket.connection.setup.timeout.ms`, but an idle producer notices only after
+        /// `request.timeout.ms`.
         Overslept("overslept", "KAFKA-9893", [(Release::new(2, 7, 0), Release::new(3, 0, 1))]),
-        /// After `socket.connection.setup.timeout.ms`.
+        /// The client abandons the attempt after `socket.connection.setup.timeout.ms`.
         InTime("in-time", "KAFKA-12762", [(Release::new(3, 0, 1), Release::NEXT)]),
     }
 }
 
 impl SetupTimeout {
-    /// Whether the time-out wakes the sender of a producer. One that needs metadata wakes up often anyway.
+    /// Returns whether the setup timeout wakes the producer's sender. A sender that needs metadata wakes up often
+    /// anyway.
     pub fn wakes(self, needs_metadata: bool) -> bool {
         self != SetupTimeout::Overslept || needs_metadata
     }
 
-    /// Whether the client has a time-out of its own.
+    /// Returns whether the client has its own connection setup timeout.
     pub fn is_own(self) -> bool {
         self != SetupTimeout::OfSystem
     }
@@ -33,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_an_idle_producer_misses_the_setup_timeout() {
         let rules = [SetupTimeout::OfSystem, SetupTimeout::Overslept, SetupTimeout::InTime];
         assert_eq!(rules.map(|rule| rule.wakes(false)), [true, false, true]);
         assert_eq!(rules.map(|rule| rule.wakes(true)), [true, true, true]);

@@ -1,17 +1,18 @@
-//! Whether a client waits longer each time that a broker accepts its connection and then says nothing.
+//! A client can stay stuck on a frozen broker, whose operating system still accepts connections.
 //!
-//! The system of a frozen broker accepts connections, and the client waits for the answer to ApiVersions. It asks no other
-//! broker for metadata meanwhile (rule `least-loaded`). If it always connects again before it may ask (rule `lost-
-//! metadata`), it never hears of the new leader.
+//! The client waits for the ApiVersions response, and requests no metadata from other brokers in the meantime (rule
+//! `least-loaded`). If it always reconnects before its metadata backoff ends (rule `lost-metadata`), it never learns of
+//! the new leader.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a client waits longer each time that a broker accepts its connection and then says nothing.
+    /// Whether a client's backoff grows when a broker accepts connections but never responds.
     SilentBroker("silent-broker", Clients) {
-        /// No. The accepted connection counts as a success, so a producer can stay with a frozen leader until that wakes up.
+        /// An accepted connection resets the backoff, so a producer can stay with a frozen leader until that broker
+        /// resumes.
         StartsAnew("starts-anew", "KIP-601", [(Release::new(2, 7, 0), Release::new(3, 3, 0))]),
-        /// Yes. Only an answer counts as a success.
+        /// The backoff keeps growing, because only a response from the broker resets it.
         WaitsLonger("waits-longer", "KAFKA-13879", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(3, 3, 0), Release::NEXT),
@@ -20,7 +21,7 @@ rule! {
 }
 
 impl SilentBroker {
-    /// How many failures count once a connection is accepted.
+    /// Returns the failure count after a connection is accepted, given the count `before`.
     pub fn failures(self, before: u32) -> u32 {
         match self {
             SilentBroker::StartsAnew => 0,
@@ -34,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn an_accepted_connection_resets_or_keeps_the_failure_count() {
         let rules = [SilentBroker::StartsAnew, SilentBroker::WaitsLonger];
         assert_eq!(rules.map(|rule| rule.failures(0)), [0, 0]);
         assert_eq!(rules.map(|rule| rule.failures(3)), [0, 3]);

@@ -1,49 +1,54 @@
-//! What an error means for a transactional producer: it tries again, it can only abort, or it is done for.
+//! For a transactional producer, an error is retriable, abortable or fatal.
 //!
-//! | error                                      | ends       | recovers    | tries-to-abort | ends-if-forgotten |
-//! |--------------------------------------------|------------|-------------|----------------|-------------------|
-//! | of a coordinator: one that passes          | again      | the same    | the same       | the same          |
-//! | ... fenced, INVALID_TXN_STATE, unexpected  | done for   | the same    | the same       | the same          |
-//! | ... UNKNOWN_PRODUCER_ID                    | done for   | abort       | abort          | abort             |
-//! | ... INVALID_PRODUCER_ID_MAPPING            | done for   | abort       | abort          | **done for**      |
-//! | ... who sends offsets is no member         | abort      | the same    | the same       | the same          |
-//! | of a leader: a stale epoch                 | done for   | done for    | **abort**      | abort             |
-//! | ... anything else that is final            | abort      | the same    | the same       | the same          |
+//! | error                                              | ends  | recovers | tries-to-abort | ends-if-forgotten |
+//! |----------------------------------------------------|-------|----------|----------------|-------------------|
+//! | coordinator: a retriable error                     | retry | retry    | retry          | retry             |
+//! | coordinator: fenced, INVALID_TXN_STATE, unexpected | fatal | fatal    | fatal          | fatal             |
+//! | coordinator: UNKNOWN_PRODUCER_ID                   | fatal | abort    | abort          | abort             |
+//! | coordinator: INVALID_PRODUCER_ID_MAPPING           | fatal | abort    | abort          | **fatal**         |
+//! | coordinator: offsets from a non-member             | abort | abort    | abort          | abort             |
+//! | leader: a stale epoch                              | fatal | fatal    | **abort**      | abort             |
+//! | leader: any other non-retriable error              | abort | abort    | abort          | abort             |
 //!
-//! To abort where the coordinator has forgotten it takes a new epoch, which only coordinators from 2.5 on give.
+//! To abort after the coordinator has lost its state, the producer needs an epoch bump, which coordinators support from
+//! 2.5.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// Which errors a transactional producer survives.
+    /// Which errors a transactional producer can recover from.
     TransactionalErrors("transactional-errors", Producing) {
-        /// A batch that fails costs the transaction. What a coordinator refuses for good, and a stale epoch, end the producer.
+        /// A failed batch forces an abort. A stale epoch or a non-retriable coordinator error is fatal for the
+        /// producer.
         Ends("ends", "KIP-98", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// The same, but a producer that its coordinator has forgotten aborts and goes on with a new id.
+        /// A producer whose id has expired at the coordinator aborts and continues with a new id. A stale epoch is
+        /// fatal.
         Recovers("recovers", "KIP-360", [(Release::new(2, 5, 0), Release::new(2, 7, 0))]),
-        /// If a leader finds its epoch stale it may try to abort, and learns from its coordinator whether it is fenced.
+        /// If a leader reports a stale epoch, the producer may try to abort, and learns from its coordinator whether it
+        /// is fenced.
         TriesToAbort("tries-to-abort", "KIP-588", [(Release::new(2, 7, 0), Release::new(4, 0, 0))]),
-        /// The same, but who was forgotten is done for: another may have done his work meanwhile.
+        /// A producer whose id has expired fails permanently, because another producer may have done its work in the
+        /// meantime. After a stale epoch it may still try to abort.
         EndsIfForgotten("ends-if-forgotten", "KAFKA-18019", [(Release::new(4, 0, 0), Release::NEXT)]),
     }
 }
 
-/// What becomes of a transactional producer.
+/// How a transactional producer handles an error.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// It asks again.
+    /// The producer retries the request.
     Again,
-    /// Its transaction can only be aborted.
+    /// The producer can only abort its transaction.
     Abort,
-    /// The same, and it needs a new epoch to go on.
+    /// The producer must abort its transaction, and needs an epoch bump to continue.
     AbortInNewEpoch,
-    /// Nothing is done any more.
+    /// The error is fatal for the producer.
     Ends,
 }
 
 impl TransactionalErrors {
-    /// After a coordinator's answer. `raises`: whether it gives new epochs to producers that have one.
+    /// Classifies an error from a coordinator. `raises` is whether the coordinator supports epoch bumps.
     pub fn of_coordinator(self, error: KafkaError, raises: bool) -> Verdict {
         match error {
             _ if error.is_retriable() => Verdict::Again,
@@ -65,7 +70,7 @@ impl TransactionalErrors {
         }
     }
 
-    /// After a batch has failed for good, whatever refused it.
+    /// Classifies the error with which a batch has failed permanently.
     pub fn of_batch(self, error: KafkaError) -> Verdict {
         use TransactionalErrors::{Ends, EndsIfForgotten, Recovers};
         let ends = match error {
@@ -77,7 +82,7 @@ impl TransactionalErrors {
         if ends { Verdict::Ends } else { Verdict::Abort }
     }
 
-    /// Whether a stale epoch is the same as to be fenced (`ProducerFencedException`), whoever says so.
+    /// Returns whether the producer treats a stale epoch from any broker as being fenced (`ProducerFencedException`).
     pub fn takes_stale_for_fenced(self) -> bool {
         matches!(self, TransactionalErrors::Ends | TransactionalErrors::Recovers)
     }
@@ -88,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn each_value_classifies_errors_as_in_the_table() {
         use KafkaError::{
             ConcurrentTransactions, IllegalGeneration, InvalidProducerEpoch, InvalidProducerIdMapping,
             InvalidTxnState, MessageTooLarge, ProducerFenced, RequestTimedOut, UnknownProducerId,

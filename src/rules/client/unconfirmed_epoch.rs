@@ -1,16 +1,14 @@
-//! What a consumer makes of the leader epoch of an offset if its metadata has no epochs.
-//!
-//! Records carry epochs from 0.11 on, but the metadata of old brokers has none that a client believes. The consumer sees an
-//! epoch whenever its application calls `commitAsync`.
+//! Records carry leader epochs from 0.11, but clients do not trust the epochs in the metadata of old brokers. The
+//! consumer sees a record's epoch whenever its application calls `commitAsync`.
 
 use crate::era::Release;
 
 rule! {
-    /// What a consumer makes of the leader epoch of an offset if its metadata has no epochs.
+    /// What a consumer does with the leader epoch of an offset if its metadata has no leader epochs.
     UnconfirmedEpoch("unconfirmed-epoch", Clients) {
-        /// It takes its leader for outdated. It throws away what it has fetched, and waits for metadata.
+        /// The consumer treats its leader as stale. It discards the fetched records and waits for new metadata.
         DoubtsLeader("doubts-leader", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 5, 1))]),
-        /// Nothing.
+        /// The consumer ignores the offset's leader epoch.
         Ignored("ignored", "KAFKA-9724", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 5, 1), Release::NEXT),
@@ -19,7 +17,7 @@ rule! {
 }
 
 impl UnconfirmedEpoch {
-    /// Whether the leader counts as outdated.
+    /// Returns whether the consumer treats its cached leader as stale.
     pub fn doubts(self, metadata_has_epoch: bool) -> bool {
         self == UnconfirmedEpoch::DoubtsLeader && !metadata_has_epoch
     }
@@ -30,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn the_leader_is_stale_only_if_metadata_has_no_epoch() {
         let rules = [UnconfirmedEpoch::DoubtsLeader, UnconfirmedEpoch::Ignored];
         assert_eq!(rules.map(|rule| rule.doubts(false)), [true, false]);
         assert_eq!(rules.map(|rule| rule.doubts(true)), [false, false]);

@@ -1,15 +1,15 @@
-//! About which partitions a consumer asks a leader when it checks its positions.
-//!
-//! Consumers check their positions from 2.3 on (rule `position-validation`).
+//! Consumers validate their positions from 2.3 (rule `position-validation`). Asking the wrong broker costs an extra
+//! metadata refresh.
 
 use crate::era::Release;
 
 rule! {
-    /// About which partitions a consumer asks a leader when it checks its positions.
+    /// Which partitions a consumer includes in the request to a leader when it validates its positions.
     ValidatedPartitions("validated-partitions", Clients) {
-        /// About all that it has to check. The leader refuses those of other brokers, and the consumer asks for metadata.
+        /// The consumer includes every partition that needs validation. The leader rejects those that it does not lead,
+        /// and the consumer refreshes its metadata.
         All("all", "KIP-320", [(Release::new(2, 3, 0), Release::new(2, 5, 1))]),
-        /// About those that this broker leads.
+        /// The consumer includes only the partitions that this broker leads.
         ItsOwn("its-own", "KAFKA-9583", [
             (Release::FIRST, Release::new(2, 3, 0)),
             (Release::new(2, 5, 1), Release::NEXT),
@@ -18,7 +18,7 @@ rule! {
 }
 
 impl ValidatedPartitions {
-    /// Whether a request names a partition.
+    /// Returns whether the OffsetsForLeaderEpoch request to a broker includes a partition.
     pub fn names(self, is_led_there: bool) -> bool {
         self == ValidatedPartitions::All || is_led_there
     }
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn only_all_includes_partitions_of_other_leaders() {
         let rules = [ValidatedPartitions::All, ValidatedPartitions::ItsOwn];
         assert_eq!(rules.map(|rule| rule.names(true)), [true, true]);
         assert_eq!(rules.map(|rule| rule.names(false)), [true, false]);

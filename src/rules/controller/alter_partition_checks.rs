@@ -1,4 +1,4 @@
-//! Which proposals of a leader the controller takes (`KafkaController.processAlterPartition`).
+//! A leader's view can be stale, so the controller validates its ISR changes (`KafkaController.processAlterPartition`).
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -7,29 +7,30 @@ use crate::messages::alter_partition::IsrChange;
 use crate::zookeeper::znode::PartitionState;
 
 rule! {
-    /// Which ISR changes of a leader the controller accepts.
+    /// Which ISR changes the controller accepts from a leader.
     AlterPartitionChecks("alter-partition-checks", Controlling) {
-        /// Changes whose leader epoch is not too old. ZooKeeper checks the version.
+        /// The controller accepts any change whose leader epoch is not stale. ZooKeeper checks the znode version.
         LeaderEpoch("leader-epoch", "KIP-497", [(Release::FIRST, Release::new(3, 3, 0))]),
-        /// Changes with the current leader epoch and version, if every member is alive and not shutting down.
+        /// The controller accepts a change only if it has the current leader epoch and version, and every member is
+        /// alive and not shutting down.
         EligibleReplicas("eligible-replicas", "KAFKA-14140, KAFKA-14154", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
-/// What becomes of a proposal.
+/// The controller's decision on a proposed ISR change.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// Refused.
+    /// Reject the change with this error.
     Refuse(KafkaError),
-    /// The state is so already: answer with it.
+    /// The partition already has the proposed state: respond with that state.
     AlreadySo,
-    /// Try to write it.
+    /// Try to write the new state to ZooKeeper.
     Write,
 }
 
 impl AlterPartitionChecks {
-    /// Judges what `leader` proposes, against the state and version that the controller holds. `live` are the brokers
-    /// that are alive and not shutting down.
+    /// Validates the change that `leader` proposes against the state and version that the controller holds. `live`
+    /// lists the brokers that are alive and not shutting down.
     pub fn judge(
         self,
         leader: BrokerId,
@@ -47,7 +48,7 @@ impl AlterPartitionChecks {
             AlterPartitionChecks::EligibleReplicas => true,
         };
         if checks_more && (change.zk_version > version || change.leader_epoch > state.leader_epoch) {
-            // The leader knows more than this controller, which then cannot be the active one.
+            // The leader has newer state than this controller, so this controller cannot be the active one.
             Verdict::Refuse(KafkaError::NotController)
         } else if change.leader_epoch < state.leader_epoch {
             Verdict::Refuse(KafkaError::FencedLeaderEpoch)
@@ -69,7 +70,7 @@ mod tests {
     use crate::ids::{ControllerEpoch, LeaderEpoch, TopicPartition};
 
     #[test]
-    fn situations() {
+    fn stale_or_ineligible_isr_changes_are_rejected() {
         use AlterPartitionChecks::{EligibleReplicas, LeaderEpoch as EpochOnly};
         use Verdict::{AlreadySo, Refuse, Write};
         let ids = |ids: &[i32]| -> Vec<BrokerId> { ids.iter().map(|id| BrokerId(*id)).collect() };
@@ -79,8 +80,8 @@ mod tests {
             isr: ids(&[1, 2]),
             controller_epoch: ControllerEpoch(1),
         };
-        // (leader epoch, version, proposed ISR, verdict up to 3.2, verdict from 3.3 on); held: epoch 5, version 7,
-        // [1, 2]
+        // Columns: leader epoch, version, proposed ISR, verdict up to 3.2, verdict from 3.3. The controller holds epoch
+        // 5, version 7 and ISR [1, 2].
         for (epoch, version, isr, older, newer) in [
             (5, 7, vec![1], Write, Write),
             (5, 7, vec![1, 2, 3], Write, Write),

@@ -1,35 +1,35 @@
-//! Whether the controller notices that a broker has restarted between two looks at the list of brokers.
+//! If the controller misses a broker's quick restart, it does not send that broker the state of its partitions.
 
 use crate::era::Release;
 use crate::ids::{BrokerEpoch, BrokerId};
 use std::collections::BTreeMap;
 
 rule! {
-    /// Whether the controller notices that a broker has restarted between two looks at the list of brokers.
+    /// Whether the controller notices that a broker has restarted between two reads of `/brokers/ids`.
     BrokerBounce("broker-bounce", Controlling) {
-        /// No. The broker's id is there as before.
+        /// The controller misses the restart, because the broker's id is still listed.
         Unseen("unseen", "before KIP-380", [(Release::FIRST, Release::new(2, 2, 0))]),
-        /// Yes, by the broker epoch. The controller handles a failure and a start.
+        /// The controller detects the restart by the new broker epoch, and handles it as a failure followed by a start.
         Detected("detected", "KIP-380", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
-/// What a look at `/brokers/ids` shows. All lists ascend.
+/// The changes that the controller finds when it reads `/brokers/ids`. All lists are in ascending order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct BrokerChanges {
-    /// Not known before.
+    /// Brokers that are newly registered.
     pub started: Vec<BrokerId>,
-    /// Known, in an earlier life.
+    /// Known brokers that have registered again with a newer broker epoch.
     pub bounced: Vec<BrokerId>,
-    /// Not there any more.
+    /// Known brokers whose registration is gone.
     pub failed: Vec<BrokerId>,
-    /// Whether the list as it is replaces the known one at once, or brokers enter and leave it one kind after the
-    /// other.
+    /// Whether the controller replaces its broker list in one step, rather than applying the started, bounced and
+    /// failed brokers in turn.
     pub replaces_at_once: bool,
 }
 
 impl BrokerBounce {
-    /// Compares the brokers known with those registered.
+    /// Returns the differences between the `known` brokers and the `registered` ones.
     pub fn compare(
         self,
         known: &BTreeMap<BrokerId, BrokerEpoch>,
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn a_newer_broker_epoch_counts_as_a_bounce_only_if_detected() {
         let map = |pairs: &[(i32, i64)]| -> BTreeMap<BrokerId, BrokerEpoch> {
             pairs.iter().map(|(id, epoch)| (BrokerId(*id), BrokerEpoch(*epoch))).collect()
         };

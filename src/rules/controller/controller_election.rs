@@ -1,18 +1,19 @@
-//! How a new controller raises the controller epoch.
+//! If the election and the epoch increment are separate writes, a broker can lose the controller role between them.
 
 use crate::era::Release;
 
 rule! {
-    /// How a new controller raises the controller epoch.
+    /// How a new controller increments the controller epoch.
     ControllerElection("controller-election", Controlling) {
-        /// It creates `/controller`. Then it reads and sets `/controller_epoch`.
+        /// The broker creates `/controller`, and then reads and sets `/controller_epoch` in separate requests.
         TwoWrites("two-writes", "before KAFKA-6082", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// It reads `/controller_epoch`. Then it creates `/controller` and sets the epoch in one multi request.
+        /// The broker reads `/controller_epoch`, and then creates `/controller` and sets the epoch in one multi
+        /// request.
         OneMulti("one-multi", "KAFKA-6082", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
-/// What a broker that runs for controller does first.
+/// The first ZooKeeper request of a broker that tries to become the controller.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FirstMove {
     /// Creates `/controller`.
@@ -22,7 +23,7 @@ pub enum FirstMove {
 }
 
 impl ControllerElection {
-    /// The first move.
+    /// Returns the first ZooKeeper request of a controller election.
     pub fn first_move(self) -> FirstMove {
         match self {
             ControllerElection::TwoWrites => FirstMove::Register,

@@ -1,19 +1,19 @@
-//! How many partitions a controller handles in one round trip to ZooKeeper.
+//! With many partitions, the round trips to ZooKeeper dominate the time of a failover.
 
 use crate::era::Release;
 
 rule! {
     /// How many partitions a controller handles in one round trip to ZooKeeper.
     ControllerRoundTrips("controller-round-trips", Controlling) {
-        /// One. It reads and writes each partition before the next.
+        /// The controller reads and writes one partition at a time.
         OneByOne("one-by-one", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// All. It sends all reads at once, and then all writes.
+        /// The controller sends the reads for all partitions at once, and then all the writes.
         Pipelined("pipelined", "KAFKA-5642", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
 impl ControllerRoundTrips {
-    /// The items in the groups that are handled together, in order.
+    /// Splits `items` into the groups that share a round trip, keeping their order.
     pub fn groups<T>(self, items: Vec<T>) -> Vec<Vec<T>> {
         match self {
             ControllerRoundTrips::OneByOne => items.into_iter().map(|item| vec![item]).collect(),

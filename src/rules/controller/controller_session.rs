@@ -1,26 +1,25 @@
-//! What a controller does with waiting events when its ZooKeeper session has expired.
+//! A controller whose session has expired may still have events in its queue.
 //!
-//! A broker that asked to be let go (ControlledShutdown) waits behind one of them. Where the event is dropped without a
-//! word the broker waits until its request times out.
+//! A broker that sent ControlledShutdown is waiting for one of them. If the controller drops that event without a
+//! response, the broker waits until its request times out.
 
 use crate::era::Release;
 
 rule! {
-    /// What a controller does with waiting events when its ZooKeeper session has expired.
+    /// What a controller does with queued events when its ZooKeeper session has expired.
     ControllerSession("controller-session", Controlling) {
-        /// It handles them first, and resigns only when it comes to the expiry.
+        /// The controller processes the queued events first, and resigns only when it reaches the expiry event.
         DrainsEvents("drains-events", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// It drops them, because it handles the expiry first. Requests among them get no answer.
+        /// The controller handles the expiry first and drops the queued events. Queued requests get no response.
         DropsEvents("drops-events", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 2, 0))]),
-        /// The same, but it refuses the requests among them.
+        /// The controller handles the expiry first and drops the queued events. Queued requests get an error response.
         RefusesEvents("refuses-events", "KAFKA-5692", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
 impl ControllerSession {
-    /// Whether the expiry clears the queue. If not, what was under way is repeated in the new session (`ZkClient`
-    /// retries whatever an expiry interrupts) and the events behind it are still handled by a controller that has been
-    /// deposed.
+    /// Returns whether a session expiry clears the event queue. If not, the interrupted operation is retried in the new
+    /// session (by `ZkClient`), and the deposed controller still processes the remaining events.
     pub fn drops_events(self) -> bool {
         match self {
             ControllerSession::DrainsEvents => false,
@@ -28,7 +27,7 @@ impl ControllerSession {
         }
     }
 
-    /// Whether a request whose event is dropped is answered.
+    /// Returns whether the controller responds to a request whose event it drops.
     pub fn answers_dropped(self) -> bool {
         match self {
             ControllerSession::DrainsEvents | ControllerSession::DropsEvents => false,

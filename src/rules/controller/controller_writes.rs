@@ -1,4 +1,4 @@
-//! What guards a controller's writes to ZooKeeper (`KafkaZkClient.retryRequestsUntilConnected`).
+//! Without fencing, a deposed controller can still write to ZooKeeper (`KafkaZkClient.retryRequestsUntilConnected`).
 
 use crate::era::Release;
 use crate::ids::ZkVersion;
@@ -6,18 +6,18 @@ use crate::messages::zookeeper::Op;
 use crate::zookeeper::znode::CONTROLLER_EPOCH;
 
 rule! {
-    /// What protects a controller's writes to ZooKeeper.
+    /// How a controller's writes to ZooKeeper are fenced.
     ControllerWrites("controller-writes", Controlling) {
-        /// Only the version of the znode.
+        /// Each write checks only the version of the znode that it changes.
         Unfenced("unfenced", "before KAFKA-6082", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// Also the version of `/controller_epoch`, in one multi request.
+        /// Each write also checks the version of `/controller_epoch`, in the same multi request.
         FencedByEpoch("fenced-by-epoch", "KAFKA-6082", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
 impl ControllerWrites {
-    /// What every write of a controller is tied to in one multi, if to anything: that `/controller_epoch` has not
-    /// changed since this controller set it.
+    /// Returns the check that accompanies each controller write in a multi request, if any: that `/controller_epoch`
+    /// has not changed since this controller set it.
     pub fn guard(self, epoch_version: ZkVersion) -> Option<Op> {
         match self {
             ControllerWrites::Unfenced => None,

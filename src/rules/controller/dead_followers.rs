@@ -1,22 +1,23 @@
-//! What a new controller does with dead followers it finds in an ISR (`ReplicaStateMachine.startup`).
+//! A broker that dies while there is no controller is still in its ISRs when the next controller starts
+//! (`ReplicaStateMachine.startup`).
 
 use crate::era::Release;
 
 rule! {
     /// What a new controller does with dead followers in an ISR.
     DeadFollowers("dead-followers", Controlling) {
-        /// Nothing. They stay until the leader or a broker failure removes them.
+        /// The controller leaves dead followers in the ISR until the leader or a broker failure removes them.
         StayInIsr("stay-in-isr", "before KAFKA-3143", [(Release::FIRST, Release::new(2, 3, 0))]),
-        /// It removes them, with a new leader epoch.
+        /// The controller removes dead followers from the ISR, and bumps the leader epoch.
         LeaveIsr("leave-isr", "KAFKA-3143", [(Release::new(2, 3, 0), Release::NEXT)]),
     }
 }
 
 impl DeadFollowers {
-    /// Whether a new controller moves the replicas on dead brokers to `OfflineReplica`, which takes them out of the
-    /// ISR.
+    /// Returns whether a new controller moves the replicas on dead brokers to `OfflineReplica`, which removes them from
+    /// the ISR.
     ///
-    /// A leader among them is replaced by -1 in that write, and the election that follows is a second write.
+    /// That write sets a dead leader to -1. The election that follows is a second write.
     pub fn go_offline_at_startup(self) -> bool {
         match self {
             DeadFollowers::StayInIsr => false,

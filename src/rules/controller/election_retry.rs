@@ -1,22 +1,22 @@
-//! Which partitions are elected again when ZooKeeper has refused some of the writes.
+//! Repeating an election that has already succeeded bumps the leader epoch for no reason.
 
 use crate::era::Release;
 
 rule! {
-    /// Which partitions are elected again when ZooKeeper has refused some of the writes.
+    /// Which leader elections the controller repeats when ZooKeeper rejects some of the writes.
     ElectionRetry("election-retry", Controlling) {
-        /// Partitions whose writes were refused.
+        /// The controller repeats only the elections whose writes were rejected.
         Refused("refused", "KIP-460", [
             (Release::FIRST, Release::new(1, 1, 0)),
             (Release::new(2, 4, 0), Release::NEXT),
         ]),
-        /// All of them. Partitions whose writes succeeded get another leader epoch for nothing.
+        /// The controller repeats all elections, so partitions whose writes succeeded get a needless new leader epoch.
         All("all", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 4, 0))]),
     }
 }
 
 impl ElectionRetry {
-    /// What is elected next, out of what was just elected and what of it was refused.
+    /// Returns the partitions to elect again, given `all` partitions of the last attempt and the `refused` ones.
     pub fn again<T>(self, all: Vec<T>, refused: Vec<T>) -> Vec<T> {
         match self {
             ElectionRetry::All if !refused.is_empty() => all,

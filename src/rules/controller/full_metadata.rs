@@ -1,19 +1,20 @@
-//! Which brokers are told about every partition when only the list of brokers has changed.
+//! Sending every partition's state to every broker makes each broker start or failure expensive in a large cluster.
 
 use crate::era::Release;
 
 rule! {
-    /// Which brokers are told about every partition when only the list of brokers has changed.
+    /// Which brokers get the state of all partitions from the controller when only the broker list has changed.
     FullMetadata("full-metadata", Controlling) {
-        /// All brokers, every time.
+        /// The controller sends the state of all partitions to every broker.
         Everybody("everybody", "before KAFKA-7537", [(Release::FIRST, Release::new(2, 2, 0))]),
-        /// Only brokers that have just started. The others get the list of brokers alone.
+        /// The controller sends the state of all partitions only to brokers that have just started. The others get only
+        /// the broker list.
         NewBrokersOnly("new-brokers-only", "KAFKA-7537", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
 impl FullMetadata {
-    /// Whether an UpdateMetadata about no partition in particular carries all of them.
+    /// Returns whether an UpdateMetadata request for an empty set of partitions carries all partitions.
     pub fn no_partition_means_all(self) -> bool {
         match self {
             FullMetadata::Everybody => true,
@@ -28,7 +29,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn spared_from_2_2_on() {
+    fn running_brokers_get_only_the_broker_list_from_2_2() {
         assert!(FullMetadata::of(Release::new(2, 1, 1)).no_partition_means_all());
         assert!(!FullMetadata::of(Release::new(2, 2, 0)).no_partition_means_all());
     }

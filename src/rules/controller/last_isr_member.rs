@@ -1,20 +1,22 @@
-//! What remains of the ISR when its last member dies and no other replica may lead.
+//! The last member of an ISR is the only replica that is known to have every committed record.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// What remains of the ISR when its last member dies and no other replica may lead.
+    /// What the controller leaves in the ISR when its last member dies and no other replica can lead.
     LastIsrMember("last-isr-member", Controlling) {
-        /// Nothing, if unclean leader election is enabled. Otherwise that member.
+        /// The controller empties the ISR if unclean leader election is enabled. If it is disabled, the last member
+        /// stays.
         DroppedIfUnclean("dropped-if-unclean", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// That member. So only that member can be elected cleanly.
+        /// The controller keeps the last member in the ISR, so only that replica can be elected cleanly.
         Kept("kept", "KAFKA-5642", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
 impl LastIsrMember {
-    /// Whether the topic's `unclean.leader.election.enable` must be known before `gone` can be taken out of `isr`.
+    /// Returns whether the controller must read the topic's `unclean.leader.election.enable` before it removes `gone`
+    /// from `isr`.
     pub fn asks_for_unclean_setting(self, isr: &[BrokerId], gone: BrokerId) -> bool {
         match self {
             LastIsrMember::DroppedIfUnclean => isr.iter().all(|member| *member == gone),
@@ -22,7 +24,7 @@ impl LastIsrMember {
         }
     }
 
-    /// The ISR without `gone`.
+    /// Returns the ISR after the controller has handled the failure of the broker `gone`.
     pub fn without(self, isr: &[BrokerId], gone: BrokerId, unclean_enabled: bool) -> Vec<BrokerId> {
         let rest: Vec<BrokerId> = isr.iter().copied().filter(|member| *member != gone).collect();
         let keeps_last = match self {
@@ -39,11 +41,11 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn the_last_member_is_dropped_only_with_unclean_election() {
         let ids = |ids: &[i32]| -> Vec<BrokerId> { ids.iter().map(|id| BrokerId(*id)).collect() };
         let kept = LastIsrMember::Kept;
         let dropped = LastIsrMember::DroppedIfUnclean;
-        // (rule, ISR, who dies, unclean election on, ISR afterwards)
+        // Columns: rule, ISR, failed broker, unclean election enabled, resulting ISR.
         for (rule, isr, gone, unclean, left) in [
             (dropped, vec![1, 2], 1, true, vec![2]),
             (dropped, vec![1, 2], 2, false, vec![1]),

@@ -1,22 +1,21 @@
-//! What the controller does with partitions that are added to a topic that is being deleted.
-//!
-//! No release creates them. But the operator's tool has written them into the topic's znode, where the next controller
-//! finds them.
+//! No release creates partitions for a topic that is being deleted. But the admin tool has written them into the
+//! topic's znode, where the next controller finds them.
 
 use crate::era::Release;
 
 rule! {
     /// What the controller does with partitions that are added to a topic that is being deleted.
     LatePartitions("late-partitions", Controlling) {
-        /// Nothing. The next controller has to delete partitions that never existed.
+        /// The controller ignores the added partitions, so the next controller has to delete partitions that never
+        /// existed.
         Ignored("ignored", "before KAFKA-6612", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// It takes them out of the topic's znode.
+        /// The controller removes the added partitions from the topic's znode.
         TakenOut("taken-out", "KAFKA-6612", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LatePartitions {
-    /// Whether the znode is written again without them.
+    /// Returns whether the controller rewrites the topic's znode without the added partitions.
     pub fn are_taken_out(self) -> bool {
         self == LatePartitions::TakenOut
     }
@@ -28,7 +27,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn late_partitions_are_removed_from_2_0() {
         for (release, expected) in [(Release::new(1, 1, 1), false), (Release::new(2, 0, 0), true)] {
             let rule = LatePartitions::of(release);
             assert_eq!(rule.are_taken_out(), expected, "{release}");

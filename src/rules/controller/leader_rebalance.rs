@@ -1,19 +1,19 @@
-//! How the automatic leader rebalance elects.
+//! Batching preferred leader elections saves ZooKeeper round trips and requests to brokers.
 
 use crate::era::Release;
 
 rule! {
-    /// How the automatic leader rebalance elects.
+    /// How the controller batches elections during an automatic leader rebalance.
     LeaderRebalance("leader-rebalance", Controlling) {
-        /// One partition at a time.
+        /// The controller elects one partition's leader at a time.
         OneAtATime("one-at-a-time", "before KAFKA-7299", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// All partitions of a broker together.
+        /// The controller elects the leaders for all partitions of a preferred broker together.
         Together("together", "KAFKA-7299", [(Release::new(2, 0, 1), Release::NEXT)]),
     }
 }
 
 impl LeaderRebalance {
-    /// The partitions of one broker, in the groups that are elected together.
+    /// Splits the partitions of one preferred broker into the groups that are elected together.
     pub fn groups<T>(self, partitions: Vec<T>) -> Vec<Vec<T>> {
         match self {
             LeaderRebalance::OneAtATime => partitions.into_iter().map(|one| vec![one]).collect(),

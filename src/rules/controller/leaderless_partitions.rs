@@ -1,20 +1,20 @@
-//! Which partitions need a new leader after a broker has failed.
+//! A partition can lack a leader for other reasons than the latest broker failure, such as a failed log directory.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// Which partitions need a new leader after a broker has failed.
+    /// For which partitions the controller elects a new leader after a broker has failed.
     LeaderlessPartitions("leaderless-partitions", Controlling) {
-        /// Partitions that were led by a broker that has just failed.
+        /// The controller elects leaders for the partitions that the failed broker led.
         LedByTheFailed("led-by-the-failed", "before KIP-112", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// All partitions whose leader is not online, for any reason.
+        /// The controller elects leaders for all partitions whose leader is offline, for any reason.
         LeaderNotOnline("leader-not-online", "KIP-112", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LeaderlessPartitions {
-    /// Whether a partition led by `leader` counts, after the failure of `failed`.
+    /// Returns whether a partition led by `leader` needs an election after the brokers in `failed` have failed.
     pub fn counts(self, leader: BrokerId, failed: &[BrokerId], leader_online: bool) -> bool {
         match self {
             LeaderlessPartitions::LedByTheFailed => failed.contains(&leader),
@@ -28,10 +28,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn any_offline_leader_counts_only_after_kip_112() {
         use LeaderlessPartitions::{LeaderNotOnline, LedByTheFailed};
         let failed = [BrokerId(1)];
-        // (leader, online, counts for the older, counts for the newer)
+        // Columns: leader, leader online, result before KIP-112, result with KIP-112.
         for (leader, online, older, newer) in [
             (1, false, true, true),
             (2, true, false, false),

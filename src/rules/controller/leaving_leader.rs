@@ -1,22 +1,22 @@
-//! Whether a broker that shuts down learns that another broker leads its partitions.
+//! A broker that is not told about the new leaders during its controlled shutdown keeps acting as the leader.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a broker that shuts down learns that another broker leads its partitions.
+    /// Whether the controller tells a broker in controlled shutdown that its partitions have new leaders.
     LeavingLeader("leaving-leader", Controlling) {
-        /// Yes. It becomes a follower before it stops.
+        /// The controller sends the broker LeaderAndIsr, so the broker becomes a follower before it stops.
         Told("told", "KAFKA-7482", [
             (Release::FIRST, Release::new(1, 1, 0)),
             (Release::new(2, 1, 0), Release::NEXT),
         ]),
-        /// No. It continues to lead.
+        /// The controller sends the broker no LeaderAndIsr, so the broker keeps acting as the leader.
         NotTold("not-told", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 1, 0))]),
     }
 }
 
 impl LeavingLeader {
-    /// Whether LeaderAndIsr also goes to brokers that shut down.
+    /// Returns whether the controller also sends LeaderAndIsr to brokers that are shutting down.
     pub fn is_told(self) -> bool {
         match self {
             LeavingLeader::Told => true,
@@ -31,7 +31,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn it_is_not_told_from_1_1_to_2_0() {
+    fn the_old_leader_gets_no_leader_and_isr_from_1_1_to_2_0() {
         for (release, told) in
             [(Release::new(1, 0, 2), true), (Release::new(2, 0, 1), false), (Release::new(2, 1, 0), true)]
         {

@@ -1,19 +1,21 @@
-//! Whether the controller learns that a log directory of a broker has failed.
+//! A broker can survive the failure of one log directory only if the controller moves leadership off its offline
+//! replicas.
 
 use crate::era::Release;
 
 rule! {
     /// Whether the controller learns that a log directory of a broker has failed.
     LogDirEvents("log-dir-events", Controlling) {
-        /// No. The broker halts.
+        /// The controller is not notified of a failed log directory. The broker halts.
         Unknown("unknown", "before KIP-112", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// Yes, from a znode. Then it asks the broker, whose LeaderAndIsr response names the replicas that are offline.
+        /// The controller is notified through a znode. It then sends the broker LeaderAndIsr, and the response names
+        /// the offline replicas.
         Watched("watched", "KIP-112", [(Release::new(1, 0, 0), Release::NEXT)]),
     }
 }
 
 impl LogDirEvents {
-    /// Whether the controller watches `/log_dir_event_notification`.
+    /// Returns whether the controller watches `/log_dir_event_notification`.
     pub fn are_watched(self) -> bool {
         match self {
             LogDirEvents::Unknown => false,

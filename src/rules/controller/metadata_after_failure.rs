@@ -1,34 +1,35 @@
-//! When a controller tells all brokers of a broker failure in a separate UpdateMetadata request.
+//! The remaining brokers must learn of a broker failure even if no partition changes.
 //!
-//! Every partition whose leader or ISR changes brings one anyhow. Where nothing changes the others have to hear all the
-//! same that a broker is gone. Up to 3.0 a partition that lost its leader is taken for a change, though nobody may have
-//! been elected for it; and where no leader was lost a second request follows the one of the shrunk ISRs.
+//! Any change of a leader or an ISR causes an UpdateMetadata request anyway. Up to 3.0 the controller counts a
+//! partition that lost its leader as a change, even if no new leader was elected. If no leader was lost, it sends a
+//! second request after the one for the shrunk ISRs.
 
 use crate::era::Release;
 
 rule! {
-    /// When a controller tells all brokers of a broker failure in a separate UpdateMetadata request.
+    /// When the controller announces a broker failure to all brokers in a separate UpdateMetadata request.
     MetadataAfterFailure("metadata-after-failure", Controlling) {
-        /// When no partition has lost its leader.
+        /// The controller sends a separate UpdateMetadata request if no partition has lost its leader.
         IfNoLeaderLost("if-no-leader-lost", "before KAFKA-13225", [(Release::FIRST, Release::new(3, 1, 0))]),
-        /// When the broker had no replica, and no leader was elected.
+        /// The controller sends a separate UpdateMetadata request if the failed broker had no replicas and no leader
+        /// was elected.
         IfNothingChanged("if-nothing-changed", "KAFKA-13225", [(Release::new(3, 1, 0), Release::NEXT)]),
     }
 }
 
-/// What a failure has come to.
+/// The effects of a broker failure on partitions.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Damage {
-    /// Partitions had no leader any more.
+    /// Whether any partition was left without a leader.
     pub leaders_lost: bool,
-    /// Replicas went offline, of topics that are not being deleted.
+    /// Whether any replica went offline, apart from those of topics that are being deleted.
     pub replicas_lost: bool,
-    /// At least one partition has got a new leader.
+    /// Whether any partition got a new leader.
     pub any_elected: bool,
 }
 
 impl MetadataAfterFailure {
-    /// Whether the brokers are told.
+    /// Returns whether the controller sends all brokers a separate UpdateMetadata request.
     pub fn tells(self, damage: Damage) -> bool {
         match self {
             MetadataAfterFailure::IfNoLeaderLost => !damage.leaders_lost,
@@ -42,14 +43,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn a_separate_update_depends_on_the_effects_of_the_failure() {
         use MetadataAfterFailure::{IfNoLeaderLost, IfNothingChanged};
         for (situation, leaders_lost, replicas_lost, any_elected, older, newer) in [
             ("an empty broker", false, false, false, true, true),
             ("an empty broker, while another partition has no leader", true, false, false, false, true),
-            ("an empty broker, and another partition is elected for", true, false, true, false, false),
+            ("an empty broker, and another partition gets a leader", true, false, true, false, false),
             ("a follower", false, true, false, true, false),
-            ("a leader, and nobody can follow it", true, true, false, false, false),
+            ("a leader without a successor", true, true, false, false, false),
             ("a leader that is replaced", true, true, true, false, false),
         ] {
             let damage = Damage { leaders_lost, replicas_lost, any_elected };

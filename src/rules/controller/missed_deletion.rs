@@ -1,26 +1,27 @@
-//! What a broker does when it learns that `/controller` was created, and finds it deleted.
+//! A cluster can end up without a controller if every broker misses the deletion of `/controller`.
 //!
-//! A watch fires once. Between the news that a controller was elected and the next look there is none: if the controller
-//! goes in that time, nobody is told. Up to 1.0 `ZkClient` (I0Itec) reads the znode for its listeners, and calls
-//! `handleDataDeleted` if it is not there: the broker runs. From 1.1 on the controller looks itself, and only resigns
-//! (`processControllerChange`, `maybeResign`): "this will result in another round of election", says the log, but the
-//! deletion that would begin it has been. If all brokers are told so, none runs, until one starts or loses its session. No
-//! release with ZooKeeper mends that, and it has no number.
+//! A watch fires only once. No watch is set between the notification of an election and the next read, so a deletion in
+//! that window notifies no broker. Up to 1.0 `ZkClient` (I0Itec) reads the znode for its listeners and calls
+//! `handleDataDeleted` if it is missing, so the broker starts an election. From 1.1 the controller code reads the znode
+//! itself and only resigns (`processControllerChange`, `maybeResign`). It logs "this will result in another round of
+//! election", but the deletion that would trigger the election has already happened. If this happens on all brokers,
+//! there is no controller until a broker starts or loses its session. No ZooKeeper-based release fixes this, and it has
+//! no KAFKA number.
 
 use crate::era::Release;
 
 rule! {
-    /// What a broker does when it learns that `/controller` was created, and finds it deleted.
+    /// What a broker does when it is notified that `/controller` was created, but finds it already deleted.
     MissedDeletion("missed-deletion", Controlling) {
-        /// It tries to become the controller.
+        /// The broker tries to become the controller.
         Runs("runs", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// It waits for the next notification.
+        /// The broker waits for the next notification.
         Waits("waits", "KAFKA-5642", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
 impl MissedDeletion {
-    /// Whether it runs.
+    /// Returns whether the broker tries to become the controller.
     pub fn runs(self) -> bool {
         match self {
             MissedDeletion::Runs => true,
@@ -35,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn zk_client_told_of_what_it_did_not_find() {
+    fn a_missed_deletion_starts_an_election_up_to_1_0() {
         for (release, runs) in [(Release::new(1, 0, 2), true), (Release::new(1, 1, 0), false)] {
             assert_eq!(MissedDeletion::of(release).runs(), runs, "{release}");
         }

@@ -1,4 +1,4 @@
-//! What the controller decides in clusters with ZooKeeper.
+//! Rules for the controller of a ZooKeeper-based cluster.
 
 pub mod alter_partition_checks;
 pub mod broker_bounce;

@@ -1,19 +1,20 @@
-//! Which leader epoch a controller tells brokers and clients while a partition moves. The move has raised it.
+//! A reassignment bumps the leader epoch, and the leader fences clients that still use the old one.
 
 use crate::era::Release;
 
 rule! {
-    /// Which leader epoch the controller tells clients while a partition moves.
+    /// Which leader epoch the controller publishes to brokers and clients during a partition reassignment.
     MovingEpoch("moving-epoch", Controlling) {
-        /// That from before the move, which the leader refuses: consumers of 2.3 read nothing until it is over.
+        /// The controller publishes the epoch from before the reassignment, which the leader rejects. Consumers of 2.3
+        /// read nothing until the reassignment ends.
         Before("before", "before KAFKA-9212", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// That of the move.
+        /// The controller publishes the new leader epoch that the reassignment created.
         Raised("raised", "KAFKA-9212", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
 impl MovingEpoch {
-    /// Whether it tells the one from before.
+    /// Returns whether the controller publishes the leader epoch from before the reassignment.
     pub fn is_outdated(self) -> bool {
         self == MovingEpoch::Before
     }
@@ -22,10 +23,11 @@ impl MovingEpoch {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(MovingEpoch::Before.is_outdated());
-        assert!(!MovingEpoch::Raised.is_outdated());
+    fn the_published_epoch_is_stale_up_to_2_3() {
+        assert!(MovingEpoch::of(Release::new(2, 3, 1)).is_outdated());
+        assert!(!MovingEpoch::of(Release::new(2, 4, 0)).is_outdated());
     }
 }

@@ -1,27 +1,27 @@
-//! What a controller does when ZooKeeper answers "bad version" to the write of an ISR that a leader has asked for.
+//! A lost ZooKeeper response can make the controller mistake its own ISR write for a conflict.
 //!
-//! The write names the version that it replaces. If its answer is lost with the connection, `KafkaZkClient` asks the same
-//! once more (`retryRequestsUntilConnected`) and meets its own write: "bad version". Up to 2.6, where the leader wrote, it
-//! looked what stood there (`ReplicationUtils.checkLeaderAndIsrZkData`). The controller does not
-//! (`KafkaZkClient.updateLeaderAndIsr`): it forgets the write, answers INVALID_UPDATE_VERSION, and the leader waits with its
-//! change for a LeaderAndIsr that no one sends: its ISR stands still until the next election. No release with ZooKeeper
-//! mends that, and it has no number.
+//! The write names the version that it replaces. If the response is lost with the connection, `KafkaZkClient` retries
+//! (`retryRequestsUntilConnected`) and gets "bad version" because of its own first write. Up to 2.6 the leader did the
+//! write, and read the znode to check (`ReplicationUtils.checkLeaderAndIsrZkData`). The controller does not check
+//! (`KafkaZkClient.updateLeaderAndIsr`): it discards the change and responds with INVALID_UPDATE_VERSION. The leader
+//! then waits for a LeaderAndIsr request that is never sent, and its ISR is frozen until the next election. No
+//! ZooKeeper-based release fixes this, and it has no KAFKA number.
 
 use crate::era::Release;
 
 rule! {
-    /// What a controller does when ZooKeeper answers "bad version" to the write of an ISR that a leader has asked for.
+    /// What the controller does when ZooKeeper rejects a leader's requested ISR change with "bad version".
     OwnIsrWrite("own-isr-write", Controlling) {
-        /// It refuses the change, since somebody else has changed the partition.
+        /// The controller rejects the ISR change, assuming that another writer has changed the partition.
         Refused("refused", "KIP-497", [(Release::FIRST, Release::NEXT)]),
-        /// It reads the znode, as leaders did up to 2.6. If the wanted ISR is there, it accepts the change. No release did
-        /// this.
+        /// The controller reads the znode, as leaders did up to 2.6, and accepts the change if the requested ISR is
+        /// already there. No release does this.
         Recognised("recognised", "no release", []),
     }
 }
 
 impl OwnIsrWrite {
-    /// Whether to look what stands there.
+    /// Returns whether the controller reads the znode after "bad version", to recognise its own write.
     pub fn looks(self) -> bool {
         match self {
             OwnIsrWrite::Refused => false,
@@ -36,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn no_release_looks() {
+    fn no_release_reads_the_znode_after_bad_version() {
         for release in [Release::new(2, 7, 0), Release::new(3, 0, 0), Release::new(3, 9, 0)] {
             assert!(!OwnIsrWrite::of(release).looks(), "{release}");
         }

@@ -1,25 +1,26 @@
-//! What a preferred election does when the preferred replica already leads.
+//! Electing the current leader again bumps the leader epoch for no reason.
 //!
-//! From 2.2 on (KAFKA-5692) the controller leaves such partitions out before it elects, going by what it remembers; the
-//! election itself no longer looks. So one that is repeated, since ZooKeeper refused its neighbour's write, elects the
-//! leader again (rule `election-retry`).
+//! From 2.2 (KAFKA-5692) the controller filters out such partitions before the election, based on its cached state, and
+//! the election itself does not check. An election that is repeated because ZooKeeper rejected another partition's
+//! write therefore elects the leader again (rule `election-retry`).
 
 use crate::era::Release;
 
 rule! {
-    /// What a preferred election does when the preferred replica already leads.
+    /// What the controller does in a preferred leader election when the preferred replica is already the leader.
     PreferredElection("preferred-election", Controlling) {
-        /// Nothing.
+        /// The controller leaves the partition unchanged.
         NotNeeded("not-needed", "before KAFKA-5642", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// It elects the replica again, with a new leader epoch.
+        /// The controller elects the same replica again, with a new leader epoch.
         ElectsAgain("elects-again", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 2, 0))]),
-        /// Nothing, if the controller knows beforehand that the replica leads.
+        /// The controller skips the partition if its cached state shows that the preferred replica is the leader.
         LeftOut("left-out", "KAFKA-5692", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
 impl PreferredElection {
-    /// Whether a partition that the controller believes to be led so is left out of the election.
+    /// Returns whether the controller skips a partition before the election. `leads_already` is whether its cached
+    /// state has the preferred replica as the leader.
     pub fn leaves_out(self, leads_already: bool) -> bool {
         match self {
             PreferredElection::NotNeeded | PreferredElection::ElectsAgain => false,
@@ -27,7 +28,7 @@ impl PreferredElection {
         }
     }
 
-    /// Whether an election that finds the preferred replica leading elects it nonetheless.
+    /// Returns whether an election elects the preferred replica even if it is already the leader.
     pub fn elects_the_leader_again(self) -> bool {
         match self {
             PreferredElection::NotNeeded => false,

@@ -1,4 +1,4 @@
-//! How a partition moves to other replicas, and where its progress is kept.
+//! A controller that takes over during a reassignment must find its progress in ZooKeeper.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
@@ -6,16 +6,17 @@ use crate::rules::isr_writer::IsrWriter;
 use crate::zookeeper::znode::ReplicaAssignment;
 
 rule! {
-    /// How a partition moves to other replicas, and where its progress is kept.
+    /// How the controller records the progress of a partition reassignment.
     Reassignment("reassignment", Controlling) {
-        /// The topic's znode lists old and new replicas together. Only `/admin/reassign_partitions` has the target.
+        /// The topic's znode lists old and new replicas together. Only `/admin/reassign_partitions` has the target
+        /// replicas.
         InPhases("in-phases", "before KIP-455", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// The topic's znode also says which replicas are added and which are removed.
+        /// The topic's znode also lists which replicas are being added and which are being removed.
         AddingAndRemoving("adding-and-removing", "KIP-455", [(Release::new(2, 4, 0), Release::NEXT)]),
     }
 }
 
-/// Who is told of a partition's state in a reassignment, and whether the replica is new there.
+/// Groups of brokers that get LeaderAndIsr during a reassignment, each with whether the replica is new on them.
 pub type Told = Vec<(Vec<BrokerId>, bool)>;
 
 fn minus(these: &[BrokerId], those: &[BrokerId]) -> Vec<BrokerId> {
@@ -23,7 +24,8 @@ fn minus(these: &[BrokerId], those: &[BrokerId]) -> Vec<BrokerId> {
 }
 
 impl Reassignment {
-    /// The assignment to write while the partition moves from `current` to `target`: target replicas first.
+    /// Returns the assignment to write while the partition moves from `current` to `target`. Target replicas come
+    /// first.
     pub fn moving(self, current: &ReplicaAssignment, target: &[BrokerId]) -> ReplicaAssignment {
         let origin = match self {
             Reassignment::InPhases => current.replicas.clone(),
@@ -42,7 +44,8 @@ impl Reassignment {
         }
     }
 
-    /// The target of a reassignment that an assignment itself tells of, as a new controller finds it.
+    /// Returns the target replicas if the assignment itself records a reassignment in progress. A new controller
+    /// resumes from this.
     pub fn target_in(self, assignment: &ReplicaAssignment) -> Option<Vec<BrokerId>> {
         let moves = !assignment.adding.is_empty() || !assignment.removing.is_empty();
         match self {
@@ -53,7 +56,7 @@ impl Reassignment {
         }
     }
 
-    /// Whether the move is written down even if the target replicas are all in the ISR already.
+    /// Returns whether the reassignment is written to ZooKeeper even if all target replicas are already in the ISR.
     pub fn always_recorded(self) -> bool {
         match self {
             Reassignment::InPhases => false,
@@ -61,7 +64,7 @@ impl Reassignment {
         }
     }
 
-    /// The replicas to start, when `before` has become `moving`.
+    /// Returns the replicas to start after the assignment has changed from `before` to `moving`.
     pub fn to_start(
         self,
         before: &ReplicaAssignment,
@@ -74,7 +77,8 @@ impl Reassignment {
         }
     }
 
-    /// The replicas to bring to `OnlineReplica` once the target is in sync, in the groups that are handled together.
+    /// Returns the replicas to move to `OnlineReplica` once the target is in sync, in the groups that are handled
+    /// together.
     pub fn to_bring_online(self, moving: &ReplicaAssignment, target: &[BrokerId]) -> Vec<Vec<BrokerId>> {
         match self {
             Reassignment::InPhases => target.iter().map(|replica| vec![*replica]).collect(),
@@ -82,7 +86,7 @@ impl Reassignment {
         }
     }
 
-    /// The replicas to stop and delete in the end.
+    /// Returns the replicas to stop and delete when the reassignment completes.
     pub fn to_remove(self, moving: &ReplicaAssignment, target: &[BrokerId]) -> Vec<BrokerId> {
         match self {
             Reassignment::InPhases => minus(&moving.replicas, target),
@@ -90,7 +94,7 @@ impl Reassignment {
         }
     }
 
-    /// Who is told of the new leader epoch while the partition moves.
+    /// Returns the brokers that are sent the new leader epoch when the reassignment starts.
     pub fn told_at_start(self, moving: &ReplicaAssignment) -> Told {
         match self {
             Reassignment::InPhases => vec![(moving.replicas.clone(), false)],
@@ -100,7 +104,7 @@ impl Reassignment {
         }
     }
 
-    /// Who is told of the new leader epoch when the move completes under the same leader.
+    /// Returns the brokers that are sent the new leader epoch when the reassignment completes under the same leader.
     pub fn told_at_end(self, moving: &ReplicaAssignment, target: &[BrokerId]) -> Told {
         match self {
             Reassignment::InPhases => vec![(moving.replicas.clone(), false)],
@@ -108,7 +112,8 @@ impl Reassignment {
         }
     }
 
-    /// Whether the controller watches the state of a partition that moves: as long as leaders write it themselves.
+    /// Returns whether the controller watches the state znode of a partition being reassigned. It does in releases
+    /// whose leaders write the ISR themselves.
     pub fn watches_states(isr_writer: IsrWriter) -> bool {
         match isr_writer {
             IsrWriter::LeaderWritesZooKeeper => true,
@@ -140,7 +145,7 @@ mod tests {
         assert_eq!(rule.to_start(&plain(&[1, 2]), &moving, &ids(&[2, 3])), ids(&[3]));
         assert_eq!(rule.to_remove(&moving, &ids(&[2, 3])), ids(&[1]));
         assert_eq!(rule.told_at_start(&moving), [(ids(&[2, 1]), false), (ids(&[3]), true)]);
-        // A change of mind: the replicas being added do not count as where it came from.
+        // The target changes. Replicas that were being added do not count as original replicas.
         let again = rule.moving(&moving, &ids(&[4, 2]));
         assert_eq!((again.replicas, again.adding, again.removing), (ids(&[4, 2, 1]), ids(&[4]), ids(&[1])));
     }
@@ -152,7 +157,7 @@ mod tests {
         assert_eq!(moving, plain(&[2, 3, 1]));
         assert_eq!(rule.target_in(&moving), None);
         assert_eq!(rule.to_start(&plain(&[1, 2]), &moving, &ids(&[2, 3])), ids(&[3]));
-        // A controller that takes over finds the new replica assigned already.
+        // A new controller finds the added replica already in the assignment.
         assert_eq!(rule.to_start(&moving, &moving, &ids(&[2, 3])), ids(&[]));
         assert_eq!(rule.to_remove(&moving, &ids(&[2, 3])), ids(&[1]));
         assert_eq!(rule.to_bring_online(&moving, &ids(&[2, 3])), [ids(&[2]), ids(&[3])]);

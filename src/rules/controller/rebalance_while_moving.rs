@@ -1,19 +1,19 @@
-//! Whether the automatic leader rebalance elects leaders while a partition moves to other brokers.
+//! A long reassignment can hold up the automatic leader rebalance for the whole cluster.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the automatic leader rebalance elects leaders while a partition moves to other brokers.
+    /// Whether the controller runs the automatic leader rebalance during a partition reassignment.
     RebalanceWhileMoving("rebalance-while-moving", Controlling) {
-        /// No. It waits while any partition of the cluster moves.
+        /// The controller skips the leader rebalance while any partition in the cluster is being reassigned.
         Waits("waits", "before KAFKA-10149", [(Release::FIRST, Release::new(3, 4, 0))]),
-        /// Yes.
+        /// The controller runs the leader rebalance even while partitions are being reassigned.
         GoesOn("goes-on", "KAFKA-10149", [(Release::new(3, 4, 0), Release::NEXT)]),
     }
 }
 
 impl RebalanceWhileMoving {
-    /// Whether leaders are sent home, with so many partitions on the move.
+    /// Returns whether the controller elects preferred leaders while `moving` partitions are being reassigned.
     pub fn elects(self, moving: usize) -> bool {
         match self {
             RebalanceWhileMoving::Waits => moving == 0,
@@ -28,7 +28,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn one_move_stops_it_up_to_3_3() {
+    fn one_reassignment_blocks_the_rebalance_up_to_3_3() {
         for (release, while_moving) in [(Release::new(3, 3, 2), false), (Release::new(3, 4, 0), true)] {
             let rule = RebalanceWhileMoving::of(release);
             assert_eq!((rule.elects(0), rule.elects(1)), (true, while_moving), "{release}");

@@ -1,21 +1,21 @@
-//! Whether a controller that resigns forgets which partitions were moving.
-//!
-//! Before 2.4 an operator takes a reassignment back by deleting its znode and then `/controller`.
+//! Before 2.4 an operator cancels a reassignment by deleting its znode and then `/controller`. That works only if the
+//! controller that resigns clears its state.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a controller that resigns forgets which partitions were moving.
+    /// Whether a controller that resigns clears its list of reassignments in progress.
     ResignedMoves("resigned-moves", Controlling) {
-        /// No. When it is elected again, it goes on with reassignments that were taken back meanwhile.
+        /// The controller keeps the list. If it is elected again, it resumes reassignments that were cancelled in the
+        /// meantime.
         Kept("kept", "before KAFKA-5310", [(Release::FIRST, Release::new_0(11, 0, 0))]),
-        /// Yes.
+        /// The controller clears its list of reassignments when it resigns.
         Forgotten("forgotten", "KAFKA-5310", [(Release::new_0(11, 0, 0), Release::NEXT)]),
     }
 }
 
 impl ResignedMoves {
-    /// Whether it remembers them.
+    /// Returns whether a controller keeps its list of reassignments when it resigns.
     pub fn are_kept(self) -> bool {
         self == ResignedMoves::Kept
     }
@@ -27,7 +27,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn reassignments_are_cleared_from_0_11() {
         for (release, expected) in [(Release::new_0(10, 2, 2), true), (Release::new_0(11, 0, 0), false)] {
             let rule = ResignedMoves::of(release);
             assert_eq!(rule.are_kept(), expected, "{release}");

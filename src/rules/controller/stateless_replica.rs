@@ -1,22 +1,23 @@
-//! Whether a replica can go offline if its partition has no state in ZooKeeper.
+//! A replica must be offline before it can be deleted.
 //!
-//! A replica must be offline before it is deleted. A partition has no state if a controller died while it deleted the
-//! topic's znodes, or if it was added to a topic that is being deleted (rule `late-partitions`).
+//! A partition has no state znode if a controller died while it deleted the topic's znodes, or if the partition was
+//! added to a topic that is being deleted (rule `late-partitions`).
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a replica can go offline if its partition has no state in ZooKeeper.
+    /// Whether the controller can take a replica offline if its partition has no state in ZooKeeper.
     StatelessReplica("stateless-replica", Controlling) {
-        /// No. The deletion of its topic never ends, and nobody can use the topic's name again.
+        /// The controller cannot take the replica offline, so the topic's deletion never completes and its name cannot
+        /// be reused.
         Stays("stays", "before KAFKA-6650", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// Yes.
+        /// The controller takes the replica offline, so the topic's deletion can complete.
         GoesOffline("goes-offline", "KAFKA-6650", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl StatelessReplica {
-    /// Whether it goes offline.
+    /// Returns whether a replica whose partition has no state znode can go offline.
     pub fn goes_offline(self) -> bool {
         self == StatelessReplica::GoesOffline
     }
@@ -28,7 +29,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn a_replica_without_state_goes_offline_from_2_0() {
         for (release, expected) in
             [(Release::new(1, 0, 2), false), (Release::new(1, 1, 1), false), (Release::new(2, 0, 0), true)]
         {

@@ -1,24 +1,26 @@
-//! How a controller divides the replicas that a broker must stop among StopReplica requests.
+//! One StopReplica request for each replica slows down controlled shutdown and topic deletion on a broker with many
+//! replicas.
 
 use crate::era::Release;
 use crate::messages::stop_replica::StopReplicaPartition;
 
 rule! {
-    /// How a controller divides the replicas that a broker must stop among StopReplica requests.
+    /// How the controller batches a broker's replicas into StopReplica requests.
     StopReplicaRequests("stop-replica-requests", Controlling) {
-        /// One request for all replicas that keep their files, and one for each other replica.
+        /// The controller sends one request for all replicas that are only stopped, and one for each replica that is
+        /// deleted.
         GroupedUnlessDeleted("grouped-unless-deleted", "KAFKA-4420", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// One request for each replica.
+        /// The controller sends one request for each replica.
         OneEach("one-each", "KAFKA-5642", [(Release::new(1, 1, 0), Release::new(2, 3, 0))]),
-        /// One request for all replicas that lose their files, and one for all others.
+        /// The controller sends one request for all replicas that are deleted, and one for all that are only stopped.
         ByDeletion("by-deletion", "KAFKA-8294", [(Release::new(2, 3, 0), Release::new(2, 6, 0))]),
-        /// One request for all replicas.
+        /// The controller sends one request for all replicas.
         Together("together", "KIP-570", [(Release::new(2, 6, 0), Release::NEXT)]),
     }
 }
 
 impl StopReplicaRequests {
-    /// The replicas of each request, in the order they are sent.
+    /// Returns the replicas of each StopReplica request, in the order in which the requests are sent.
     pub fn requests(self, replicas: Vec<StopReplicaPartition>) -> Vec<Vec<StopReplicaPartition>> {
         let one_each = |replicas: Vec<StopReplicaPartition>| {
             replicas.into_iter().map(|one| vec![one]).collect::<Vec<_>>()
@@ -48,7 +50,7 @@ mod tests {
     use crate::ids::TopicPartition;
 
     #[test]
-    fn situations() {
+    fn each_value_batches_deleted_and_stopped_replicas_differently() {
         let stop = |number: i32, delete: bool| StopReplicaPartition {
             partition: TopicPartition::new("t", number),
             delete,

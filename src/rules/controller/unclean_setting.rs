@@ -1,19 +1,19 @@
-//! When a change of a topic's `unclean.leader.election.enable` takes effect.
+//! An operator enables unclean leader election to bring an offline partition back, which requires an election.
 
 use crate::era::Release;
 
 rule! {
-    /// When a change of a topic's `unclean.leader.election.enable` takes effect.
+    /// When the controller acts on a change of a topic's `unclean.leader.election.enable`.
     UncleanSetting("unclean-setting", Controlling) {
-        /// At the next election, whatever causes it.
+        /// The setting takes effect at the next election, whatever triggers it.
         AtNextElection("at-next-election", "before KAFKA-6835", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// At once. The controller elects a leader.
+        /// The controller elects a leader as soon as the setting is enabled.
         AtOnce("at-once", "KAFKA-6835", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
 impl UncleanSetting {
-    /// Whether the change is an event for the controller (`TopicUncleanLeaderElectionEnable`).
+    /// Returns whether the change triggers a controller event (`TopicUncleanLeaderElectionEnable`).
     pub fn elects_at_once(self) -> bool {
         match self {
             UncleanSetting::AtNextElection => false,
@@ -28,7 +28,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_controller_hears_of_it_from_2_1_on() {
+    fn the_setting_triggers_an_election_from_2_1() {
         for (release, at_once) in [(Release::new(2, 0, 1), false), (Release::new(2, 1, 0), true)] {
             assert_eq!(UncleanSetting::of(release).elects_at_once(), at_once, "{release}");
         }

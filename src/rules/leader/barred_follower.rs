@@ -1,20 +1,21 @@
-//! Whether the high watermark waits for a follower that has caught up, and may not enter the ISR: the controller holds
-//! its broker for dead.
+//! A follower can be caught up but ineligible for the ISR, because the controller considers its broker dead. Waiting
+//! for it delays `acks=all` writes.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether the high watermark waits for a follower that has caught up and may not enter the ISR.
+    /// Whether a leader's high watermark waits for a follower that is caught up but not eligible for the ISR.
     BarredFollower("barred-follower", Committing) {
-        /// Yes, for up to `replica.lag.time.max.ms`: so long `acks=all` may wait for somebody who has gone again.
+        /// The high watermark waits for the ineligible follower, so `acks=all` writes may wait up to
+        /// `replica.lag.time.max.ms` for a broker that is gone.
         Awaited("awaited", "KIP-497", [(Release::FIRST, Release::new(3, 6, 0))]),
-        /// No.
+        /// The high watermark does not wait for a follower that is not eligible for the ISR.
         NotAwaited("not-awaited", "KAFKA-15021", [(Release::new(3, 6, 0), Release::NEXT)]),
     }
 }
 
 impl BarredFollower {
-    /// Whether it waits; `is_eligible`: the follower may enter the ISR.
+    /// Returns whether the high watermark waits for a caught-up follower. `is_eligible` is whether it may join the ISR.
     pub fn is_awaited(self, is_eligible: bool) -> bool {
         self == BarredFollower::Awaited || is_eligible
     }
@@ -25,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn situations() {
+    fn an_ineligible_follower_is_awaited_only_before_the_fix() {
         assert!(BarredFollower::Awaited.is_awaited(false));
         assert!(!BarredFollower::NotAwaited.is_awaited(false));
         assert!(BarredFollower::NotAwaited.is_awaited(true));

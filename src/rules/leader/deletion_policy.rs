@@ -1,35 +1,36 @@
-//! When a leader looks whether records of a topic may be deleted at all (`cleanup.policy` without `delete`).
+//! DeleteRecords must not delete from a topic whose `cleanup.policy` lacks `delete`.
 //!
-//! 1. DeleteRecords asks for the records below an offset to go. A compacted topic keeps its records by key, and refuses:
-//!    POLICY_VIOLATION.
-//! 2. Up to 1.0 the leader raises its log start offset first and looks at the policy afterwards: the operator is refused,
-//!    and the records are gone all the same.
-//! 3. From 1.1 on it looks first.
+//! 1. DeleteRecords deletes the records below an offset. A compacted topic keeps its records by key, so the leader
+//!    responds with POLICY_VIOLATION.
+//! 2. Up to 1.0 the leader raises its log start offset before it checks the policy. The operator gets the error, but
+//!    the records are gone.
+//! 3. From 1.1 the leader checks the policy first.
 
 use crate::era::Release;
 
 rule! {
-    /// When a leader checks whether the records of a topic may be deleted.
+    /// When a leader checks a DeleteRecords request against the topic's `cleanup.policy`.
     DeletionPolicy("deletion-policy", Answering) {
-        /// After it has deleted them. The operator gets an error, and the records are gone.
+        /// The leader checks the policy after it has deleted the records. The operator gets an error, but the records
+        /// are gone.
         Afterwards("afterwards", "before KAFKA-5163", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// Before it deletes them.
+        /// The leader checks the policy before it deletes any records.
         First("first", "KAFKA-5163", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
-/// What to do with a request to delete records.
+/// How a leader handles a DeleteRecords request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Deletion {
-    /// Do it.
+    /// Delete the records.
     Done,
-    /// Do it, and say that it is against the policy.
+    /// Delete the records, but respond with POLICY_VIOLATION.
     DoneAndRefused,
-    /// It is against the policy.
+    /// Keep the records, and respond with POLICY_VIOLATION.
     Refused,
 }
 
-/// `deletes`: whether the topic's policy deletes old records.
+/// Decides how to handle DeleteRecords. `deletes` is whether the topic's `cleanup.policy` includes `delete`.
 pub fn decide(rule: DeletionPolicy, deletes: bool) -> Deletion {
     match rule {
         _ if deletes => Deletion::Done,
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn records_of_a_compacted_topic() {
+    fn a_compacted_topic_loses_records_only_if_the_check_comes_last() {
         use DeletionPolicy::{Afterwards, First};
         assert_eq!([Afterwards, First].map(|rule| decide(rule, true)), [Deletion::Done; 2]);
         assert_eq!(

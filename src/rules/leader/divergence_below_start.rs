@@ -1,19 +1,20 @@
-//! What a leader answers to a follower whose log has diverged and ends below the leader's log start offset.
+//! A follower adopts the leader's log start offset from every successful response, and cannot adopt one beyond its own
+//! log end.
 //!
-//! A follower takes the leader's log start offset from every answer without an error. It cannot take one that lies
-//! beyond its own log. Leaders look for divergence from 2.7 on, but followers ask for it only from 2.8 on.
+//! Leaders detect divergence from 2.7, but followers request the check only from 2.8.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader answers to a follower whose log has diverged and ends below the leader's log start offset.
+    /// How a leader responds to a follower whose log has diverged and ends below the leader's log start offset.
     DivergenceBelowStart("divergence-below-start", Answering) {
-        /// The diverging epoch. The follower throws, and gives up the partition until the next election.
+        /// The leader returns the diverging epoch. The follower throws an exception, and stops fetching the partition
+        /// until the next election.
         DivergingEpoch("diverging-epoch", "before KAFKA-12996", [
             (Release::new(2, 7, 0), Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),
         ]),
-        /// OFFSET_OUT_OF_RANGE. The follower begins again at the leader's log start offset.
+        /// The leader returns OFFSET_OUT_OF_RANGE, and the follower restarts its log at the leader's log start offset.
         OutOfRange("out-of-range", "KAFKA-12996", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(2, 7, 2), Release::new(2, 8, 0)),
@@ -23,7 +24,7 @@ rule! {
 }
 
 impl DivergenceBelowStart {
-    /// Whether a fetch below the log start offset is refused.
+    /// Returns whether the leader rejects a fetch below its log start offset.
     pub fn refuses(self, diverges: bool) -> bool {
         !diverges || self == DivergenceBelowStart::OutOfRange
     }
@@ -35,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn a_diverged_fetch_below_the_start_is_rejected_from_2_8_1() {
         for (release, expected) in
             [(Release::new(2, 8, 0), [false, true]), (Release::new(2, 8, 1), [true, true])]
         {

@@ -1,20 +1,21 @@
-//! Whether a marker alone makes a transaction: the coordinator names partitions before a producer writes there, so a marker
-//! may come to one that has no record of the transaction.
+//! The coordinator adds a partition to a transaction before the producer writes to it, so a partition can get a marker
+//! for a transaction that has no records there.
 
 use crate::era::Release;
 
 rule! {
-    /// What a marker is to a partition that has no record of its transaction.
+    /// How a leader treats a transaction marker for a transaction that has no records in the partition.
     EmptyTransaction("empty-transaction", Producing) {
-        /// A transaction of its own: it holds committed readers back until it is copied, and an abort enters the index.
+        /// The marker counts as a transaction: it blocks `read_committed` consumers until it is replicated, and an
+        /// abort is added to the transaction index.
         Counts("counts", "KIP-98", [(Release::FIRST, Release::new(2, 8, 0))]),
-        /// Nothing that a reader has to wait for.
+        /// The marker does not count as a transaction, so `read_committed` consumers do not wait for it.
         Ignored("ignored", "KAFKA-10702", [(Release::new(2, 8, 0), Release::NEXT)]),
     }
 }
 
 impl EmptyTransaction {
-    /// Whether such a marker counts as a transaction.
+    /// Returns whether a marker without preceding records counts as a transaction.
     pub fn counts(self) -> bool {
         self == EmptyTransaction::Counts
     }
@@ -23,10 +24,11 @@ impl EmptyTransaction {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert!(EmptyTransaction::Counts.counts());
-        assert!(!EmptyTransaction::Ignored.counts());
+    fn a_lone_marker_counts_as_a_transaction_up_to_2_7() {
+        assert!(EmptyTransaction::of(Release::new(2, 7, 2)).counts());
+        assert!(!EmptyTransaction::of(Release::new(2, 8, 0)).counts());
     }
 }

@@ -1,28 +1,27 @@
-//! What a new leader answers to a client that asks for the end of the log.
+//! A new leader's high watermark can be below the previous leader's, so clients can see the end offset go backwards.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::Offset;
 
 rule! {
-    /// What a new leader answers to a client that asks for the end of the log.
+    /// How a new leader responds to a client's ListOffsets request for the latest offset.
     EndOffset("end-offset", Answering) {
-        /// Its high watermark, which may be lower than that of the leader before it.
+        /// The leader returns its high watermark, which may be lower than the previous leader's.
         HighWatermark("high-watermark", "before KIP-207", [(Release::FIRST, Release::new(2, 2, 0))]),
-        /// OFFSET_NOT_AVAILABLE, until its high watermark has reached the start of its epoch.
+        /// The leader returns OFFSET_NOT_AVAILABLE until its high watermark has reached the start of its epoch.
         WaitsForEpochStart("waits-for-epoch-start", "KIP-207", [(Release::new(2, 2, 0), Release::NEXT)]),
     }
 }
 
-/// The first version of ListOffsets that knows OFFSET_NOT_AVAILABLE; before it the same is said by
-/// LEADER_NOT_AVAILABLE.
+/// The first version of ListOffsets with OFFSET_NOT_AVAILABLE. Older versions get LEADER_NOT_AVAILABLE instead.
 const KNOWS_OFFSET_NOT_AVAILABLE: i16 = 5;
 
 impl EndOffset {
-    /// Whether the high watermark may be told as the end, to a client that speaks `version` of ListOffsets.
+    /// Checks whether the leader may return its high watermark as the latest offset to this `version` of ListOffsets.
     ///
     /// # Errors
-    /// What it is told instead.
+    /// OFFSET_NOT_AVAILABLE, or LEADER_NOT_AVAILABLE for old clients, while the high watermark is below `epoch_start`.
     pub fn known(self, high_watermark: Offset, epoch_start: Offset, version: i16) -> Result<(), KafkaError> {
         match self {
             EndOffset::HighWatermark => Ok(()),

@@ -1,21 +1,21 @@
-//! What a leader does when its ZooKeeper session ends while it writes an ISR change.
+//! A leader holds the partition's lock during an ISR write, so a retry across sessions blocks the partition.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader does when its ZooKeeper session ends while it writes an ISR change.
+    /// What a leader does when its ZooKeeper session expires while it writes an ISR change.
     ExpiredIsrWrite("expired-isr-write", Committing) {
-        /// It writes the change again in the next session, and holds the partition's lock until then (I0Itec's
+        /// The leader retries the write in the next session, and holds the partition's lock until then (I0Itec's
         /// `retryUntilConnected`).
         TriesAgain("tries-again", "before KAFKA-6074", [(Release::FIRST, Release::new(1, 1, 0))]),
-        /// It gives up the change. `KafkaZkClient` repeats a write only after a lost connection, and throws an exception
-        /// here.
+        /// The leader abandons the change. `KafkaZkClient` retries a write only after a lost connection, and throws an
+        /// exception on session expiry.
         GivesUp("gives-up", "KAFKA-6074", [(Release::new(1, 1, 0), Release::NEXT)]),
     }
 }
 
 impl ExpiredIsrWrite {
-    /// Whether the next session does once more what this one was asked for.
+    /// Returns whether the leader retries the ISR write in its next ZooKeeper session.
     pub fn tries_again(self) -> bool {
         match self {
             ExpiredIsrWrite::TriesAgain => true,

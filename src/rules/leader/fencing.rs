@@ -1,4 +1,4 @@
-//! Which leader epochs a leader accepts in Fetch, ListOffsets and OffsetsForLeaderEpoch.
+//! Comparing leader epochs reveals that either the sender or the receiver of a request has missed an election.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -7,19 +7,20 @@ use crate::ids::LeaderEpoch;
 rule! {
     /// Which leader epochs a leader accepts in Fetch, ListOffsets and OffsetsForLeaderEpoch.
     Fencing("fencing", Committing) {
-        /// Any. Requests have no leader epoch.
+        /// The leader accepts every request, because requests carry no leader epoch.
         None("none", "before KIP-320", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// Only its own. It refuses an older one with FENCED_LEADER_EPOCH, and a newer one with UNKNOWN_LEADER_EPOCH.
+        /// The leader accepts only its own epoch. It rejects an older one with FENCED_LEADER_EPOCH, and a newer one
+        /// with UNKNOWN_LEADER_EPOCH.
         LeaderEpoch("leader-epoch", "KIP-320", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
 impl Fencing {
-    /// Whether a replica in epoch `own` may serve somebody who believes in epoch `asker`. An asker that names no epoch
-    /// is never refused (`Partition.checkCurrentLeaderEpoch`).
+    /// Checks the leader epoch of a request (`asker`) against the replica's `own` epoch. A request without an epoch is
+    /// never rejected (`Partition.checkCurrentLeaderEpoch`).
     ///
     /// # Errors
-    /// Why it may not.
+    /// FENCED_LEADER_EPOCH for an older epoch, and UNKNOWN_LEADER_EPOCH for a newer one.
     pub fn check(self, asker: Option<LeaderEpoch>, own: LeaderEpoch) -> Result<(), KafkaError> {
         match (self, asker) {
             (Fencing::LeaderEpoch, Some(asker)) if asker < own => Err(KafkaError::FencedLeaderEpoch),
@@ -38,10 +39,10 @@ mod tests {
         let fenced = Err(KafkaError::FencedLeaderEpoch);
         let unknown = Err(KafkaError::UnknownLeaderEpoch);
         for (situation, asker, own, none, leader_epoch) in [
-            ("the asker names no epoch", None, 3, Ok(()), Ok(())),
+            ("the request has no epoch", None, 3, Ok(()), Ok(())),
             ("both agree", Some(3), 3, Ok(()), Ok(())),
-            ("the asker missed an election", Some(2), 3, Ok(()), fenced),
-            ("the asked missed an election", Some(4), 3, Ok(()), unknown),
+            ("the sender missed an election", Some(2), 3, Ok(()), fenced),
+            ("the receiver missed an election", Some(4), 3, Ok(()), unknown),
         ] {
             let asker = asker.map(LeaderEpoch);
             assert_eq!(Fencing::None.check(asker, LeaderEpoch(own)), none, "{situation}");

@@ -1,29 +1,29 @@
-//! Whether a consumer may read from a follower.
+//! A consumer with stale metadata can keep reading from a leader that has become a follower, unless its leader epoch is
+//! fenced.
 //!
-//! The broker's `replica.selector.class` only makes a leader *name* a nearer replica; that any replica answers a
-//! consumer that is new enough does not depend on it. So a consumer with old metadata goes on reading from a leader
-//! that has become a follower, unless its leader epoch gives it away.
+//! The broker's `replica.selector.class` only makes a leader *recommend* a closer replica. Any replica serves a recent
+//! enough consumer regardless of that setting.
 
 use crate::era::Release;
 
 rule! {
-    /// Whether a consumer may read from a follower.
+    /// Whether a follower serves fetches from consumers.
     FollowerReads("follower-reads", Answering) {
-        /// No.
+        /// Only the leader serves consumers.
         LeaderOnly("leader-only", "before KIP-392", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// Yes, up to the follower's high watermark. A fetch that waits there does not notice when the high watermark
-        /// rises.
+        /// A follower serves consumers up to its high watermark. A fetch that waits at the follower does not complete
+        /// when the high watermark advances.
         AnyReplica("any-replica", "KIP-392", [(Release::new(2, 4, 0), Release::new(3, 3, 2))]),
-        /// Yes. A fetch that waits is answered when the high watermark rises.
+        /// A follower serves consumers, and completes a waiting fetch when its high watermark advances.
         AnyReplicaWakes("any-replica-wakes", "KAFKA-14334", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
-/// The first version of Fetch whose consumers are known to cope (KAFKA-9004).
+/// The first version of Fetch whose consumers support fetching from a follower (KAFKA-9004).
 const KNOWS_FOLLOWERS: i16 = 11;
 
 impl FollowerReads {
-    /// Whether a follower answers a consumer's fetch of this version.
+    /// Returns whether a follower serves a consumer's fetch of this version.
     pub fn served_by_follower(self, version: i16) -> bool {
         match self {
             FollowerReads::LeaderOnly => false,
@@ -31,7 +31,7 @@ impl FollowerReads {
         }
     }
 
-    /// Whether waiting fetches are looked at when a follower's high watermark has risen.
+    /// Returns whether a follower checks its delayed fetches when its high watermark advances.
     pub fn replication_wakes(self) -> bool {
         match self {
             FollowerReads::LeaderOnly | FollowerReads::AnyReplica => false,

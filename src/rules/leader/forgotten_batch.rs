@@ -1,16 +1,15 @@
-//! What a leader answers to a batch that is older than all that it remembers of its producer.
-//!
-//! A leader that has loaded its producers from a snapshot remembers only the last batch of each.
+//! A leader that has loaded its producer state from a snapshot remembers only the last batch of each producer, so a
+//! retried batch can be older than that.
 
 use crate::era::Release;
 
 rule! {
-    /// What a leader answers to a batch that is older than all that it remembers of its producer.
+    /// How a leader responds to a batch that is older than every batch it remembers for that producer.
     ForgottenBatch("forgotten-batch", Producing) {
-        /// DUPLICATE_SEQUENCE_NUMBER, unless its last sequence number is 0. The producer takes that for a success
-        /// without an offset.
+        /// The leader returns DUPLICATE_SEQUENCE_NUMBER, unless the batch's last sequence number is 0. The producer
+        /// treats that as a success without an offset.
         Duplicate("duplicate", "KAFKA-5494", [(Release::new(1, 0, 0), Release::new(1, 0, 2))]),
-        /// OUT_OF_ORDER_SEQUENCE_NUMBER.
+        /// The leader returns OUT_OF_ORDER_SEQUENCE_NUMBER.
         OutOfOrder("out-of-order", "KAFKA-6683", [
             (Release::FIRST, Release::new(1, 0, 0)),
             (Release::new(1, 0, 2), Release::NEXT),
@@ -19,12 +18,13 @@ rule! {
 }
 
 impl ForgottenBatch {
-    /// Whether a producer may be told that a batch is written, and not where.
+    /// Returns whether a leader may acknowledge a batch without returning its offset.
     pub fn omits_offsets(self) -> bool {
         self == ForgottenBatch::Duplicate
     }
 
-    /// Whether a batch that ends with sequence number `last` is a duplicate, if the leader remembers from `oldest` on.
+    /// Returns whether a batch whose last sequence number is `last` counts as a duplicate, if `oldest` is the oldest
+    /// sequence number that the leader remembers.
     pub fn is_duplicate(self, last: i32, oldest: i32) -> bool {
         self == ForgottenBatch::Duplicate && last != 0 && last < oldest
     }
@@ -36,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn an_older_batch_is_a_duplicate_only_before_1_0_2() {
         for (release, expected) in
             [(Release::new(1, 0, 1), [false, true, false]), (Release::new(1, 0, 2), [false; 3])]
         {

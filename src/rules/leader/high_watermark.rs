@@ -1,25 +1,28 @@
-//! Which replicas the high watermark waits for while an ISR change is pending.
+//! While an ISR change is pending, the controller may elect a leader from either the old or the proposed ISR.
 //!
-//! In every release it also waits for a replica outside the ISR that was caught up within the lag time: such a one is
-//! about to enter, and would never manage if the high watermark kept running ahead of it.
+//! In every release the high watermark also waits for a replica outside the ISR that was caught up within the lag time.
+//! Such a replica is about to join, and never could if the high watermark kept moving ahead of it.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 
 rule! {
-    /// Which replicas the high watermark waits for while an ISR change is pending.
+    /// Which replicas a leader's high watermark waits for while an ISR change is pending.
     HighWatermark("high-watermark", Committing) {
-        /// All members of the current ISR and of the proposed one.
+        /// The high watermark waits for all members of the current ISR and of the proposed ISR.
         MaximalIsr("maximal-isr", "KIP-497", [(Release::FIRST, Release::new(3, 7, 0))]),
-        /// The same. The high watermark also stands still while the ISR is smaller than `min.insync.replicas`.
+        /// The high watermark waits for the current and the proposed ISR, and does not advance while the ISR is smaller
+        /// than `min.insync.replicas`.
         MaximalIsrAboveMinimum("maximal-isr-above-minimum", "KAFKA-15583", [(Release::new(3, 7, 0), Release::NEXT)]),
-        /// Only the members of the current ISR. No release did this. It is here to show why.
+        /// The high watermark waits only for the current ISR. No release does this: the value exists to show why it is
+        /// unsafe.
         CommittedIsr("committed-isr", "KIP-497, rejected", []),
     }
 }
 
 impl HighWatermark {
-    /// The members it waits for, of the committed ISR and the one that a pending change can at most make of it.
+    /// Returns the replicas that the high watermark waits for: the `committed` ISR, or the `maximal` ISR that includes
+    /// pending additions.
     pub fn members<'a>(self, committed: &'a [BrokerId], maximal: &'a [BrokerId]) -> &'a [BrokerId] {
         match self {
             HighWatermark::MaximalIsr | HighWatermark::MaximalIsrAboveMinimum => maximal,
@@ -27,7 +30,7 @@ impl HighWatermark {
         }
     }
 
-    /// Whether it may rise with so many members in the committed ISR.
+    /// Returns whether the high watermark may advance when the committed ISR has `isr` members.
     pub fn may_rise(self, isr: usize, minimum: usize) -> bool {
         match self {
             HighWatermark::MaximalIsr | HighWatermark::CommittedIsr => true,
@@ -35,7 +38,8 @@ impl HighWatermark {
         }
     }
 
-    /// `min.insync.replicas` as it applies: since it can stop the high watermark, never more than there are replicas.
+    /// Returns the effective `min.insync.replicas`. In releases where it can stop the high watermark, it is capped at
+    /// the number of replicas.
     #[inline]
     pub fn effective_minimum(self, configured: usize, replicas: usize) -> usize {
         match self {
@@ -58,11 +62,11 @@ mod tests {
     }
 
     #[test]
-    fn below_the_minimum_it_stands_still_from_3_7_on() {
+    fn the_high_watermark_stops_below_min_isr_from_3_7() {
         for (situation, isr, configured, replicas, before, since) in [
             ("full", 3, 2, 3, true, true),
             ("one member too few", 1, 2, 3, true, false),
-            ("more asked than there are replicas", 1, 2, 1, true, true),
+            ("the minimum exceeds the number of replicas", 1, 2, 1, true, true),
         ] {
             let of = |rule: HighWatermark| rule.may_rise(isr, rule.effective_minimum(configured, replicas));
             assert_eq!(of(HighWatermark::MaximalIsr), before, "{situation}");

@@ -1,25 +1,25 @@
-//! When a leader computes the high watermark again after the ISR has shrunk.
+//! An `acks=all` produce request can time out if the leader does not recompute the high watermark after an ISR shrink.
 //!
-//! A fetch computes it anew only if it moves its follower's position: once everybody left has everything, nothing but
-//! the next append does, and an `acks=all` produce that waits is not answered in time.
+//! A fetch recomputes it only if the follower's position moves. Once all remaining members have every record, only the
+//! next append does.
 
 use crate::era::Release;
 
 rule! {
-    /// When a leader computes the high watermark again after the ISR has shrunk.
+    /// When a leader recomputes the high watermark after the ISR has shrunk.
     HighWatermarkAfterShrink("high-watermark-after-shrink", Committing) {
-        /// At once.
+        /// The leader recomputes the high watermark as soon as the ISR has shrunk.
         Rechecked("rechecked", "KAFKA-13091", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(3, 1, 0), Release::NEXT),
         ]),
-        /// With the next append or fetch.
+        /// The leader recomputes the high watermark only with the next append or fetch.
         WaitsForFetch("waits-for-fetch", "KAFKA-13091", [(Release::new(2, 7, 0), Release::new(3, 1, 0))]),
     }
 }
 
 impl HighWatermarkAfterShrink {
-    /// Whether a leader looks at once, when its ISR change is committed.
+    /// Returns whether the leader recomputes the high watermark as soon as its ISR change is committed.
     pub fn looks_at_once(self) -> bool {
         match self {
             HighWatermarkAfterShrink::Rechecked => true,
@@ -34,7 +34,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn the_releases_in_between_forgot_it() {
+    fn the_high_watermark_is_not_recomputed_from_2_7_to_3_0() {
         for (release, looks) in [
             (Release::new(2, 6, 3), true),
             (Release::new(2, 7, 0), false),

@@ -1,23 +1,24 @@
-//! Which offsets a follower must have reached to enter the ISR.
+//! Any ISR member can be elected cleanly, so a follower must have every committed record before it joins.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Which offsets a follower must have reached to enter the ISR.
+    /// When a leader adds a follower to the ISR.
     IsrAdmission("isr-admission", Committing) {
-        /// The leader's high watermark.
+        /// The follower must have reached the leader's high watermark.
         AtHighWatermark("at-high-watermark", "before KAFKA-7128", [(Release::FIRST, Release::new(2, 0, 1))]),
-        /// The high watermark, and the start of the leader's epoch.
+        /// The follower must have reached the high watermark and the start of the leader's epoch.
         AtEpochStart("at-epoch-start", "KAFKA-7128", [(Release::new(2, 0, 1), Release::new(3, 3, 0))]),
-        /// The same. The follower must also be on the last list of live brokers that the controller sent.
+        /// The follower must have reached the high watermark and the start of the leader's epoch, and must be in the
+        /// controller's latest list of live brokers.
         LiveAtEpochStart("live-at-epoch-start", "KAFKA-13916", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
 impl IsrAdmission {
-    /// Whether a follower with this log end may enter. A new leader's high watermark may lie below what its
-    /// predecessor committed; below the start of its epoch it cannot tell.
+    /// Returns whether a follower with this log end offset may join the ISR. A new leader's high watermark may be below
+    /// what the previous leader committed, so any record before the start of its epoch may be committed.
     pub fn admits(self, follower_end: Offset, high_watermark: Offset, epoch_start: Offset) -> bool {
         match self {
             IsrAdmission::AtHighWatermark => follower_end >= high_watermark,
@@ -27,8 +28,8 @@ impl IsrAdmission {
         }
     }
 
-    /// Whether a follower can enter at all, whatever it has. Whether the high watermark waits for one who cannot says rule
-    /// `barred-follower`.
+    /// Returns whether a follower is eligible for the ISR, regardless of its log. The rule `barred-follower` decides
+    /// whether the high watermark waits for an ineligible follower.
     pub fn is_eligible(self, is_live: bool) -> bool {
         match self {
             IsrAdmission::AtHighWatermark | IsrAdmission::AtEpochStart => true,
@@ -43,7 +44,8 @@ mod tests {
 
     #[test]
     fn the_high_watermark_of_a_new_leader_admits_too_many() {
-        // follower's end, high watermark, epoch start; at-high-watermark, at-epoch-start
+        // Columns: follower's log end, high watermark, epoch start, results for `at-high-watermark` and
+        // `at-epoch-start`.
         for (situation, end, high_watermark, start, by_watermark, by_start) in [
             ("has everything", 5, 3, 5, true, true),
             ("lacks what the last leader committed", 3, 3, 5, true, false),
@@ -58,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_fetches_without_a_session_enters_up_to_3_2() {
+    fn a_follower_that_is_not_live_is_eligible_up_to_3_2() {
         for is_live in [false, true] {
             assert!(IsrAdmission::AtHighWatermark.is_eligible(is_live));
             assert!(IsrAdmission::AtEpochStart.is_eligible(is_live));

@@ -1,19 +1,20 @@
-//! Which pending ISR change is done when a leader gets an answer.
+//! The response to an old ISR change can clear a newer one, which then stays pending forever.
 //!
-//! Changes wait in a queue, one a partition, from the proposal until the controller has answered. Up to 2.8 a
-//! LeaderAndIsr takes a partition's change out of the queue even if it is in flight, so that a new one can be queued;
-//! the answer to the old one then takes the *new* one out, which is never sent and stays pending for ever.
+//! A leader queues one change for each partition, from the proposal until the controller responds. Up to 2.8 a
+//! LeaderAndIsr request removes a partition's change from the queue even if it is in flight, so a new one can be
+//! queued. The response to the old change then removes the *new* one, which is never sent.
 
 use crate::era::Release;
 
 rule! {
-    /// Which pending ISR change is done when a leader gets an answer.
+    /// Which pending ISR change a leader clears when the controller responds.
     IsrAnswer("isr-answer", Committing) {
-        /// The change that is pending when the answer arrives.
+        /// The leader clears whichever change is pending when the response arrives, even a newer one that was never
+        /// sent.
         ClearsWhateverIsPending("clears-whatever-is-pending", "KIP-497", [
             (Release::new(2, 7, 0), Release::new(3, 0, 0)),
         ]),
-        /// Only the change that the answer belongs to.
+        /// The leader clears only the change that the response belongs to.
         ClearsItsOwnRequest("clears-its-own-request", "KAFKA-12686", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(3, 0, 0), Release::NEXT),
@@ -22,7 +23,7 @@ rule! {
 }
 
 impl IsrAnswer {
-    /// Whether a LeaderAndIsr takes the partition's change out of the queue.
+    /// Returns whether a LeaderAndIsr request removes the partition's ISR change from the queue.
     pub fn leader_and_isr_clears(self) -> bool {
         match self {
             IsrAnswer::ClearsWhateverIsPending => true,
@@ -30,7 +31,8 @@ impl IsrAnswer {
         }
     }
 
-    /// Whether an answer takes out the change that is queued by then; `is_own`: it is the one that was answered.
+    /// Returns whether a response removes the queued ISR change. `is_own` is whether the response belongs to that
+    /// change.
     pub fn answer_clears(self, is_own: bool) -> bool {
         match self {
             IsrAnswer::ClearsWhateverIsPending => true,

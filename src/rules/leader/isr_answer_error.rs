@@ -1,41 +1,41 @@
-//! What a leader does when the controller could not change the ISR, and its error gives no reason.
+//! An unexpected error from the controller can freeze a partition's ISR.
 //!
-//! It wants to send the change again. But as it does so, from within the answer, the old one still stands in the queue,
-//! and a partition has only one there: the new one is not taken. Up to 3.0 nobody tells the leader: the change stays
-//! pending, and with it the ISR, until the controller elects anew. From 3.1 (KAFKA-13254) the leader hears of it and goes
-//! back to the ISR it had; from 3.2.1 (KAFKA-14010) the old one is taken out first.
+//! The leader retries the change from within the response handler. The old change is still queued at that point, and
+//! the queue holds only one for each partition, so the retry is dropped. Up to 3.0 this goes unnoticed, and the change
+//! stays pending until the next election. From 3.1 (KAFKA-13254) the leader notices and reverts to its previous ISR.
+//! From 3.2.1 (KAFKA-14010) the old change is removed first.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader does when the controller could not change the ISR, and its error gives no reason.
+    /// What a leader does when the controller fails an ISR change with an unexpected error.
     IsrAnswerError("isr-answer-error", Committing) {
-        /// Nothing. The change stays pending.
+        /// The leader does not retry, and the ISR change stays pending.
         StaysPending("stays-pending", "KIP-497", [(Release::FIRST, Release::new(3, 1, 0))]),
-        /// It returns to the old ISR. The next fetch or check may ask for a change again.
+        /// The leader reverts to the old ISR. The next fetch or lag check may propose the change again.
         Withdraws("withdraws", "KAFKA-13254", [(Release::new(3, 1, 0), Release::new(3, 2, 1))]),
-        /// It sends the change again at once.
+        /// The leader resends the ISR change at once.
         SendsAgain("sends-again", "KAFKA-14010", [(Release::new(3, 2, 1), Release::NEXT)]),
     }
 }
 
-/// What becomes of a refused change.
+/// What a leader does with an ISR change that the controller has rejected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Refused {
-    /// It stays pending until the controller speaks.
+    /// The change stays pending until the controller sends new partition state.
     Pending,
-    /// It never was.
+    /// The leader reverts to the committed ISR.
     Withdrawn,
-    /// It goes out again.
+    /// The leader resends the change.
     Again,
 }
 
 impl IsrAnswerError {
-    /// What to do after this error.
+    /// Returns what the leader does with an ISR change that failed with `error`.
     pub fn decide(self, error: KafkaError) -> Refused {
         match (self, error) {
-            // Stale: the controller is about to tell the state as it is.
+            // The leader's state is stale, and the controller is about to send the current state.
             (
                 _,
                 KafkaError::UnknownTopicOrPartition
@@ -61,7 +61,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn errors_and_what_follows() {
+    fn a_failed_change_stays_pending_or_is_withdrawn_or_resent() {
         use KafkaError::{FencedLeaderEpoch, IneligibleReplica, InvalidUpdateVersion, UnknownServerError};
         for (release, error, expected) in [
             (Release::new(2, 7, 0), UnknownServerError, Refused::Pending),

@@ -1,20 +1,18 @@
-//! Which versions of the partition state a leader accepts in the answer to its ISR change.
-//!
-//! A controller that finds the proposed ISR in force already answers with the state as it is, version unchanged. A
-//! leader that accepts only newer versions then stays with a change in flight that nobody will answer again.
+//! If the proposed ISR is already in effect, the controller responds with the current state and an unchanged version. A
+//! leader that accepts only newer versions then keeps the change pending, and no further response arrives.
 
 use crate::era::Release;
 use crate::ids::ZkVersion;
 
 rule! {
-    /// Which versions of the partition state a leader accepts in the answer to its ISR change.
+    /// Which partition state versions a leader accepts in the response to its ISR change.
     IsrAnswerVersion("isr-answer-version", Committing) {
-        /// Versions that are newer than its own.
+        /// The leader accepts only a version that is newer than its own.
         Newer("newer", "before KAFKA-12751", [
             (Release::new(2, 7, 0), Release::new(2, 7, 2)),
             (Release::new(2, 8, 0), Release::new(2, 8, 1)),
         ]),
-        /// Newer versions, and its own.
+        /// The leader accepts its own version or a newer one.
         SameOrNewer("same-or-newer", "KAFKA-12751", [
             (Release::FIRST, Release::new(2, 7, 0)),
             (Release::new(2, 7, 2), Release::new(2, 8, 0)),
@@ -24,7 +22,7 @@ rule! {
 }
 
 impl IsrAnswerVersion {
-    /// Whether a leader that holds `own` accepts a state of version `answered`.
+    /// Returns whether a leader with version `own` accepts a response with version `answered`.
     pub fn accepts(self, answered: ZkVersion, own: ZkVersion) -> bool {
         match self {
             IsrAnswerVersion::Newer => answered > own,

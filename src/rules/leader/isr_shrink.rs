@@ -1,20 +1,23 @@
-//! Which followers leave the ISR because they lag.
+//! Removing a silent follower that has every record shrinks the ISR needlessly.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Which followers leave the ISR because they lag.
+    /// Which lagging followers a leader removes from the ISR.
     IsrShrink("isr-shrink", Committing) {
-        /// Followers that have not reached the log end within `replica.lag.time.max.ms`, even if they have every record.
+        /// The leader removes a follower that has not caught up within `replica.lag.time.max.ms`, even if it has every
+        /// record.
         NotCaughtUpLately("not-caught-up-lately", "KIP-16", [(Release::FIRST, Release::new(2, 1, 0))]),
-        /// The same, but a follower that has every record stays.
+        /// The leader removes a follower that has not caught up within `replica.lag.time.max.ms`, unless it has every
+        /// record.
         CaughtUpStays("caught-up-stays", "KAFKA-7152", [(Release::new(2, 1, 0), Release::NEXT)]),
     }
 }
 
 impl IsrShrink {
-    /// Whether a member leaves. `caught_up_lately`: whether it was at the leader's log end within the lag time.
+    /// Returns whether the leader removes a follower from the ISR. `caught_up_lately` is whether the follower was at
+    /// the leader's log end within the lag time.
     pub fn lags(self, follower_end: Offset, leader_end: Offset, caught_up_lately: bool) -> bool {
         match self {
             IsrShrink::NotCaughtUpLately => !caught_up_lately,

@@ -1,23 +1,25 @@
-//! Who writes a change of the ISR.
+//! If leaders write the ISR to ZooKeeper themselves, the controller's view of the ISR can be stale.
 
 use crate::era::Release;
 
 rule! {
-    /// Who writes a change of the ISR.
+    /// Whether the leader or the controller writes an ISR change.
     IsrWriter("isr-writer", Committing) {
-        /// The leader itself, with a conditional write to ZooKeeper. The controller learns of it later.
+        /// The leader writes the ISR itself, with a conditional write to ZooKeeper. The controller learns of the change
+        /// later.
         LeaderWritesZooKeeper("leader-writes-zookeeper", "before KIP-497", [(Release::FIRST, Release::new(2, 7, 0))]),
-        /// The controller, when the leader asks for it.
+        /// The controller writes the ISR when the leader sends it an AlterPartition request.
         AlterPartition("alter-partition", "KIP-497", [(Release::new(2, 7, 0), Release::NEXT)]),
     }
 }
 
-/// What a leader does with a change of its ISR.
+/// How a leader applies a change to its ISR.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum IsrWriteStep {
-    /// Set the state znode, holding the partition's write lock until ZooKeeper has answered: nobody appends or reads.
+    /// Write the state znode, and hold the partition's write lock until ZooKeeper responds. Appends and reads are
+    /// blocked.
     WriteUnderLock,
-    /// Queue a request to the controller and go on; the change is pending meanwhile.
+    /// Queue a request to the controller and continue. The change is pending until the response arrives.
     AskController,
 }
 
@@ -25,7 +27,7 @@ impl IsrWriter {
     /// The value that a KRaft broker uses even if the rule is overridden: it has no ZooKeeper to write to.
     pub const WITH_KRAFT: IsrWriter = IsrWriter::AlterPartition;
 
-    /// What a leader does with a change of its ISR.
+    /// Returns how a leader applies a change to its ISR.
     pub fn step(self) -> IsrWriteStep {
         match self {
             IsrWriter::LeaderWritesZooKeeper => IsrWriteStep::WriteUnderLock,

@@ -1,30 +1,30 @@
-//! Whether a leader waits for members of the ISR that are not assigned any more.
+//! At the end of a reassignment, the high watermark can pass records that some ISR members lack.
 //!
-//! A reassignment ends in two steps: the leader is told of the new replicas, then the controller takes the old ones out of the
-//! ISR (`KafkaController.onPartitionReassignment`). A leader keeps no account of a replica that is not assigned
-//! (`Partition.updateAssignmentAndIsr`, before 2.4 `makeLeader`), so between the two its high watermark passes records that
-//! members of the ISR lack. If the new replicas go in that moment, one of those members is elected, cleanly. KAFKA-9672 tells
-//! of the same state, and lets such members leave the ISR; the high watermark no release with ZooKeeper mends. A KRaft
-//! controller changes both in one record.
+//! A reassignment ends in two steps: the controller sends the leader the new replicas, and then removes the old ones
+//! from the ISR (`KafkaController.onPartitionReassignment`). A leader does not track an unassigned replica
+//! (`Partition.updateAssignmentAndIsr`, before 2.4 `makeLeader`), so between the two steps it does not wait for the old
+//! ones. If the new replicas fail at that moment, an old one is elected cleanly. KAFKA-9672 describes the same state,
+//! and lets such members leave the ISR, but no ZooKeeper-based release fixes the high watermark. A KRaft controller
+//! changes the assignment and the ISR in one record.
 //!
-//! Rule `unassigned-member` says whether the leader itself takes them out of the ISR.
+//! The rule `unassigned-member` decides whether the leader itself removes such members from the ISR.
 
 use crate::era::Release;
 use crate::ids::BrokerId;
 use std::borrow::Cow;
 
 rule! {
-    /// Whether a leader waits for members of the ISR that are not assigned any more.
+    /// Whether a leader's high watermark waits for ISR members that a reassignment has removed from the replicas.
     LeavingMembers("leaving-members", Committing) {
-        /// No. It forgets replicas that are not assigned.
+        /// The leader stops tracking unassigned replicas, so the high watermark does not wait for them.
         Forgotten("forgotten", "KAFKA-9672", [(Release::FIRST, Release::NEXT)]),
-        /// Yes, until they have left the ISR. No release did this.
+        /// The leader waits for unassigned replicas until they have left the ISR. No release does this.
         Awaited("awaited", "no release", []),
     }
 }
 
 impl LeavingMembers {
-    /// The replicas of which a leader keeps account, given who is assigned and who is in the ISR.
+    /// Returns the replicas whose positions a leader tracks, given the assignment and the ISR.
     pub fn accounted<'a>(self, assigned: &'a [BrokerId], isr: &[BrokerId]) -> Cow<'a, [BrokerId]> {
         match self {
             LeavingMembers::Forgotten => Cow::Borrowed(assigned),
@@ -42,8 +42,8 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn who_is_on_the_way_out() {
-        // assigned, ISR; forgotten, awaited
+    fn only_awaited_tracks_unassigned_isr_members() {
+        // Columns: assignment, ISR, result for `forgotten`, result for `awaited`.
         for (assigned, isr, forgotten, awaited) in [
             (vec![1, 2], vec![1, 2], vec![1, 2], vec![1, 2]),
             (vec![1, 2], vec![1], vec![1, 2], vec![1, 2]),

@@ -1,25 +1,26 @@
-//! Which brokers a broker believes to be alive.
+//! A delayed UpdateMetadata request can replace a broker's list of live brokers with an old one.
 //!
-//! Every UpdateMetadata brings the whole list, and has no number: what arrives last is believed (`MetadataCache.updateMetadata`).
-//! A request that got stuck on its way is sent again on a new connection, and newer ones follow it; if the first arrives after
-//! all, an old list is in force until the controller has something else to tell. Whoever is missing on it cannot be followed,
-//! and from 3.3 on is not let into an ISR. With ZooKeeper no release mends that; in KRaft, metadata is a log (KIP-631).
+//! Every UpdateMetadata request carries the whole list and has no sequence number, so the last to arrive wins
+//! (`MetadataCache.updateMetadata`). The controller resends a stuck request on a new connection, followed by newer
+//! ones. If the original still arrives, its old list applies until the controller's next update. A broker that is
+//! missing from the list cannot be fetched from, and from 3.3 cannot join an ISR. No ZooKeeper-based release fixes
+//! this. In KRaft, metadata is an ordered log (KIP-631).
 
 use crate::era::Release;
 use crate::ids::{BrokerId, NodeId};
 
 rule! {
-    /// Which brokers a broker believes to be alive.
+    /// Which other brokers a broker considers alive.
     LiveBrokers("live-brokers", Committing) {
-        /// The brokers on the last list that it received.
+        /// The broker trusts the list in the last UpdateMetadata request that it received.
         ToldLast("told-last", "before KIP-631", [(Release::FIRST, Release::NEXT)]),
-        /// All brokers that it has ever heard of. No release did this.
+        /// The broker considers every broker alive that was ever listed. No release does this.
         EverTold("ever-told", "no release", []),
     }
 }
 
 impl LiveBrokers {
-    /// Makes of a list that arrives the one that is in force from now on, after the one before.
+    /// Turns the received broker list `told` into the list that takes effect. `before` is the previous list.
     pub fn correct(self, told: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
         match self {
             LiveBrokers::ToldLast => {}
@@ -41,7 +42,7 @@ mod tests {
     #[test]
     fn a_list_replaces_the_one_before() {
         let ids = |ids: &[i32]| ids.iter().map(|id| (BrokerId(*id), NodeId(*id as u16))).collect::<Vec<_>>();
-        // before, told; told-last, ever-told
+        // Columns: previous list, received list, result for `told-last`, result for `ever-told`.
         for (before, told, last, ever) in [
             (vec![], vec![1, 2], vec![1, 2], vec![1, 2]),
             (vec![1, 2, 3], vec![1, 3], vec![1, 3], vec![1, 3, 2]),

@@ -1,27 +1,28 @@
-//! What a partition remembers of a marker, besides whom it fences. If it does not remember when the marker came, a producer
-//! of which it knows nothing else was last heard of long ago.
+//! A marker's epoch fences older producers only while the partition keeps the producer's state. Without the marker's
+//! timestamp, a producer that has no batches in the partition looks idle and expires early.
 
 use crate::era::Release;
 
 rule! {
-    /// What a partition remembers of a transaction's marker, besides its epochs.
+    /// What a broker records in its producer state for a transaction marker, apart from the epochs.
     MarkerMemory("marker-memory", Transactions) {
-        /// Offset and time, as though it were the producer's last batch.
+        /// The broker records the marker's offset and timestamp, as if it were the producer's last batch.
         LikeABatch("like-a-batch", "KIP-98", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// Nothing. If it has no other batch of the producer, it forgets within ten minutes whom the marker has fenced.
+        /// The broker records neither offset nor timestamp. If it has no batch from the producer, the state expires
+        /// within ten minutes, and the old epoch is unfenced again.
         Nothing("nothing", "KAFKA-5494", [(Release::new(1, 0, 0), Release::new(2, 4, 1))]),
-        /// Its time: a marker counts as use.
+        /// The broker records the marker's timestamp, so the marker delays the expiry of the producer's state.
         Time("time", "KAFKA-9144", [(Release::new(2, 4, 1), Release::NEXT)]),
     }
 }
 
 impl MarkerMemory {
-    /// Whether a marker counts as the producer's last batch.
+    /// Returns whether a marker counts as the producer's last batch.
     pub fn is_like_a_batch(self) -> bool {
         self == MarkerMemory::LikeABatch
     }
 
-    /// Whether the producer was last heard of when the marker came.
+    /// Returns whether a marker updates the producer's last timestamp, which delays its expiry.
     pub fn counts_as_use(self) -> bool {
         self != MarkerMemory::Nothing
     }
@@ -30,11 +31,17 @@ impl MarkerMemory {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        let all = [MarkerMemory::LikeABatch, MarkerMemory::Nothing, MarkerMemory::Time];
-        assert_eq!(all.map(MarkerMemory::is_like_a_batch), [true, false, false]);
-        assert_eq!(all.map(MarkerMemory::counts_as_use), [true, false, true]);
+    fn the_state_for_a_marker_changes_in_1_0_0_and_2_4_1() {
+        assert!(MarkerMemory::of(Release::new_0(11, 0, 3)).is_like_a_batch());
+        assert!(!MarkerMemory::of(Release::new(1, 0, 0)).is_like_a_batch());
+        assert!(!MarkerMemory::of(Release::new(2, 4, 0)).is_like_a_batch());
+        assert!(!MarkerMemory::of(Release::new(2, 4, 1)).is_like_a_batch());
+        assert!(MarkerMemory::of(Release::new_0(11, 0, 3)).counts_as_use());
+        assert!(!MarkerMemory::of(Release::new(1, 0, 0)).counts_as_use());
+        assert!(!MarkerMemory::of(Release::new(2, 4, 0)).counts_as_use());
+        assert!(MarkerMemory::of(Release::new(2, 4, 1)).counts_as_use());
     }
 }

@@ -1,4 +1,4 @@
-//! What a leader decides: what is committed, who is in sync, and what it answers.
+//! Rules for a partition leader: the high watermark, the ISR, and responses to requests.
 
 pub mod barred_follower;
 pub mod deletion_policy;

@@ -1,20 +1,21 @@
-//! What a broker answers for a partition if it has no replica of it.
+//! A client with stale metadata can reach a broker that does not host the partition. The error should not suggest that
+//! the partition is gone.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a broker answers for a partition if it has no replica of it.
+    /// Which error a broker returns for a partition of which it has no replica.
     NotHosted("not-hosted", Answering) {
-        /// UNKNOWN_TOPIC_OR_PARTITION.
+        /// The broker returns UNKNOWN_TOPIC_OR_PARTITION.
         Unknown("unknown", "before KAFKA-6796", [(Release::FIRST, Release::new(2, 0, 0))]),
-        /// NOT_LEADER_OR_FOLLOWER if its metadata knows the partition.
+        /// The broker returns NOT_LEADER_OR_FOLLOWER if the partition is in its metadata cache.
         NotLeader("not-leader", "KAFKA-6796", [(Release::new(2, 0, 0), Release::NEXT)]),
     }
 }
 
 impl NotHosted {
-    /// The answer; `in_metadata`: the controller has told this broker that the partition exists.
+    /// Returns the error for a partition that is not hosted here. `in_metadata` is whether the metadata cache has it.
     pub fn error(self, in_metadata: bool) -> KafkaError {
         match self {
             NotHosted::NotLeader if in_metadata => KafkaError::NotLeaderOrFollower,
@@ -22,7 +23,8 @@ impl NotHosted {
         }
     }
 
-    /// Whether Produce and Fetch pass the check against the metadata cache if the cache has the topic but not the partition.
+    /// Returns whether Produce and Fetch pass the metadata cache check if the cache has the topic but not the
+    /// partition.
     pub(crate) fn checks_only_topic(self) -> bool {
         self == NotHosted::Unknown
     }
@@ -33,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_partition_that_lives_elsewhere_is_not_unknown() {
+    fn a_partition_on_other_brokers_is_not_unknown() {
         let (unknown, not_leader) = (KafkaError::UnknownTopicOrPartition, KafkaError::NotLeaderOrFollower);
         for (in_metadata, before, since) in [(false, unknown, unknown), (true, unknown, not_leader)] {
             assert_eq!(NotHosted::Unknown.error(in_metadata), before);

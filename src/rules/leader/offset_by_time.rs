@@ -1,20 +1,20 @@
-//! How far a consumer of committed records may be sent that asks for an offset by time.
+//! A lookup by timestamp should not give a `read_committed` consumer an offset that it cannot read yet.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Where a leader looks for a timestamp if only committed records are wanted.
+    /// How far a leader searches for a timestamp on behalf of a `read_committed` consumer.
     OffsetByTime("offset-by-time", Answering) {
-        /// Below the high watermark: the offset may be one that the consumer has to wait for.
+        /// The leader searches up to the high watermark, so it may return an offset that the consumer cannot read yet.
         HighWatermark("high-watermark", "KIP-98", [(Release::FIRST, Release::new_0(11, 0, 1))]),
-        /// Below the last stable offset.
+        /// The leader searches only up to the last stable offset.
         LastStableOffset("last-stable-offset", "KAFKA-5522", [(Release::new_0(11, 0, 1), Release::NEXT)]),
     }
 }
 
 impl OffsetByTime {
-    /// Below which offset a record must be found.
+    /// Returns the exclusive upper bound for the offset that a timestamp lookup may return.
     pub fn limit(self, high_watermark: Offset, last_stable: Offset) -> Offset {
         match self {
             OffsetByTime::HighWatermark => high_watermark,
@@ -26,10 +26,11 @@ impl OffsetByTime {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::rules::Rule;
 
     #[test]
-    fn situations() {
-        assert_eq!(OffsetByTime::HighWatermark.limit(Offset(9), Offset(4)), Offset(9));
-        assert_eq!(OffsetByTime::LastStableOffset.limit(Offset(9), Offset(4)), Offset(4));
+    fn the_search_stops_at_the_last_stable_offset_from_0_11_0_1() {
+        assert_eq!(OffsetByTime::of(Release::new_0(11, 0, 0)).limit(Offset(9), Offset(4)), Offset(9));
+        assert_eq!(OffsetByTime::of(Release::new_0(11, 0, 1)).limit(Offset(9), Offset(4)), Offset(4));
     }
 }

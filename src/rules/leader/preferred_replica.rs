@@ -1,48 +1,50 @@
-//! Which nearer replica a leader names to a consumer, and when (KIP-392).
+//! A leader can redirect a consumer to a replica in the consumer's rack (KIP-392).
 //!
-//! Since the release that names only replicas in sync, a consumer also gives up one that it has lost (KAFKA-14379).
+//! This needs `replica.selector.class` on the broker and `client.rack` on the consumer. The `RackAwareReplicaSelector`
+//! of 2.4 picks the leader if it is in the consumer's rack, or if no replica is. In other cases it picks the most
+//! caught-up replica in that rack.
 //!
-//! Only with `replica.selector.class` set on the broker and `client.rack` on the consumer. With 2.4's
-//! `RackAwareReplicaSelector` the leader is named if it stands in the consumer's rack, or if nobody does; else the replica
-//! there that has most.
+//! From the release that picks only in-sync replicas, a consumer also drops a preferred replica that it cannot reach
+//! (KAFKA-14379).
 
 use crate::era::Release;
 use crate::ids::{BrokerId, Offset};
 use crate::time::Timestamp;
 
 rule! {
-    /// Which nearer replica a leader names to a consumer, and when.
+    /// Which preferred read replica a leader recommends to a consumer, and when.
     PreferredReplica("preferred-replica", Answering) {
-        /// None.
+        /// The leader never recommends another replica.
         Nobody("nobody", "before KIP-392", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// A replica that has the offset. The leader answers when it would have answered without records.
+        /// The leader recommends a replica that has the fetch offset, but responds only after the fetch has waited like
+        /// an empty one.
         AnyThatHasTheOffset("any-that-has-the-offset", "KIP-392", [(Release::new(2, 4, 0), Release::new(3, 2, 0))]),
-        /// The same, but the leader answers at once.
+        /// The leader recommends a replica that has the fetch offset, and responds at once.
         AtOnce("at-once", "KAFKA-13767", [(Release::new(3, 2, 0), Release::new(3, 3, 2))]),
-        /// The same, but only a replica in the ISR. Otherwise the leader would name a replica that always lags again and
-        /// again.
+        /// The leader responds at once, and recommends only an in-sync replica, so consumers are not sent repeatedly to
+        /// a lagging one.
         InSyncAtOnce("in-sync-at-once", "KAFKA-14372", [(Release::new(3, 3, 2), Release::NEXT)]),
     }
 }
 
-/// A follower, as its leader knows it.
+/// A follower that the leader may recommend as the preferred read replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Candidate {
-    /// Who.
+    /// The follower's broker id.
     pub broker: BrokerId,
-    /// Whether it stands in the consumer's rack.
+    /// Whether the follower is in the consumer's rack.
     pub is_near: bool,
-    /// Whether it is in the ISR.
+    /// Whether the follower is in the ISR.
     pub in_isr: bool,
-    /// Where its log starts and ends.
+    /// The follower's log start offset and log end offset.
     pub log: (Offset, Offset),
-    /// When it last had everything, if ever.
+    /// When the follower was last caught up with the leader, if ever.
     pub caught_up: Option<Timestamp>,
 }
 
 impl PreferredReplica {
-    /// Whether a consumer asks the leader again when the replica that it reads from has not answered, or has refused it.
-    /// Before, it went on asking that one until `metadata.max.age.ms` was over.
+    /// Returns whether a consumer goes back to the leader when its preferred replica does not respond or returns an
+    /// error. If not, it keeps trying that replica until `metadata.max.age.ms` has passed.
     pub fn is_given_up(self) -> bool {
         match self {
             PreferredReplica::Nobody | PreferredReplica::AnyThatHasTheOffset | PreferredReplica::AtOnce => {
@@ -52,7 +54,8 @@ impl PreferredReplica {
         }
     }
 
-    /// Who is named for this offset, `None` for the leader itself (`RackAwareReplicaSelector`).
+    /// Returns the preferred read replica for this offset, or `None` for the leader itself
+    /// (`RackAwareReplicaSelector`).
     pub fn named(
         self,
         offset: Offset,
@@ -74,7 +77,7 @@ impl PreferredReplica {
             .map(|candidate| candidate.broker)
     }
 
-    /// Whether a fetch that is answered with a name is answered at once.
+    /// Returns whether the leader responds at once to a fetch for which it recommends another replica.
     pub fn answers_at_once(self) -> bool {
         match self {
             PreferredReplica::Nobody | PreferredReplica::AnyThatHasTheOffset => false,
@@ -94,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_near_and_has_most() {
+    fn the_most_caught_up_replica_in_the_rack_is_preferred() {
         use PreferredReplica::{AnyThatHasTheOffset, AtOnce, InSyncAtOnce, Nobody};
         let name = |rule: PreferredReplica, leader_is_near, offset, all: &[Candidate]| {
             rule.named(Offset(offset), leader_is_near, all.iter().copied()).map(|broker| broker.0)
@@ -102,10 +105,18 @@ mod tests {
         let (near, far) = (candidate(2, true, true, 5, 900), candidate(3, false, true, 9, 900));
         let lagging = candidate(4, true, false, 6, 0);
         for rule in [AnyThatHasTheOffset, AtOnce] {
-            assert_eq!(name(rule, false, 5, &[near, far]), Some(2), "the far one is no candidate");
-            assert_eq!(name(rule, true, 5, &[near, far]), None, "the leader is near itself");
-            assert_eq!(name(rule, false, 6, &[near, far]), None, "nobody near has that offset");
-            assert_eq!(name(rule, false, 5, &[near, lagging]), Some(4), "it has most, though it lags");
+            assert_eq!(
+                name(rule, false, 5, &[near, far]),
+                Some(2),
+                "a replica in another rack is no candidate"
+            );
+            assert_eq!(name(rule, true, 5, &[near, far]), None, "the leader is in the consumer's rack");
+            assert_eq!(name(rule, false, 6, &[near, far]), None, "no replica in the rack has that offset");
+            assert_eq!(
+                name(rule, false, 5, &[near, lagging]),
+                Some(4),
+                "the longest log wins, even outside the ISR"
+            );
         }
         assert_eq!(name(InSyncAtOnce, false, 5, &[near, lagging]), Some(2));
         assert_eq!(name(InSyncAtOnce, false, 6, &[near, lagging]), None);
@@ -114,12 +125,12 @@ mod tests {
         assert_eq!(
             name(AtOnce, false, 5, &[late, near]),
             Some(2),
-            "of two that have as much the one caught up later"
+            "with equal logs, the replica that caught up last wins"
         );
     }
 
     #[test]
-    fn up_to_3_1_the_name_comes_when_the_fetch_has_waited() {
+    fn the_leader_redirects_at_once_from_3_2() {
         for (release, at_once) in
             [((2, 4, 0), false), ((3, 1, 2), false), ((3, 2, 0), true), ((3, 3, 2), true)]
         {

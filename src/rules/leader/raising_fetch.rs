@@ -1,21 +1,22 @@
-//! Which high watermark a follower is told whose fetch raises it and is answered at once.
+//! A follower usually learns one fetch late that its own fetch has advanced the high watermark.
 //!
-//! The leader reads first, and then takes in the follower's position. Three releases put the new offsets into the
-//! answer afterwards.
+//! The leader reads first, and then updates the follower's position. Three releases then put the new offsets into the
+//! response.
 //!
-//! Left out: another thread may move the log start offset between the two, beyond the records of the answer.
+//! Left out: between the two steps, another thread may move the log start offset beyond the records in the response.
 
 use crate::era::Release;
 
 rule! {
-    /// Which high watermark a follower is told whose fetch raises it and is answered at once.
+    /// Which high watermark a leader returns for a follower's fetch that advances it and completes at once.
     RaisingFetch("raising-fetch", Answering) {
-        /// The raised one.
+        /// The leader returns the new high watermark.
         Raised("raised", "before KAFKA-7104", [
             (Release::new(1, 0, 0), Release::new(1, 0, 2)),
             (Release::new(1, 1, 0), Release::new(1, 1, 1)),
         ]),
-        /// The one from before the fetch. The follower learns the new one with its next fetch.
+        /// The leader returns the high watermark from before the fetch. The follower learns the new one with its next
+        /// fetch.
         AsRead("as-read", "KAFKA-7104", [
             (Release::FIRST, Release::new(1, 0, 0)),
             (Release::new(1, 0, 2), Release::new(1, 1, 0)),
@@ -25,7 +26,7 @@ rule! {
 }
 
 impl RaisingFetch {
-    /// Whether the answer is changed after it was read.
+    /// Returns whether the leader updates the response's high watermark after it has read the log.
     pub fn tells_raised(self) -> bool {
         self == RaisingFetch::Raised
     }
@@ -37,7 +38,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn only_early_1_0_and_1_1_releases_return_the_new_high_watermark() {
         for (release, expected) in [
             (Release::new_0(11, 0, 3), false),
             (Release::new(1, 0, 1), true),

@@ -1,25 +1,25 @@
-//! What a leader that is elected again remembers of its followers' logs.
+//! A leader that misses an election can advance its high watermark over records that its followers have truncated.
 //!
-//! A leader resets what it remembers of its followers when it becomes one (`Partition.makeLeader`, `isNewLeader`, since
-//! KAFKA-2721). One that leads already keeps it: its followers cannot have cut anything, it thinks. But if it has not heard
-//! that another led between its two epochs, they can: then it counts as copied what they have thrown away, and raises its
-//! high watermark over it. Fetches are fenced by epoch since KIP-320; what was remembered before is not. No release fixes
-//! that, and it has no number. With KRaft a leader misses an election if it reads two of them as one metadata delta.
+//! A broker resets its followers' positions when it becomes the leader (`Partition.makeLeader`, `isNewLeader`, since
+//! KAFKA-2721). A broker that is already the leader keeps them, assuming that no follower has truncated. That is wrong
+//! if another broker led between its two epochs. KIP-320 fences fetches by epoch, but not the positions recorded
+//! earlier. No release fixes this, and it has no KAFKA number. With KRaft, a leader misses an election if it reads two
+//! elections in one metadata delta.
 
 use crate::era::Release;
 use crate::ids::LeaderEpoch;
 
 rule! {
-    /// What a leader that is elected again remembers of its followers' logs.
+    /// Whether a leader that is elected again keeps its followers' log positions.
     ReelectedLeader("reelected-leader", Committing) {
-        /// All that it knew before.
+        /// The leader keeps the follower positions from its previous epoch.
         Remembers("remembers", "KAFKA-2721", [(Release::FIRST, Release::NEXT)]),
-        /// Nothing, if another broker may have led in an epoch between. No release did this.
+        /// The leader resets the follower positions if another broker may have led in between. No release does this.
         Forgets("forgets", "no release", []),
     }
 }
 
-/// Whether a leader in epoch `from` that leads on in epoch `to` keeps what it knows of its followers.
+/// Returns whether a leader that moves from epoch `from` to epoch `to` keeps its followers' positions.
 pub fn remembers_followers(rule: ReelectedLeader, from: LeaderEpoch, to: LeaderEpoch) -> bool {
     match rule {
         ReelectedLeader::Remembers => true,
@@ -33,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn what_a_leader_keeps_in_its_next_epoch() {
+    fn only_a_skipped_epoch_resets_follower_positions() {
         let keeps = |rule, to| remembers_followers(rule, LeaderEpoch(3), LeaderEpoch(to));
         for to in [3, 4, 5, 9] {
             assert!(keeps(ReelectedLeader::Remembers, to), "epoch 3 to {to}");

@@ -1,24 +1,24 @@
-//! Whether a fetch session keeps the leader epoch of the first request for a partition.
+//! A fetcher whose session drops the leader epoch is not fenced after it misses an election.
 //!
-//! KIP-320 has every fetch name the epoch that the asker believes in, so that a leader of another epoch refuses. Sessions
-//! (KIP-227) are older, and kept all of a partition but that: up to 2.4 only the request that begins a session is checked.
-//! Who then misses an election goes on being served, as before KIP-320.
+//! With KIP-320 every fetch carries the fetcher's current leader epoch, and a leader in another epoch rejects it. Fetch
+//! sessions (KIP-227) are older, and cached every field of a partition except that one. Up to 2.4 the leader therefore
+//! checks only the request that creates a session.
 
 use crate::era::Release;
 use crate::messages::fetch::FetchPartition;
 
 rule! {
-    /// Whether a fetch session keeps the leader epoch of the first request for a partition.
+    /// Whether a leader's fetch session caches the leader epoch that the fetcher sent for a partition.
     SessionEpochs("session-epochs", Answering) {
-        /// No. The leader checks the epoch when the session begins, and never again.
+        /// The session drops the leader epoch, so the leader checks it only when the session is created.
         Forgotten("forgotten", "before KAFKA-9338", [(Release::FIRST, Release::new(2, 5, 0))]),
-        /// Yes. The leader checks it with every fetch.
+        /// The session caches the leader epoch, so the leader checks it on every fetch.
         Kept("kept", "KAFKA-9338", [(Release::new(2, 5, 0), Release::NEXT)]),
     }
 }
 
 impl SessionEpochs {
-    /// What a session keeps of what it was asked.
+    /// Returns the fields of a requested partition that the fetch session caches.
     pub fn remembered(self, asked: FetchPartition) -> FetchPartition {
         match self {
             SessionEpochs::Forgotten => FetchPartition { current_leader_epoch: None, ..asked },

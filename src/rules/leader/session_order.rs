@@ -1,23 +1,23 @@
-//! Which partitions move to the end of a fetch session.
+//! The order of partitions in a fetch session keeps size-limited responses fair.
 //!
-//! A bounded answer gives records of the first partitions that have any. So whoever was given some goes to the end. Up to 2.8
-//! so does who was only told of another high watermark: on a full answer it waits one more turn for what it was promised
-//! (KAFKA-12330).
+//! Such a response has records from the first partitions that have any, so a partition that got records moves to the
+//! end. Up to 2.8 a partition that got only a new high watermark moves too, so when responses are full it waits another
+//! round for its records (KAFKA-12330).
 
 use crate::era::Release;
 
 rule! {
-    /// Which partitions move to the end of a fetch session.
+    /// Which partitions a leader moves to the end of a fetch session after a response.
     SessionOrder("session-order", Answering) {
-        /// Partitions that the response says anything about.
+        /// The leader moves every partition that appears in the response.
         Told("told", "KIP-227", [(Release::FIRST, Release::new(3, 0, 0))]),
-        /// Partitions that the response has records of.
+        /// The leader moves only the partitions for which the response has records.
         Given("given", "KAFKA-12330", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }
 
 impl SessionOrder {
-    /// Whether a partition goes to the end that an answer named. `has_records`: and gave records of.
+    /// Returns whether a partition that appears in a response moves to the end of the session.
     pub fn goes_last(self, has_records: bool) -> bool {
         match self {
             SessionOrder::Told => true,
@@ -32,7 +32,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn news_without_records_cost_a_turn_up_to_2_8() {
+    fn a_partition_without_records_moves_to_the_end_up_to_2_8() {
         for (release, without, with) in [
             (Release::new(1, 1, 0), true, true),
             (Release::new(2, 8, 2), true, true),

@@ -1,23 +1,24 @@
-//! Whether a fetch waits when the follower does not know the newest high watermark.
+//! A follower learns the high watermark only from fetch responses, and cannot serve consumers beyond it.
 
 use crate::era::Release;
 use crate::ids::Offset;
 
 rule! {
-    /// Whether a fetch waits when the follower does not know the newest high watermark.
+    /// Whether a leader delays a fetch from a follower that does not know the latest high watermark.
     StaleHighWatermark("stale-high-watermark", Answering) {
-        /// Yes, like any other fetch, up to `replica.fetch.wait.max.ms`.
+        /// The leader delays the fetch like any other, for up to `replica.fetch.wait.max.ms`.
         Waits("waits", "before KIP-392, and again since KAFKA-9952", [
             (Release::FIRST, Release::new(2, 4, 0)),
             (Release::new(2, 6, 0), Release::NEXT),
         ]),
-        /// No. The leader answers at once.
+        /// The leader responds at once, so the follower learns the new high watermark.
         AnsweredAtOnce("answered-at-once", "KIP-392", [(Release::new(2, 4, 0), Release::new(2, 6, 0))]),
     }
 }
 
 impl StaleHighWatermark {
-    /// Whether a fetch is answered now, whatever there is to read, because the follower was last told `told`.
+    /// Returns whether the leader responds at once, even without records. `told` is the high watermark that it last
+    /// sent to the follower.
     pub fn answers_at_once(self, told: Offset, high_watermark: Offset) -> bool {
         match self {
             StaleHighWatermark::Waits => false,
@@ -32,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn two_lines_hurried() {
+    fn only_2_4_and_2_5_respond_at_once() {
         for (situation, told, waits, at_once) in [("knows it", 5, false, false), ("does not", 4, false, true)]
         {
             let of = |rule: StaleHighWatermark| rule.answers_at_once(Offset(told), Offset(5));

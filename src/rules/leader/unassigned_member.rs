@@ -1,24 +1,23 @@
-//! What the check for lagging followers does with a member of the ISR that is not assigned any more.
-//!
-//! There are such members between the last two steps of a reassignment with ZooKeeper (rule `leaving-members`), and for
-//! longer if the controller is held up there.
+//! With ZooKeeper, the ISR has unassigned members between the last two steps of a reassignment (rule
+//! `leaving-members`), and for longer if the controller is delayed there.
 
 use crate::era::Release;
 
 rule! {
-    /// What the check for lagging followers does with a member of the ISR that is not assigned any more.
+    /// What a leader's check for lagging followers does with an ISR member that is not an assigned replica.
     UnassignedMember("unassigned-member", Committing) {
-        /// It removes the member if that lags, by what the leader knew of it last.
+        /// The leader removes the member if its last known position is lagging.
         LeavesIfLagging("leaves-if-lagging", "before KAFKA-9672", [(Release::FIRST, Release::new(2, 4, 0))]),
-        /// It throws. Nobody leaves this ISR, or that of a partition that is checked later.
+        /// The check throws an exception. No follower is removed from this ISR, or from the ISR of any partition that
+        /// is checked later.
         EndsTheCheck("ends-the-check", "before KAFKA-9672", [(Release::new(2, 4, 0), Release::new(3, 0, 0))]),
-        /// It removes the member.
+        /// The leader removes the unassigned member from the ISR.
         Leaves("leaves", "KAFKA-9672", [(Release::new(3, 0, 0), Release::NEXT)]),
     }
 }
 
 impl UnassignedMember {
-    /// Whether the member leaves the ISR; `None` if the check ends here.
+    /// Returns whether the member is removed from the ISR, or `None` if the check aborts with an exception.
     pub fn leaves(self, lags: bool) -> Option<bool> {
         match self {
             UnassignedMember::LeavesIfLagging => Some(lags),
@@ -34,7 +33,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn situations() {
+    fn an_unassigned_member_aborts_the_check_from_2_4_to_2_8() {
         for (release, expected) in [
             (Release::new(2, 3, 1), [Some(false), Some(true)]),
             (Release::new(2, 8, 2), [None, None]),

@@ -1,36 +1,36 @@
-//! What a leader answers to a fetch from a broker that, as far as the leader knows, has no replica of the partition.
+//! A broker may learn before the leader does that it has become a replica.
 //!
-//! A replica may hear earlier than its leader that it is one. Up to 0.11 the leader throws while it takes in positions,
-//! after those of the partitions before this one: the whole request fails. From 3.3 on the asker is told to try again.
+//! Up to 0.11 the leader throws while it updates follower positions, after it has updated those of the preceding
+//! partitions, so the whole request fails. From 3.3 the follower gets a retriable error.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 
 rule! {
-    /// What a leader answers to a fetch from a broker that, as far as the leader knows, has no replica of the partition.
+    /// How a leader responds to a fetch from a broker that it does not know as a replica of the partition.
     UnassignedReplica("unassigned-replica", Answering) {
-        /// An error for every partition of the request.
+        /// The leader returns an error for every partition in the request.
         RefusesAll("refuses-all", "before KAFKA-5758", [(Release::FIRST, Release::new(1, 0, 0))]),
-        /// No records of this partition.
+        /// The leader returns no records for that partition.
         SendsNothing("sends-nothing", "KAFKA-5758", [(Release::new(1, 0, 0), Release::new(3, 3, 0))]),
-        /// An error for this partition.
+        /// The leader returns an error for that partition only.
         Refuses("refuses", "KAFKA-13837", [(Release::new(3, 3, 0), Release::NEXT)]),
     }
 }
 
-/// What to do with such a fetch.
+/// How a leader responds to a fetch from a broker that is not an assigned replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Stranger {
-    /// Answer every partition with this.
+    /// Return this error for every partition in the request.
     RefuseAll(KafkaError),
-    /// Answer this partition with nothing.
+    /// Return no records for this partition.
     SendNothing,
-    /// Answer this partition with this.
+    /// Return this error for this partition only.
     Refuse(KafkaError),
 }
 
 impl UnassignedReplica {
-    /// What to do. `names_epoch`: the fetch named the leader epoch, which was found to be right.
+    /// Decides how to respond. `names_epoch` is whether the fetch has a leader epoch, which has already been validated.
     pub fn decide(self, names_epoch: bool) -> Stranger {
         match self {
             UnassignedReplica::RefusesAll => Stranger::RefuseAll(KafkaError::UnknownServerError),
@@ -47,7 +47,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn three_answers() {
+    fn the_response_to_an_unassigned_replica_changes_in_1_0_and_3_3() {
         for (release, names_epoch, expected) in [
             (Release::new_0(11, 0, 3), false, Stranger::RefuseAll(KafkaError::UnknownServerError)),
             (Release::new(1, 0, 0), false, Stranger::SendNothing),

@@ -1,26 +1,27 @@
-//! What a follower does after it has ignored a response that its leader believes to be received.
+//! In a fetch session a leader sends each high watermark only once (`broker/fetch_sessions.rs`), so a follower that
+//! ignores a response can miss it.
 //!
-//! In a fetch session a leader tells a high watermark once (`broker/fetch_sessions.rs`). But a follower takes nothing
-//! from an answer to what it no longer asks, nor, since KAFKA-14704, from one that says that its log differs: it counts
-//! on the next fetch for that (`AbstractFetcherThread.processFetchRequest`), and the next fetch is answered with
-//! nothing new. So its high watermark stays where it was until there is another record, or another session. Whoever
-//! reads from that follower waits. Real brokers of 3.9.1 do just that: the same steps, the same answers. It has no
+//! A follower ignores the response to an outdated request and, since KAFKA-14704, the high watermark in a response that
+//! reports divergence. It relies on the next fetch (`AbstractFetcherThread.processFetchRequest`), but that response has
+//! nothing new. The follower's high watermark stays behind until there is a new record or a new session, and consumers
+//! that read from it wait. Real 3.9.1 brokers behave this way, with the same steps and responses. The bug has no KAFKA
 //! number.
 
 use crate::era::Release;
 
 rule! {
-    /// What a follower does after it has ignored a response that its leader believes to be received.
+    /// What a follower does with its fetch session after it has ignored a response from its leader.
     UnheardAnswer("unheard-answer", Answering) {
-        /// It continues its fetch session.
+        /// The follower continues its fetch session, so the leader does not resend the high watermark.
         GoesOn("goes-on", "KIP-227", [(Release::FIRST, Release::NEXT)]),
-        /// It begins a new session, in which the leader says everything again. No release did this.
+        /// The follower starts a new session, in which the leader sends all partition state again. No release does
+        /// this.
         BeginsAnew("begins-anew", "no release", []),
     }
 }
 
 impl UnheardAnswer {
-    /// Whether its session ends.
+    /// Returns whether the follower closes its fetch session after it has ignored a response.
     pub fn ends_session(self) -> bool {
         match self {
             UnheardAnswer::GoesOn => false,
@@ -35,7 +36,7 @@ mod tests {
     use crate::rules::Rule;
 
     #[test]
-    fn no_release_asks_again() {
+    fn no_release_starts_a_new_session() {
         for release in [Release::new(1, 1, 0), Release::new(2, 8, 0), Release::new(3, 9, 0)] {
             assert!(!UnheardAnswer::of(release).ends_session(), "{release}");
         }
