@@ -56,7 +56,7 @@ pub struct Bench<'a, C> {
     /// Whether shrinking must stop, because the limit on tries or time is reached.
     pub stopped: bool,
     release: Release,
-    held: Held,
+    held: Current,
     budget: Budget,
     last_copy: Option<Arc<str>>,
     /// For a liveness failure, the fault-free time that the cluster gets at the end to recover. Zero otherwise.
@@ -70,10 +70,10 @@ pub struct Bench<'a, C> {
 }
 
 /// The current plan, with its runs without and with the fix.
-struct Held {
+struct Current {
     plan: Scenario,
-    itself: Past,
-    mended: Option<Past>,
+    unfixed: ForkedRun,
+    fixed: Option<ForkedRun>,
     /// The verdict of the plan's run.
     verdict: Verdict,
     /// The paths of the waits whose condition is not met with the fix. Releases that have the fix cannot run these
@@ -82,7 +82,7 @@ struct Held {
 }
 
 /// A validated plan, and forks from its run.
-struct Past {
+struct ForkedRun {
     ready: Ready,
     forks: Vec<Fork>,
 }
@@ -137,10 +137,10 @@ impl<'a, C: Crew> Bench<'a, C> {
             tries: 0,
             stopped: false,
             release: case.release,
-            held: Held {
+            held: Current {
                 plan,
-                itself: Past { ready, forks: Vec::new() },
-                mended: None,
+                unfixed: ForkedRun { ready, forks: Vec::new() },
+                fixed: None,
                 verdict: Verdict::default(),
                 unmet: BTreeSet::new(),
             },
@@ -156,7 +156,7 @@ impl<'a, C: Crew> Bench<'a, C> {
         let gone = bench.go(&bare, None, Keep::Nothing).expect("the case has just been validated");
         bench.last_copy = bench.failure.last_copy(&gone.result);
         if bench.failure.is_of_liveness() && gone.result.world.is_undisturbed() {
-            bench.rest = rest_of(&bench.held.plan);
+            bench.rest = final_idle_time(&bench.held.plan);
         }
         // Replace each wait whose condition was not met with a wait for the same duration.
         let mut plan = gone.realised.clone();
@@ -177,7 +177,7 @@ impl<'a, C: Crew> Bench<'a, C> {
 
     /// Returns the forks of the current plan's run: one before each step, and one after the last.
     pub fn forks(&self) -> &[Fork] {
-        &self.held.itself.forks
+        &self.held.unfixed.forks
     }
 
     /// Returns the verdict of the current plan.
@@ -192,7 +192,7 @@ impl<'a, C: Crew> Bench<'a, C> {
 
     /// Returns the validated form of the current plan.
     pub fn ready(&self) -> &Ready {
-        &self.held.itself.ready
+        &self.held.unfixed.ready
     }
 
     /// Returns the number of events that were skipped by starting from forks, and the number that were simulated.
@@ -205,12 +205,12 @@ impl<'a, C: Crew> Bench<'a, C> {
         Case { plan, release: self.release, rules: Vec::new(), seed }
     }
 
-    fn mended(&self, case: &Case) -> Option<Case> {
+    fn fixed(&self, case: &Case) -> Option<Case> {
         self.reason.cure()?.given_to(case)
     }
 
     /// Runs a case, starting from the latest fork of `past` that it shares.
-    fn go(&self, case: &Case, past: Option<&Past>, keep: Keep) -> Option<Gone> {
+    fn go(&self, case: &Case, past: Option<&ForkedRun>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
         let fork = past
             .filter(|past| same_world(past.ready.scenario(), &case.plan))
@@ -229,22 +229,24 @@ impl<'a, C: Crew> Bench<'a, C> {
             return None;
         }
         let case = self.case_of(plan.clone());
-        let gone = self.go(&case, Some(&self.held.itself), Keep::Nothing)?;
+        let gone = self.go(&case, Some(&self.held.unfixed), Keep::Nothing)?;
         if gone.result.unmet.is_some() || !gone.unmet.is_empty() || !self.failure.is_in(&gone.result) {
             return None;
         }
-        if self.rest > Micros::ZERO && !(rest_of(plan) >= self.rest && gone.result.world.is_undisturbed()) {
+        if self.rest > Micros::ZERO
+            && !(final_idle_time(plan) >= self.rest && gone.result.world.is_undisturbed())
+        {
             return None;
         }
         match &self.reason {
             Reason::Unattributed(_) if self.failure.last_copy(&gone.result) != self.last_copy => return None,
             Reason::Unattributed(_) => {}
             _ => {
-                let mended = self.mended(&case)?;
-                let mended = self.go(&mended, self.held.mended.as_ref(), Keep::Nothing)?;
-                if mended.result.unmet.is_some()
-                    || mended.unmet.len() > self.held.unmet.len()
-                    || self.failure.is_in(&mended.result)
+                let fixed = self.fixed(&case)?;
+                let fixed = self.go(&fixed, self.held.fixed.as_ref(), Keep::Nothing)?;
+                if fixed.result.unmet.is_some()
+                    || fixed.unmet.len() > self.held.unmet.len()
+                    || self.failure.is_in(&fixed.result)
                 {
                     return None;
                 }
@@ -272,7 +274,7 @@ impl<'a, C: Crew> Bench<'a, C> {
             && gone.unmet.is_empty()
             && self.failure.is_in(&gone.result)
             && (!self.same_verdict || gone.result.verdict == *verdict)
-            && self.mended(&case).is_none_or(|mended| mended.fails(&self.failure, self.budget) == Some(false))
+            && self.fixed(&case).is_none_or(|fixed| fixed.fails(&self.failure, self.budget) == Some(false))
     }
 
     /// Returns how many of the seeds below `seeds` make a candidate fail.
@@ -320,20 +322,20 @@ impl<'a, C: Crew> Bench<'a, C> {
             return false;
         }
         let Ok(ready) = case.ready() else { return false };
-        let (itself, verdict) = (Past { ready, forks: gone.forks }, gone.result.verdict);
+        let (unfixed, verdict) = (ForkedRun { ready, forks: gone.forks }, gone.result.verdict);
         let mut unmet = BTreeSet::new();
-        let mended = self.mended(&case).and_then(|mended| {
-            let gone = self.go(&mended, None, Keep::Steps)?;
+        let fixed = self.fixed(&case).and_then(|fixed| {
+            let gone = self.go(&fixed, None, Keep::Steps)?;
             unmet = gone.unmet;
-            Some(Past { ready: mended.ready().ok()?, forks: spread(gone.forks) })
+            Some(ForkedRun { ready: fixed.ready().ok()?, forks: spread(gone.forks) })
         });
-        self.held = Held { plan, itself, mended, verdict, unmet };
+        self.held = Current { plan, unfixed, fixed, verdict, unmet };
         true
     }
 }
 
 /// Returns the duration of the `run_for` step at the end of a plan, or zero if there is none.
-fn rest_of(plan: &Scenario) -> Micros {
+fn final_idle_time(plan: &Scenario) -> Micros {
     match plan.steps.last() {
         Some(Step::RunFor(span)) => span.0,
         _ => Micros::ZERO,

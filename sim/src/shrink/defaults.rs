@@ -5,7 +5,7 @@
 //! changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
 
 use super::Crew;
-use super::tell::came;
+use super::tell::outcomes;
 use crate::scenario::eras::can_run;
 use crate::scenario::file::Scenario;
 use crate::scenario::words::{Setting, Table};
@@ -24,7 +24,7 @@ struct Default {
 pub fn written_down<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
     let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();
-    let verdicts = |chosen: &[Default], among: &[Release]| came(&with(scenario, chosen), among, crew);
+    let verdicts = |chosen: &[Default], among: &[Release]| outcomes(&with(scenario, chosen), among, crew);
     let (wanted, bare) = (verdicts(&chosen, &all), verdicts(&[], &all));
     let differ = all.iter().zip(wanted.iter().zip(&bare)).filter(|(_, (wanted, bare))| wanted != bare);
     let (differ, wanted): (Vec<Release>, Vec<_>) =

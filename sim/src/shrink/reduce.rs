@@ -22,19 +22,19 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
     steps::cut_the_end(bench);
     if !is_robust {
         fewer(bench);
-        calm(bench);
+        remove_randomness(bench);
         conditions::all(bench);
         bench.seeds = failing(bench);
     }
     smaller(bench);
-    calm(bench);
+    remove_randomness(bench);
     bench.same_verdict = true;
     bench.seeds = failing(bench);
     to_a_fixpoint(bench, |bench| {
         conditions::all(bench);
         waits::longer(bench);
         bench.seeds = failing(bench);
-        calm(bench);
+        remove_randomness(bench);
         smaller(bench);
         // Roles come last: a role makes the plan depend on its partition, which could then not be removed.
         roles::all(bench);
@@ -85,7 +85,7 @@ fn to_a_fixpoint<'b, C: Crew>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Ben
 }
 
 /// Switches to seed 0 and no random tie-breaks if the plan still fails, so that the failure does not depend on chance.
-fn calm<C: Crew>(bench: &mut Bench<'_, C>) {
+fn remove_randomness<C: Crew>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
 }
 

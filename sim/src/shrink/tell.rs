@@ -35,7 +35,7 @@ use kafka::era::{Era, Release};
 pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
-    let mut scenario = called(&case.plan);
+    let mut scenario = with_short_record_names(&case.plan);
     let case = Case { plan: scenario.clone(), ..case };
     let all = (0..case.plan.steps.len()).collect();
     if let Ok(slice) = slice(&case, &bench.failure, &all) {
@@ -46,7 +46,7 @@ pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
     let verdicts = verdicts(&scenario, release, bench.crew);
     scenario.verdicts = Table(verdicts);
     let of_seeds = if bench.stopped { FEW_SEEDS } else { SEEDS };
-    let seeds = steady(&mut scenario, release, of_seeds, bench.crew);
+    let seeds = count_reproducing_seeds(&mut scenario, release, of_seeds, bench.crew);
     if seeds < of_seeds {
         let (seed, last) = (scenario.seed.unwrap_or(0), of_seeds - 1);
         scenario.about.push(format!(
@@ -67,7 +67,7 @@ pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
 }
 
 /// Returns the plan with its records renamed `m1`, `m2`, ... in order.
-fn called(plan: &Scenario) -> Scenario {
+fn with_short_record_names(plan: &Scenario) -> Scenario {
     fn collect(steps: &[Step], names: &mut Vec<String>) {
         for step in steps {
             match step {
@@ -92,7 +92,7 @@ fn called(plan: &Scenario) -> Scenario {
 }
 
 /// Removes times, which differ from seed to seed, from a sentence: ` at 5514 ms`, ` at 5018 and 12064 ms`.
-fn timeless(text: &str) -> String {
+fn without_times(text: &str) -> String {
     let words: Vec<&str> = text.split(' ').collect();
     let is_number = |word: &str| {
         let digits = word.trim_end_matches(',');
@@ -123,7 +123,7 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
     let only_here = |text: String| Sentence::InEra(Table(vec![(name_of(release), text)]));
     let decided = slice.told.iter().find(|told| told.part == Part::Removal && told.decided.is_some());
     let decided = decided.or_else(|| slice.told.iter().find(|told| told.part == Part::Removal));
-    let end = slice.report.last().map(|line| timeless(line));
+    let end = slice.report.last().map(|line| without_times(line));
     if let Some(end) = end {
         scenario.steps.push(Step::Say(only_here(end)));
     }
@@ -131,7 +131,7 @@ fn label(scenario: &mut Scenario, slice: &Slice, release: Release) {
         // Insert the remark before the first step that starts after the event.
         let after = slice.entries.iter().position(|entries| *entries > told.entry);
         let place = after.unwrap_or(slice.entries.len() - 1).min(scenario.steps.len());
-        let text = timeless(&format!("{} {}.", told.who, told.text.trim_end_matches('.')));
+        let text = without_times(&format!("{} {}.", told.who, told.text.trim_end_matches('.')));
         let rule = told.decided.map_or(String::new(), |rule| format!(" Rule {}: {}.", rule.rule, rule.value));
         scenario.steps.insert(place, Step::Say(only_here(format!("{text}{rule}"))));
     }
@@ -158,7 +158,7 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
     scenario.read.extend(known.map(|known| known.source.to_owned()));
     scenario.lesson = changes.first().map(|change| {
         let question = change.question().trim_end_matches('.');
-        format!("{question}. Since {}: {}.", change.since, answer(change.value().about))
+        format!("{question}. Since {}: {}.", change.since, after_colon(change.value().about))
     });
     let mut read: Vec<String> = Vec::new();
     for one in std::mem::take(&mut scenario.read) {
@@ -171,7 +171,7 @@ fn words(scenario: &mut Scenario, failure: &Failure, reason: &Reason, release: R
 
 /// Adapts the description of a rule value to follow a colon: `Nothing.` becomes `nothing`, but `LeaderAndIsr ...` keeps
 /// its capital.
-fn answer(about: &str) -> String {
+fn after_colon(about: &str) -> String {
     let about = about.trim().trim_end_matches('.');
     let first = about.split(' ').next().unwrap_or_default();
     let is_name = first.chars().skip(1).any(|letter| letter.is_uppercase() || letter.is_ascii_digit());
@@ -215,7 +215,7 @@ fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> 
 }
 
 /// Returns the verdict of the scenario in each of `releases`.
-pub(super) fn came<C: Crew>(scenario: &Scenario, releases: &[Release], crew: &C) -> Vec<Option<Verdict>> {
+pub(super) fn outcomes<C: Crew>(scenario: &Scenario, releases: &[Release], crew: &C) -> Vec<Option<Verdict>> {
     let seed = scenario.seed.unwrap_or(0);
     crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
@@ -224,9 +224,9 @@ pub(super) fn came<C: Crew>(scenario: &Scenario, releases: &[Release], crew: &C)
 /// verdict.
 fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
-    let came = came(scenario, &all, crew);
+    let outcomes = outcomes(scenario, &all, crew);
     let known: Vec<(Release, Verdict)> =
-        all.into_iter().zip(came).filter_map(|(release, came)| Some((release, came?))).collect();
+        all.into_iter().zip(outcomes).filter_map(|(release, outcomes)| Some((release, outcomes?))).collect();
     let mut told = Vec::new();
     for (index, (release, own)) in known.iter().enumerate() {
         let differs = |other: Option<&(Release, Verdict)>| other.is_some_and(|(_, other)| other != own);
@@ -242,7 +242,12 @@ fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(St
 
 /// Returns the number of seeds for which the failing release has its verdict. Removes the verdicts of other releases
 /// that hold for fewer seeds.
-fn steady<C: Crew>(scenario: &mut Scenario, failing: Release, of_seeds: u64, crew: &C) -> u64 {
+fn count_reproducing_seeds<C: Crew>(
+    scenario: &mut Scenario,
+    failing: Release,
+    of_seeds: u64,
+    crew: &C,
+) -> u64 {
     let eras: Vec<Release> =
         scenario.verdicts.names().filter_map(|name| Era::parse(name).ok().map(|era| era.release)).collect();
     let held = &*scenario;
@@ -268,19 +273,19 @@ fn steady<C: Crew>(scenario: &mut Scenario, failing: Release, of_seeds: u64, cre
 mod tests {
     #[test]
     fn descriptions_are_adapted_to_follow_a_colon() {
-        assert_eq!(super::answer(" Nothing."), "nothing");
-        assert_eq!(super::answer("LeaderAndIsr says it."), "LeaderAndIsr says it");
-        assert_eq!(super::answer("A part. Then all."), "a part. Then all");
-        assert_eq!(super::answer(""), "");
+        assert_eq!(super::after_colon(" Nothing."), "nothing");
+        assert_eq!(super::after_colon("LeaderAndIsr says it."), "LeaderAndIsr says it");
+        assert_eq!(super::after_colon("A part. Then all."), "a part. Then all");
+        assert_eq!(super::after_colon(""), "");
     }
 
     #[test]
     fn times_are_removed_from_sentences() {
-        let said = super::timeless(
+        let said = super::without_times(
             "m2 was acked to producer-1 at 5514 ms with acks=all, read at 7 ms, gone at 12 ms.",
         );
         assert_eq!(said, "m2 was acked to producer-1 with acks=all, read, gone.");
-        assert_eq!(super::timeless("appends m1 at offset 0"), "appends m1 at offset 0");
-        assert_eq!(super::timeless("drops m1 m2, acked at 18 and 64 ms. So"), "drops m1 m2, acked. So");
+        assert_eq!(super::without_times("appends m1 at offset 0"), "appends m1 at offset 0");
+        assert_eq!(super::without_times("drops m1 m2, acked at 18 and 64 ms. So"), "drops m1 m2, acked. So");
     }
 }

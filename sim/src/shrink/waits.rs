@@ -22,7 +22,7 @@ fn round() -> impl DoubleEndedIterator<Item = Span> {
 const AT_ONCE: usize = 4;
 
 /// The default time limit of a `run_until` step.
-const PATIENCE: Span = Span(Micros(60_000_000));
+const DEFAULT_WAIT_LIMIT: Span = Span(Micros(60_000_000));
 
 /// Replaces each `run_until` whose condition was not met with a `run_for` of the same duration. `unmet` holds the paths
 /// of those steps in `original`.
@@ -30,7 +30,7 @@ pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<Str
     let path = Path::default().key("steps");
     for (index, step) in original.steps.iter().enumerate() {
         if let (true, Step::RunUntil(until)) = (unmet.contains(&path.index(index).to_string()), step) {
-            let waited = Step::RunFor(until.within.unwrap_or(PATIENCE));
+            let waited = Step::RunFor(until.within.unwrap_or(DEFAULT_WAIT_LIMIT));
             if let Some(place) = plan.steps.iter().position(|own| own == step) {
                 plan.steps[place] = waited;
             }

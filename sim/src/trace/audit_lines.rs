@@ -7,7 +7,7 @@ use crate::checkers::audit::{Audit, Audited, Fate};
 use std::fmt::Write;
 
 /// Returns the label of a record: its name, or its offset if it has no name.
-fn called(record: &Audited) -> String {
+fn label(record: &Audited) -> String {
     match record.batch.filter(|_| !record.is_named) {
         Some(batch) => format!("#{}", batch.base_offset),
         None => record.name.to_string(),
@@ -33,7 +33,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             Fate::KeptFrom(start) => format!("kept from offset {start} on; the operator deleted the rest"),
             Fate::Deleted(start) => format!("deleted by the operator, below log start offset {start}"),
             Fate::TopicDeleted => "deleted by the operator, with its topic".to_owned(),
-            Fate::NotPromised => "not guaranteed".to_owned(),
+            Fate::NotPromised => "not promised".to_owned(),
             Fate::Aborted => "aborted".to_owned(),
             Fate::Open => "in an open transaction".to_owned(),
             Fate::Torn(marker) => {
@@ -43,7 +43,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
             Fate::Lost { declared: Some(declared), how } => format!("lost, as {declared} allows: {how}"),
             Fate::Lost { declared: None, how } => format!("LOST: {how}"),
         };
-        let row = [called(&record), record.told.to_string(), copies, fate];
+        let row = [label(&record), record.told.to_string(), copies, fate];
         if named(&record) {
             rows.push(row);
             continue;
@@ -62,7 +62,7 @@ pub(crate) fn rows(audit: &Audit) -> Vec<[String; 4]> {
     }
     for (place, all) in nameless.into_iter().filter(|(_, all)| all.len() > 1) {
         let (first, last) = (&all[0], &all[all.len() - 1]);
-        rows[place][0] = format!("{} … {} ({} batches)", called(first), called(last), all.len());
+        rows[place][0] = format!("{} … {} ({} batches)", label(first), label(last), all.len());
         rows[place][1] = format!("the first {}", first.told);
     }
     let never = audit.never_sent.iter().filter_map(|missing| missing.name.clone());
@@ -105,7 +105,7 @@ pub(super) fn audit(audit: &Audit, paint: &Paint, out: &mut String) {
         }
         for (index, part) in wrapped(fate, width() - indent).iter().enumerate() {
             let head = if index == 0 && !below { row.clone() } else { format!("{:indent$}", "") };
-            let _ = writeln!(out, "{head}{}", paint.shout(part));
+            let _ = writeln!(out, "{head}{}", paint.highlight_capitals(part));
         }
     }
     if rows.len() > SHOWN {

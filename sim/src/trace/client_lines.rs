@@ -1,7 +1,7 @@
 //! Story lines for clients: their notes, and the results that they deliver to their applications.
 
 use super::layout::few;
-use super::lines::{Scene, Wording, epoch_of, listed, plain, told};
+use super::lines::{Scene, Wording, epoch_of, listed, plain, story_line};
 use super::{Zoom, group_lines, quorum_lines, transaction_lines};
 use crate::world::nodes::Process;
 use kafka::command::Delivery;
@@ -13,7 +13,7 @@ use kafka::note::ClientNote;
 pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
     let wording = match note {
         ClientNote::MetadataRefreshed { changes, broker } if changes.is_empty() => {
-            scene.tells(Zoom::Messages)?;
+            scene.if_recorded(Zoom::Messages)?;
             let broker = scene.nodes.name(*broker);
             plain(Zoom::Messages, format!("refreshes its metadata from {broker}: no change"))
         }
@@ -37,12 +37,12 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         ClientNote::Retries { send, partition, error, broker } => {
             let named = scene.name_of(*send);
             let zoom = if named.is_some() { Zoom::Story } else { Zoom::Messages };
-            scene.tells(zoom)?;
+            scene.if_recorded(zoom)?;
             let what = named.map_or("a batch".to_owned(), |name| name.to_string());
             let error = error.name(scene.era());
             let from = scene.broker(*broker);
             let before = format!("gets {error} from {from}, will retry ");
-            scene.goes_on(*partition, listed(zoom, before, what, ""))
+            scene.ongoing(*partition, listed(zoom, before, what, ""))
         }
         ClientNote::ProducerIdGiven { id, epoch } => {
             plain(Zoom::Story, format!("is idempotent: it has producer id {id}, epoch {epoch}"))
@@ -54,7 +54,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         ClientNote::NumbersFromZero { partition, epoch, decided } => {
             let wording =
                 listed(Zoom::Story, "restarts its sequence numbers FROM 0, in epoch ", epoch.to_string(), "");
-            scene.goes_on(*partition, Wording { decided: Some(*decided), ..wording })
+            scene.ongoing(*partition, Wording { decided: Some(*decided), ..wording })
         }
         ClientNote::AsksForEpoch { transactional_id } => {
             plain(Zoom::Story, format!("sends InitProducerId for {transactional_id}"))
@@ -164,7 +164,7 @@ pub(super) fn client(note: &ClientNote, scene: &Scene<'_>) -> Option<Wording> {
         ClientNote::FetchRefused { partition, offset, error } => {
             let after = format!(" is rejected: {}", error.name(scene.era()));
             let wording = listed(Zoom::Story, "its fetch at offset ", offset.to_string(), after);
-            scene.goes_on(*partition, wording)
+            scene.ongoing(*partition, wording)
         }
     };
     Some(wording)
@@ -181,7 +181,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
             match scene.name_of(*send) {
                 Some(name) => listed(Zoom::Story, "", name.to_string(), done),
                 None => {
-                    scene.tells(Zoom::Messages)?;
+                    scene.if_recorded(Zoom::Messages)?;
                     listed(Zoom::Messages, "", "a batch", done)
                 }
             }
@@ -201,7 +201,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 Some(_) => Wording { of: scene.many.then_some(*partition), ..wording },
                 None => {
                     let records = scene.ledger.get(*send).map_or(1, |send| send.count as u64);
-                    scene.goes_on(*partition, Wording { records, ..wording })
+                    scene.ongoing(*partition, Wording { records, ..wording })
                 }
             }
         }
@@ -211,9 +211,9 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
         Delivery::Rebalanced(event) => {
             let has_none =
                 group_lines::member_of(scene).is_some_and(|member| member.membership.assigned().is_empty());
-            told(group_lines::rebalanced(event, has_none, scene.era()))
+            story_line(group_lines::rebalanced(event, has_none, scene.era()))
         }
-        Delivery::Worked(portion) => told(group_lines::worked(portion, scene)),
+        Delivery::Worked(portion) => story_line(group_lines::worked(portion, scene)),
         Delivery::Committed { result: Ok(()), .. } if scene.closest < Zoom::Messages => return None,
         Delivery::Committed { offsets, result, .. } => group_lines::committed(offsets, *result, scene.era()),
         Delivery::Polled { partition, from, position, batches, broker, .. } => {
@@ -222,7 +222,7 @@ pub fn delivery(delivery: &Delivery, scene: &Scene<'_>) -> Option<Wording> {
                 scene.names.is_named(*partition, batch.header.base_offset, batch.header.crc)
             };
             let zoom = if new.iter().any(named) { Zoom::Story } else { Zoom::Messages };
-            scene.tells(zoom)?;
+            scene.if_recorded(zoom)?;
             let cells = scene.names.cells(*partition, new.iter().copied());
             // `max.poll.records` can end the poll in the middle of the last batch.
             let last = new.last().map_or(*position, |batch| batch.header.last_offset());

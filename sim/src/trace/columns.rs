@@ -35,18 +35,18 @@ pub(super) struct Columns {
 
 impl Columns {
     /// Computes the columns that fit the story lines to be printed.
-    pub fn of<'a>(brokers: &[BrokerId], told: impl Iterator<Item = &'a Line> + Clone) -> Columns {
+    pub fn of<'a>(brokers: &[BrokerId], printed_lines: impl Iterator<Item = &'a Line> + Clone) -> Columns {
         let mut last = Time::ZERO;
-        let wide = told.clone().map(|line| {
+        let wide = printed_lines.clone().map(|line| {
             let is_later = is_later(last, line);
             last = line.at;
             line.at.millis().to_string().len() + usize::from(is_later)
         });
         let time = wide.max().unwrap_or(0);
-        let who = told.clone().map(|line| line.who.chars().count()).max().unwrap_or(0);
+        let who = printed_lines.clone().map(|line| line.who.chars().count()).max().unwrap_or(0);
         let places = match brokers.len() {
             0..=LANES => (0..brokers.len()).collect(),
-            many => eventful(many, told),
+            many => brokers_with_changes(many, printed_lines),
         };
         let lane = places.iter().map(|place| brokers[*place].to_string().len()).max().unwrap_or(1);
         Columns { time: time.max(TIME), who: who.max(WHO), places, lane }
@@ -99,11 +99,11 @@ impl Columns {
 
 /// Returns the indexes of up to [`LANES`] brokers whose status changes. Brokers that are ever down or paused have
 /// priority over brokers whose leadership changes.
-fn eventful<'a>(brokers: usize, told: impl Iterator<Item = &'a Line>) -> Vec<usize> {
+fn brokers_with_changes<'a>(brokers: usize, printed_lines: impl Iterator<Item = &'a Line>) -> Vec<usize> {
     let mut first: Option<Vec<char>> = None;
     let mut marks = vec![0_u8; brokers];
     let mut before = "";
-    for line in told.filter(|line| !line.lanes.is_empty()) {
+    for line in printed_lines.filter(|line| !line.lanes.is_empty()) {
         if &*line.lanes == before {
             continue;
         }
@@ -122,15 +122,15 @@ fn eventful<'a>(brokers: usize, told: impl Iterator<Item = &'a Line>) -> Vec<usi
 }
 
 /// Returns the story lines that are printed at a zoom level.
-pub(super) fn told(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line> + Clone {
+pub(super) fn printed_lines(entries: &[Entry], zoom: Zoom) -> impl Iterator<Item = &Line> + Clone {
     entries.iter().filter_map(move |entry| match entry {
-        Entry::Line(line) if is_told(line, zoom) => Some(line),
+        Entry::Line(line) if is_printed(line, zoom) => Some(line),
         _ => None,
     })
 }
 
 /// Returns whether a line is printed at a zoom level. A repeat that the story zoom only counts is printed in full at
 /// the more detailed levels.
-pub(super) fn is_told(line: &Line, zoom: Zoom) -> bool {
+pub(super) fn is_printed(line: &Line, zoom: Zoom) -> bool {
     line.zoom <= zoom && !(line.is_counted && zoom == Zoom::Story)
 }

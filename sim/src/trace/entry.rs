@@ -3,7 +3,7 @@
 use super::kept::Kept;
 use super::layout::few;
 use super::lines::Of;
-use super::repeats::Others;
+use super::repeats::RepeatSummary;
 use super::{SAME_MOMENT, Zoom};
 use crate::world::facts::EventId;
 use kafka::ids::{NodeId, TopicPartition};
@@ -108,7 +108,7 @@ pub struct Line {
 
 impl Line {
     /// Returns whether `other` has the same node name, partition and text as this line, apart from the items.
-    pub(super) fn is_like(&self, other: &Line) -> bool {
+    pub(super) fn is_similar(&self, other: &Line) -> bool {
         self.of == other.of
             && (&self.who, &self.before, &self.after) == (&other.who, &other.before, &other.after)
     }
@@ -130,8 +130,8 @@ impl Line {
     }
 
     /// Returns the text of the line for the story zoom, with a summary of its repeats (`others`).
-    pub(super) fn text_beside(&self, others: Others) -> String {
-        let Others { count, until, partitions, items, records, elsewhere, .. } = others;
+    pub(super) fn text_with_repeats(&self, others: RepeatSummary) -> String {
+        let RepeatSummary { count, until, partitions, items, records, elsewhere, .. } = others;
         let of = match &partitions.first[..] {
             [] => Of(self.of).to_string(),
             _ => format!("{}: ", partitions.in_words()),

@@ -80,7 +80,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             })
         }
         Fact::Command(command) => {
-            scene.tells(Zoom::Effects)?;
+            scene.if_recorded(Zoom::Effects)?;
             Some(lines::plain(Zoom::Effects, format!("receives command {command:?}")))
         }
         Fact::Waits(Wait { what, partition, why }) => {
@@ -89,7 +89,7 @@ pub(super) fn word(fact: &Fact<'_>, scene: &Scene<'_>) -> Option<Wording> {
             Some(Wording { of, once: true, ..wording })
         }
         Fact::Channel { to, channel, event } => {
-            scene.tells(Zoom::Effects)?;
+            scene.if_recorded(Zoom::Effects)?;
             let event = match event {
                 ChannelEvent::Connected { .. } => "connected",
                 ChannelEvent::Accepted => "accepted, but no response",
@@ -112,7 +112,7 @@ fn message(
 ) -> Option<Wording> {
     // ZooKeeper pings are so frequent that only the most detailed zoom level prints them.
     let zoom = if is_ping { Zoom::Effects } else { event.zoom() };
-    scene.tells(zoom)?;
+    scene.if_recorded(zoom)?;
     let (to, text) = (scene.nodes.name(to), text(scene.era()));
     let text = match event {
         MessageEvent::Sent => format!("→ {to}: {text}"),

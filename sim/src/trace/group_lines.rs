@@ -169,7 +169,7 @@ pub(super) fn committed(
     }
 }
 
-fn because(reason: Reason) -> &'static str {
+fn rebalance_reason(reason: Reason) -> &'static str {
     match reason {
         Reason::Joined => "a new member joins",
         Reason::Subscribes => "a member rejoins",
@@ -211,7 +211,7 @@ pub(super) fn note(group: &str, note: &GroupNote, scene: &Scene<'_>) -> (Zoom, S
         }
         GroupNote::RebalanceBegan { generation, reason } => (
             Zoom::Story,
-            format!("group {group}: rebalance, generation {generation} ends: {}", because(*reason)),
+            format!("group {group}: rebalance, generation {generation} ends: {}", rebalance_reason(*reason)),
         ),
         GroupNote::GenerationBegan { generation, leader: Some(leader), members, .. } => {
             let members: Vec<String> = members.iter().map(|id| member(id)).collect();
@@ -255,7 +255,7 @@ pub(super) fn offset_commit(commit: &OffsetCommitRequest) -> String {
     format!("group {}{by}; {}", commit.group, super::message_lines::joined(partitions))
 }
 
-pub(super) fn offset_commit_answer(answer: &OffsetCommitResponse, era: &Era) -> String {
+pub(super) fn offset_commit_response(answer: &OffsetCommitResponse, era: &Era) -> String {
     super::message_lines::outcome(None, &answer.partitions, era)
 }
 
@@ -264,7 +264,7 @@ pub(super) fn offset_fetch(fetch: &OffsetFetchRequest) -> String {
     format!("group {}; {asked}", fetch.group)
 }
 
-pub(super) fn offset_fetch_answer(answer: &OffsetFetchResponse, era: &Era) -> String {
+pub(super) fn offset_fetch_response(answer: &OffsetFetchResponse, era: &Era) -> String {
     refused(answer.error, era, || {
         super::message_lines::joined(answer.partitions.iter().map(|(partition, committed)| match committed {
             Ok(committed) if committed.offset.0 < 0 => format!("{partition} none"),
@@ -281,7 +281,7 @@ pub(super) fn find_coordinator(find: &FindCoordinatorRequest) -> String {
     }
 }
 
-pub(super) fn find_coordinator_answer(answer: &FindCoordinatorResponse, era: &Era) -> String {
+pub(super) fn find_coordinator_response(answer: &FindCoordinatorResponse, era: &Era) -> String {
     match answer.coordinator {
         Ok((broker, _)) => format!("broker {broker}"),
         Err(error) => error.name(era).to_owned(),
@@ -293,7 +293,7 @@ pub(super) fn join_group(join: &JoinGroupRequest) -> String {
     format!("group {}; {} supports {}", join.group, member(&join.member), protocols.join(", "))
 }
 
-pub(super) fn join_group_answer(answer: &JoinGroupResponse, era: &Era) -> String {
+pub(super) fn join_group_response(answer: &JoinGroupResponse, era: &Era) -> String {
     match answer.error {
         Some(KafkaError::MemberIdRequired) => format!("MEMBER_ID_REQUIRED, member id {}", answer.member),
         Some(error) => error.name(era).to_owned(),
@@ -308,7 +308,7 @@ pub(super) fn heartbeat(heartbeat: &HeartbeatRequest) -> String {
     format!("group {}; {} in generation {}", heartbeat.group, member(&heartbeat.member), heartbeat.generation)
 }
 
-pub(super) fn heartbeat_answer(answer: &HeartbeatResponse, era: &Era) -> String {
+pub(super) fn heartbeat_response(answer: &HeartbeatResponse, era: &Era) -> String {
     refused(answer.error, era, || "ok".to_owned())
 }
 
@@ -320,7 +320,7 @@ pub(super) fn leave_group(leave: &LeaveGroupRequest) -> String {
     format!("group {}; {}", leave.group, super::message_lines::joined(members))
 }
 
-pub(super) fn leave_group_answer(answer: &LeaveGroupResponse, era: &Era) -> String {
+pub(super) fn leave_group_response(answer: &LeaveGroupResponse, era: &Era) -> String {
     let first = answer.members.iter().find_map(|member| member.error);
     refused(answer.error.or(first), era, || "ok".to_owned())
 }
@@ -333,6 +333,6 @@ pub(super) fn sync_group(sync: &SyncGroupRequest) -> String {
     if assignments.is_empty() { head } else { format!("{head}: {assignments}") }
 }
 
-pub(super) fn sync_group_answer(answer: &SyncGroupResponse, era: &Era) -> String {
+pub(super) fn sync_group_response(answer: &SyncGroupResponse, era: &Era) -> String {
     refused(answer.error, era, || assignment(&answer.assignment))
 }

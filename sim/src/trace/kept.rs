@@ -68,7 +68,7 @@ impl Kept {
                 let fields = named.into_iter().chain(kept.fields).collect();
                 Kept { partition, records: records_of(note, scene), fields, ..kept }
             }
-            Fact::Delivery(delivery) => told(delivery, scene, &naming),
+            Fact::Delivery(delivery) => of_delivery(delivery, scene, &naming),
             Fact::Life(life, exit) => {
                 let kind = match life {
                     LifeEvent::Started => "Started",
@@ -165,7 +165,7 @@ fn in_batches(partition: TopicPartition, batches: &[RecordBatch], scene: &Scene<
     batches.iter().flat_map(|batch| scene.names.of(partition, batch)).cloned().collect()
 }
 
-fn told(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
+fn of_delivery(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
     let kept = |partition: Option<TopicPartition>, records, fields| {
         let (source, kind) = (Source::Delivery, delivery.name());
         Kept { source, kind, partition: partition.filter(|of| of.is_known()), records, fields }
@@ -232,9 +232,11 @@ fn told(delivery: &Delivery, scene: &Scene<'_>, naming: &Naming<'_>) -> Kept {
                 all.iter().map(|one| (one.transactional_id.clone(), one.state)).unzip();
             kept(None, Vec::new(), vec![("ids", ids.value(naming)), ("states", states.value(naming))])
         }
-        Delivery::TransactionDescribed(told) => {
-            let fields =
-                vec![("state", told.state.value(naming)), ("partitions", told.partitions.value(naming))];
+        Delivery::TransactionDescribed(described) => {
+            let fields = vec![
+                ("state", described.state.value(naming)),
+                ("partitions", described.partitions.value(naming)),
+            ];
             kept(None, Vec::new(), fields)
         }
         Delivery::ProducersDescribed(of, all) => {

@@ -22,7 +22,7 @@ const NEITHER: char = '·';
 
 /// A cached value, with the event ids that show whether it is stale.
 #[derive(Clone, Debug)]
-struct Counted<T> {
+struct Cached<T> {
     value: T,
     /// The last event that the cached value reflects.
     as_of: Option<EventId>,
@@ -30,13 +30,13 @@ struct Counted<T> {
     changed: EventId,
 }
 
-impl<T: Default> Default for Counted<T> {
-    fn default() -> Counted<T> {
-        Counted { value: T::default(), as_of: None, changed: EventId::default() }
+impl<T: Default> Default for Cached<T> {
+    fn default() -> Cached<T> {
+        Cached { value: T::default(), as_of: None, changed: EventId::default() }
     }
 }
 
-impl<T> Counted<T> {
+impl<T> Cached<T> {
     fn refresh(&mut self, event: EventId, count: impl FnOnce() -> T) -> &T {
         if self.as_of.is_none_or(|as_of| as_of < self.changed) {
             self.value = count();
@@ -50,16 +50,16 @@ impl<T> Counted<T> {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Lanes {
     /// The partitions of all topics, in order.
-    partitions: Counted<Arc<[TopicPartition]>>,
+    partitions: Cached<Arc<[TopicPartition]>>,
     /// The number of partitions that each broker leads, indexed by node id.
-    leads: Vec<Counted<u32>>,
+    leads: Vec<Cached<u32>>,
     /// The lanes of the previous line. The next line usually shares this string.
     last: Arc<str>,
 }
 
 impl Lanes {
     /// Marks the cached values as stale if `note` shows that leadership or the set of partitions may have changed.
-    pub fn hear(&mut self, event: EventId, node: NodeId, note: &Note) {
+    pub fn on_note(&mut self, event: EventId, node: NodeId, note: &Note) {
         match note {
             Note::Replica(
                 _,
@@ -79,10 +79,10 @@ impl Lanes {
         }
     }
 
-    fn of(&mut self, node: NodeId) -> &mut Counted<u32> {
+    fn of(&mut self, node: NodeId) -> &mut Cached<u32> {
         let index = usize::from(node.0);
         if self.leads.len() <= index {
-            self.leads.resize(index + 1, Counted::default());
+            self.leads.resize(index + 1, Cached::default());
         }
         &mut self.leads[index]
     }

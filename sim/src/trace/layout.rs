@@ -41,19 +41,19 @@ pub fn few<T: AsRef<str>>(all: &[T], separator: &str) -> String {
 /// Escapes untrusted text for a terminal. Control characters and bidirectional overrides become JSON-style `\uXXXX`
 /// escapes; newlines and tabs become spaces.
 pub fn harmless(text: &str) -> Cow<'_, str> {
-    if !text.chars().any(commands) {
+    if !text.chars().any(is_terminal_control) {
         return Cow::Borrowed(text);
     }
     let shown = |c: char| match c {
         '\n' | '\t' => " ".to_owned(),
-        c if commands(c) => format!("\\u{:04x}", u32::from(c)),
+        c if is_terminal_control(c) => format!("\\u{:04x}", u32::from(c)),
         c => c.to_string(),
     };
     Cow::Owned(text.chars().map(shown).collect())
 }
 
 /// Returns whether `c` is a terminal control character or changes the direction of the text after it.
-fn commands(c: char) -> bool {
+fn is_terminal_control(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
@@ -61,7 +61,7 @@ fn commands(c: char) -> bool {
 /// Like [`harmless`], but for a whole page of Trial's output: keeps newlines and tabs, and colour codes if `color` is
 /// set.
 pub fn harmless_page(text: &str, color: bool) -> Cow<'_, str> {
-    if !text.chars().any(|c| c != '\n' && c != '\t' && commands(c)) {
+    if !text.chars().any(|c| c != '\n' && c != '\t' && is_terminal_control(c)) {
         return Cow::Borrowed(text);
     }
     let mut page = String::with_capacity(text.len());

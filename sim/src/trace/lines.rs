@@ -66,7 +66,7 @@ pub struct Scene<'a> {
     pub closest: Zoom,
 }
 
-pub(super) fn told((zoom, text): (Zoom, String)) -> Wording {
+pub(super) fn story_line((zoom, text): (Zoom, String)) -> Wording {
     plain(zoom, text)
 }
 
@@ -99,7 +99,7 @@ pub(super) fn listed(
 
 impl Scene<'_> {
     /// Returns `None` if lines at `zoom` are not recorded. Callers use it to skip formatting frequent facts.
-    pub(super) fn tells(&self, zoom: Zoom) -> Option<()> {
+    pub(super) fn if_recorded(&self, zoom: Zoom) -> Option<()> {
         (zoom <= self.closest).then_some(())
     }
 
@@ -124,7 +124,7 @@ impl Scene<'_> {
     }
 
     /// Marks a line as being about `partition`, and as printed only once while it keeps repeating.
-    pub(super) fn goes_on(&self, partition: TopicPartition, wording: Wording) -> Wording {
+    pub(super) fn ongoing(&self, partition: TopicPartition, wording: Wording) -> Wording {
         Wording { of: self.many.then_some(partition), once: true, ..wording }
     }
 
@@ -160,7 +160,7 @@ pub fn note(note: &Note, scene: &Scene<'_>) -> Option<Wording> {
         Note::Controller(note) => Wording { controller: true, ..controller(note, scene) },
         Note::ZooKeeper(note) => zookeeper(note, scene),
         Note::Quorum(note) => super::quorum_lines::note(note, scene),
-        Note::Group(group, note) => told(super::group_lines::note(group, note, scene)),
+        Note::Group(group, note) => story_line(super::group_lines::note(group, note, scene)),
         Note::Transaction(id, note) => super::transaction_lines::note(id, note),
         Note::Client(note) => super::client_lines::client(note, scene)?,
         // A rule decision without a note of its own appears only in the story's header.
@@ -217,7 +217,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
             let entries = records.entries();
             let named = entries.iter().any(|batch| name(batch.header.base_offset, batch.header.crc));
             let zoom = if named { Zoom::Story } else { Zoom::Messages };
-            scene.tells(zoom)?;
+            scene.if_recorded(zoom)?;
             let cells = scene.names.cells(partition, entries);
             let at = entries.first().map_or(Offset::NONE, |first| first.header.base_offset);
             plain(zoom, format!("{of}appends {cells} at offset {at}"))
@@ -225,7 +225,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::AppendedAsFollower { batches, leader } => {
             let named = batches.iter().any(|batch| name(batch.header.base_offset, batch.header.crc));
             let zoom = if named { Zoom::Story } else { Zoom::Messages };
-            scene.tells(zoom)?;
+            scene.if_recorded(zoom)?;
             plain(
                 zoom,
                 format!(
@@ -334,7 +334,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
         ReplicaNote::ProduceRefused { from, error } => {
             let who = scene.nodes.name(*from);
             let text = format!("rejects Produce from {who}: {}", error.name(scene.era()));
-            scene.goes_on(partition, plain(Zoom::Story, text))
+            scene.ongoing(partition, plain(Zoom::Story, text))
         }
         ReplicaNote::DuplicateProduced { from, offset } => {
             let who = scene.nodes.name(*from);
@@ -353,7 +353,7 @@ fn replica(partition: TopicPartition, note: &ReplicaNote, scene: &Scene<'_>) -> 
                     listed(Zoom::Story, before, offset.to_string(), format!(": {error}"))
                 }
             };
-            scene.goes_on(partition, wording)
+            scene.ongoing(partition, wording)
         }
         ReplicaNote::FoundDivergence { replica, end_offset, .. } => plain(
             Zoom::Story,
@@ -402,7 +402,7 @@ fn high_watermark(
     });
     let named = passed.iter().any(|batch| scene.names.is_named(partition, batch.base_offset, batch.crc));
     let zoom = if named { Zoom::Story } else { Zoom::Messages };
-    scene.tells(zoom)?;
+    scene.if_recorded(zoom)?;
     let of = scene.of(partition);
     let last =
         passed.last().map_or(format!("offset {}", to.0 - 1), |batch| scene.names.cell(partition, batch));

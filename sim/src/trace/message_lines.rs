@@ -243,21 +243,21 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Some(error) => error.name(era).to_owned(),
             None => format!("{} partitions remain", shutdown.remaining.len()),
         },
-        Response::OffsetCommit(answer) => group_lines::offset_commit_answer(answer, era),
-        Response::OffsetFetch(answer) => group_lines::offset_fetch_answer(answer, era),
-        Response::FindCoordinator(answer) => group_lines::find_coordinator_answer(answer, era),
-        Response::JoinGroup(answer) => group_lines::join_group_answer(answer, era),
-        Response::Heartbeat(answer) => group_lines::heartbeat_answer(answer, era),
-        Response::LeaveGroup(answer) => group_lines::leave_group_answer(answer, era),
-        Response::SyncGroup(answer) => group_lines::sync_group_answer(answer, era),
+        Response::OffsetCommit(answer) => group_lines::offset_commit_response(answer, era),
+        Response::OffsetFetch(answer) => group_lines::offset_fetch_response(answer, era),
+        Response::FindCoordinator(answer) => group_lines::find_coordinator_response(answer, era),
+        Response::JoinGroup(answer) => group_lines::join_group_response(answer, era),
+        Response::Heartbeat(answer) => group_lines::heartbeat_response(answer, era),
+        Response::LeaveGroup(answer) => group_lines::leave_group_response(answer, era),
+        Response::SyncGroup(answer) => group_lines::sync_group_response(answer, era),
         Response::InitProducerId(answer) => match answer.producer {
             Ok(producer) => transaction_lines::producer(producer),
             Err(error) => error.name(era).to_owned(),
         },
         Response::AddPartitionsToTxn(answer) => outcome(None, &answer.partitions, era),
         Response::AddOffsetsToTxn(answer) => transaction_lines::or_ok(answer.error, era),
-        Response::EndTxn(answer) => transaction_lines::end_answer(answer, era),
-        Response::WriteTxnMarkers(answer) => transaction_lines::markers_answer(answer, era),
+        Response::EndTxn(answer) => transaction_lines::end_response(answer, era),
+        Response::WriteTxnMarkers(answer) => transaction_lines::markers_response(answer, era),
         Response::TxnOffsetCommit(answer) => outcome(None, &answer.partitions, era),
         Response::OffsetsForLeaderEpoch(answer) => {
             joined(answer.partitions.iter().map(|(partition, result)| match result {
@@ -290,7 +290,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Ok(epoch) => format!("broker epoch {epoch}"),
             Err(error) => error.name(era).to_owned(),
         },
-        Response::BrokerHeartbeat(answer) => quorum_lines::heartbeat_answer(answer, era),
+        Response::BrokerHeartbeat(answer) => quorum_lines::heartbeat_response(answer, era),
         Response::AllocateProducerIds(answer) => match &answer.block {
             Ok(block) => format!("ids {} to {}", block.start, block.end - 1),
             Err(error) => error.name(era).to_owned(),
@@ -317,12 +317,12 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             Some(error) => error.name(era).to_owned(),
             None => format!("{} bytes of {}", answer.bytes.len(), answer.size),
         },
-        Response::Vote(answer) => quorum_lines::vote_answer(answer, era),
+        Response::Vote(answer) => quorum_lines::vote_response(answer, era),
         Response::BeginQuorumEpoch(answer) => {
-            quorum_lines::heard(answer.error, answer.leader, answer.epoch, era)
+            quorum_lines::epoch_response(answer.error, answer.leader, answer.epoch, era)
         }
         Response::EndQuorumEpoch(answer) => {
-            quorum_lines::heard(answer.error, answer.leader, answer.epoch, era)
+            quorum_lines::epoch_response(answer.error, answer.leader, answer.epoch, era)
         }
         Response::AlterPartition(alter) => match alter.error {
             Some(error) => error.name(era).to_owned(),
@@ -331,7 +331,7 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
                 Err(error) => format!("{partition} {}", error.name(era)),
             })),
         },
-        Response::ZooKeeper(answer) => zookeeper_answer(answer, era),
+        Response::ZooKeeper(answer) => zookeeper_response(answer, era),
     };
     format!("{} response: {body}", response.api().map_or("no", |api| api.name_in(era)))
 }
@@ -351,7 +351,7 @@ pub(super) fn outcome<T: std::fmt::Display>(
     if refused.is_empty() { "ok".to_owned() } else { refused }
 }
 
-fn zookeeper_answer(answer: &ZooKeeperResponse, era: &Era) -> String {
+fn zookeeper_response(answer: &ZooKeeperResponse, era: &Era) -> String {
     match &answer.answer {
         ZooKeeperAnswer::Connected { session, .. } => format!("session {}", session.0),
         ZooKeeperAnswer::SessionExpired => "session expired".to_owned(),

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The leader that was last sent to a broker. For LeaderAndIsr, also the controller that sent it and the leader epoch.
-type ToldLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
+type SentLeader = (BrokerId, Option<(NodeId, LeaderEpoch)>);
 
 /// The state that was already reported to brokers and by group coordinators.
 #[derive(Clone, Default, Debug)]
 pub struct News {
     /// The leaders that each broker was last sent, by API and broker.
-    leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<ToldLeader>>,
+    leaders: BTreeMap<(ApiKey, BrokerId), PartitionMap<SentLeader>>,
     /// The last committed offsets, by group id.
     committed: BTreeMap<Arc<str>, BTreeMap<TopicPartition, Offset>>,
     /// For each member id, the incarnation of the process that joined the group with it.
@@ -24,7 +24,7 @@ pub struct News {
 impl News {
     /// Records the partition leaders that controller `by` sends to broker `to`. Returns whether the request contains
     /// anything new for that broker.
-    pub fn leaders_told(
+    pub fn on_leaders_sent(
         &mut self,
         by: NodeId,
         api: ApiKey,

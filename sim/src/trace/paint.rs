@@ -28,7 +28,7 @@ impl Paint {
     }
 
     /// Highlights the words in capitals, which are the most important words of a story line.
-    pub fn shout(&self, text: &str) -> String {
+    pub fn highlight_capitals(&self, text: &str) -> String {
         if !self.color {
             return text.to_owned();
         }

@@ -17,16 +17,21 @@ pub fn vote(request: &VoteRequest) -> String {
     format!("{candidate} {asks} epoch {epoch}, its log ends at {} of epoch {}", log_end.offset, log_end.epoch)
 }
 
-pub fn vote_answer(answer: &VoteResponse, era: &Era) -> String {
+pub fn vote_response(answer: &VoteResponse, era: &Era) -> String {
     match answer.error {
         None if answer.granted => "granted".to_owned(),
         None => format!("rejected, {}", leadership(answer.leader, answer.epoch)),
-        error => heard(error, answer.leader, answer.epoch, era),
+        error => epoch_response(error, answer.leader, answer.epoch, era),
     }
 }
 
 /// Describes a voter's response to BeginQuorumEpoch or EndQuorumEpoch, or an error response to Vote.
-pub fn heard(error: Option<KafkaError>, leader: Option<BrokerId>, epoch: LeaderEpoch, era: &Era) -> String {
+pub fn epoch_response(
+    error: Option<KafkaError>,
+    leader: Option<BrokerId>,
+    epoch: LeaderEpoch,
+    era: &Era,
+) -> String {
     match error {
         None => "ok".to_owned(),
         Some(error) => format!("{}, {}", error.name(era), leadership(leader, epoch)),
@@ -49,7 +54,7 @@ pub fn heartbeat(request: &BrokerHeartbeatRequest) -> String {
     format!("broker {} has read up to {}{wants}", request.broker, request.metadata_offset)
 }
 
-pub fn heartbeat_answer(answer: &BrokerHeartbeatResponse, era: &Era) -> String {
+pub fn heartbeat_response(answer: &BrokerHeartbeatResponse, era: &Era) -> String {
     match answer.state {
         Ok(state) if state.should_shut_down => "should shut down".to_owned(),
         Ok(state) if state.is_fenced => "fenced".to_owned(),
@@ -139,7 +144,7 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
             plain(Zoom::Story, format!("advances the start of its metadata log to offset {start}"))
         }
         QuorumNote::BrokerRegistered { broker, epoch } => {
-            decides(format!("registers {}, broker epoch {epoch}", scene.broker(*broker)))
+            controller_line(format!("registers {}, broker epoch {epoch}", scene.broker(*broker)))
         }
         QuorumNote::RegistrationRefused { broker, fenced, .. } => {
             let old = if *fenced {
@@ -148,33 +153,37 @@ pub fn note(note: &QuorumNote, scene: &Scene<'_>) -> Wording {
                 "still has a valid session"
             };
             let text = format!("does not register {}: its old process {old}", scene.broker(*broker));
-            Wording { once: true, ..decides(text) }
+            Wording { once: true, ..controller_line(text) }
         }
         QuorumNote::BrokerFenced { broker, fenced: true } => {
-            decides(format!("fences {}: it cannot be a leader", scene.broker(*broker)))
+            controller_line(format!("fences {}: it cannot be a leader", scene.broker(*broker)))
         }
         QuorumNote::BrokerFenced { broker, fenced: false } => {
-            decides(format!("unfences {}", scene.broker(*broker)))
+            controller_line(format!("unfences {}", scene.broker(*broker)))
         }
         QuorumNote::BrokerLeaves { broker } => {
-            decides(format!("starts the controlled shutdown of {}", scene.broker(*broker)))
+            controller_line(format!("starts the controlled shutdown of {}", scene.broker(*broker)))
         }
         QuorumNote::PartitionChanged { partition, leader, leader_epoch, isr: members, .. } => {
             let leader = match *leader {
                 BrokerId::NONE => "NO leader".to_owned(),
                 leader => format!("leader {leader}"),
             };
-            decides(format!("{partition}: {leader}, {}, ISR {}", epoch_of(*leader_epoch), isr(members)))
+            controller_line(format!(
+                "{partition}: {leader}, {}, ISR {}",
+                epoch_of(*leader_epoch),
+                isr(members)
+            ))
         }
         QuorumNote::ReplicasPlaced { partition } => {
-            decides(format!("records the log directory of a replica of {partition}"))
+            controller_line(format!("records the log directory of a replica of {partition}"))
         }
-        QuorumNote::TopicCreated { topic } => decides(format!("creates topic {topic}")),
-        QuorumNote::TopicDeleted { topic } => decides(format!("deletes topic {topic}")),
+        QuorumNote::TopicCreated { topic } => controller_line(format!("creates topic {topic}")),
+        QuorumNote::TopicDeleted { topic } => controller_line(format!("deletes topic {topic}")),
     }
 }
 
 /// Returns a story line for a record that the active controller writes to the metadata log.
-fn decides(text: String) -> Wording {
+fn controller_line(text: String) -> Wording {
     Wording { controller: true, ..plain(Zoom::Story, text) }
 }

@@ -8,14 +8,14 @@
 pub use super::entry::{Entry, Line, Voice};
 pub use super::fact::{Fact, MessageEvent};
 
-use super::columns::is_told;
+use super::columns::is_printed;
 use super::fact::word;
 use super::kept::{Kept, Source};
 use super::lanes::Lanes;
 use super::lines::{Scene, Wording};
 use super::names::Names;
 use super::news::News;
-use super::repeats::{Kind, Others, Repeats};
+use super::repeats::{Kind, RepeatSummary, Repeats};
 use super::replicas::{self, Replicas};
 use super::tables::Tables;
 use super::waits::Waits;
@@ -116,14 +116,14 @@ impl Recorder {
     }
 
     /// Returns the summary of the repeats of `line` that are counted instead of printed.
-    pub(super) fn others(&self, line: &Line) -> Others {
+    pub(super) fn others(&self, line: &Line) -> RepeatSummary {
         self.repeats.beside(line).cloned().unwrap_or_default()
     }
 
     /// Returns the text of a line at the story zoom, including the summary of its repeats. Returns `None` if the line
     /// is itself a counted repeat, or belongs to a more detailed zoom level.
     pub fn sentence(&self, line: &Line) -> Option<String> {
-        is_told(line, Zoom::Story).then(|| line.text_beside(self.others(line)))
+        is_printed(line, Zoom::Story).then(|| line.text_with_repeats(self.others(line)))
     }
 
     /// Returns the rules that decided something in the recorded part of the run.
@@ -156,12 +156,12 @@ impl Recorder {
         if fact.zoom_of_message().is_some_and(|zoom| zoom > self.closest) {
             self.aside = None;
         } else if self.on {
-            self.take(event, cause, at, node, fact, known);
+            self.record_fact(event, cause, at, node, fact, known);
         }
     }
 
     #[inline(never)]
-    fn take(
+    fn record_fact(
         &mut self,
         event: EventId,
         cause: EventId,
@@ -191,15 +191,15 @@ impl Recorder {
         self.aside = None;
         if is_news || self.closest > Zoom::Story {
             let moment = Moment { at, event, cause };
-            table = self.tell(moment, node, &fact, is_news, known).or(table);
+            table = self.add_line_for(moment, node, &fact, is_news, known).or(table);
         }
         if let Some(partition) = table {
-            self.ask_for_table(at, partition, nodes);
+            self.queue_table(at, partition, nodes);
         }
         // A process that ends changes its row in every pending table.
         if matches!(fact, Fact::Life(..)) {
             for partition in self.tables.waiting() {
-                self.ask_for_table(at, partition, nodes);
+                self.queue_table(at, partition, nodes);
             }
         }
     }
@@ -275,7 +275,7 @@ impl Recorder {
     pub fn violated(&mut self, at: Time, property: &str, report: &[String]) {
         if self.on {
             self.telling = true;
-            self.tell_cause(at);
+            self.promote_cause(at);
             self.draw();
             self.push(Entry::Violated { at, property: property.to_owned(), report: report.to_vec() });
         }
@@ -283,7 +283,7 @@ impl Recorder {
 
     /// If the last fact is a ZooKeeper note with the time of the violation, promotes it to the story zoom. A znode
     /// change can cause a violation before its writer gets the response and reports it.
-    fn tell_cause(&mut self, at: Time) {
+    fn promote_cause(&mut self, at: Time) {
         if let Some(line) = self.aside.take() {
             if line.at == at {
                 self.push(Entry::Line(Line { zoom: Zoom::Story, ..line }));
@@ -315,11 +315,11 @@ impl Recorder {
     fn learn(&mut self, event: EventId, at: Time, node: NodeId, fact: &Fact<'_>, known: Known<'_>) -> bool {
         let Known { nodes, ledger } = known;
         if let Fact::Note(note) = fact {
-            self.lanes.hear(event, node, note);
+            self.lanes.on_note(event, node, note);
         }
         match fact {
             Fact::Note(Note::Controller(ControllerNote::Sent { api, to, partitions })) => {
-                return self.news.leaders_told(node, *api, *to, partitions);
+                return self.news.on_leaders_sent(node, *api, *to, partitions);
             }
             Fact::Note(Note::Group(group, GroupNote::Committed { offsets })) => {
                 return self.news.committed(group, offsets);
@@ -361,7 +361,7 @@ impl Recorder {
 
     /// Adds the line for a fact, if its zoom level is recorded. Returns the partition whose table should follow the
     /// line.
-    fn tell(
+    fn add_line_for(
         &mut self,
         moment: Moment,
         node: NodeId,
@@ -405,7 +405,7 @@ impl Recorder {
             && let Some(Entry::Line(last)) = entries.iter_mut().rev().find(closer)
             && !last.items.is_empty()
             && last.zoom == line.zoom
-            && last.is_like(&line)
+            && last.is_similar(&line)
             && line.at.since(last.at) <= SAME_MOMENT
         {
             last.items.append(&mut line.items);
@@ -415,7 +415,7 @@ impl Recorder {
             return;
         }
         if line.gathers
-            && let Some(place) = gathered(entries, &line)
+            && let Some(place) = find_mergeable(entries, &line)
             && let Entry::Line(earlier) = entries.remove(place)
         {
             line.items.splice(0..0, earlier.items);
@@ -432,7 +432,7 @@ impl Recorder {
         }
     }
 
-    fn ask_for_table(&mut self, at: Time, partition: TopicPartition, nodes: &Nodes) {
+    fn queue_table(&mut self, at: Time, partition: TopicPartition, nodes: &Nodes) {
         let rows = self.replicas.table(partition, &self.names, nodes);
         self.tables.ask(at, partition, rows);
     }
@@ -482,12 +482,12 @@ fn line(moment: Moment, kept: Kept, wording: Wording, lanes: Arc<str>, scene: &S
 }
 
 /// Returns the index of a recent line that `new` can be merged with, if only lines of the same node came after it.
-fn gathered(entries: &[Entry], new: &Line) -> Option<usize> {
+fn find_mergeable(entries: &[Entry], new: &Line) -> Option<usize> {
     for (place, entry) in entries.iter().enumerate().rev() {
         match entry {
             Entry::Line(line) if line.zoom > new.zoom => continue,
             Entry::Line(line) if line.who != new.who || new.at.since(line.at) > SAME_MOMENT => return None,
-            Entry::Line(line) if line.is_like(new) => return Some(place),
+            Entry::Line(line) if line.is_similar(new) => return Some(place),
             Entry::Line(_) => continue,
             _ => return None,
         }

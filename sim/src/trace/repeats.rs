@@ -24,9 +24,9 @@ const MOST: u32 = 12;
 const MOST_ROUTINE: u32 = 2;
 
 /// A line that repeats within this time is counted instead of printed, even if a new step has started.
-const LATELY: Micros = Micros(1_000_000);
+const REPEAT_WINDOW: Micros = Micros(1_000_000);
 /// A line that repeats within this time in the same step is counted instead of printed.
-const GOES_ON: Micros = Micros(10_000_000);
+const REPEAT_WINDOW_IN_STEP: Micros = Micros(10_000_000);
 
 /// The maximum number of partitions or items that the summary of a repeated line names.
 const NAMED: usize = 6;
@@ -76,11 +76,11 @@ fn detail(note: &Note) -> &'static str {
 }
 
 /// The key of an ongoing condition: its kind, the node name, and the text before and after the items.
-type Said = (Kind, [String; 3]);
+type OngoingKey = (Kind, [String; 3]);
 
 /// The history of an ongoing condition whose line keeps repeating.
 #[derive(Clone, Debug)]
-struct Course {
+struct Ongoing {
     step: u32,
     last: Time,
     /// The longest pause between two repeats so far.
@@ -91,7 +91,7 @@ struct Course {
 
 /// The lines of one kind that a step has printed.
 #[derive(Clone, Debug)]
-struct Told {
+struct Printed {
     step: u32,
     /// The number of lines printed in full.
     cases: u32,
@@ -101,7 +101,7 @@ struct Told {
 
 /// A summary of the repeats of a line that are counted instead of printed.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Others {
+pub(super) struct RepeatSummary {
     /// The number of repeats.
     pub count: u64,
     /// The time of the last repeat.
@@ -152,9 +152,9 @@ impl<T: PartialEq + Clone + Display> Few<T> {
 /// Tracks the repeated lines of a story.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Repeats {
-    courses: BTreeMap<Said, Course>,
-    told: BTreeMap<Kind, Told>,
-    others: Vec<Others>,
+    ongoing_by_key: BTreeMap<OngoingKey, Ongoing>,
+    printed: BTreeMap<Kind, Printed>,
+    others: Vec<RepeatSummary>,
     step: u32,
     kept: usize,
 }
@@ -166,17 +166,20 @@ impl Repeats {
     }
 
     /// Returns the summary of the repeats that are counted on `line`, if there are any.
-    pub fn beside(&self, line: &Line) -> Option<&Others> {
+    pub fn beside(&self, line: &Line) -> Option<&RepeatSummary> {
         self.others.get(line.others?).filter(|others| others.count + others.records > 0)
     }
 
     /// Marks `line` either as a counted repeat or as a printed line on which later repeats are counted. Returns whether
     /// the line should be stored.
     pub fn judge(&mut self, kind: Kind, line: &mut Line) -> bool {
-        let said = line.once.then(|| (kind, [line.who.clone(), line.before.clone(), line.after.clone()]));
-        let course = said.as_ref().and_then(|said| self.courses.get(said));
-        let going_on = course.filter(|course| course.goes_on(line.at, self.step)).map(|course| course.others);
-        let place = going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.tell(kind, line));
+        let key = line.once.then(|| (kind, [line.who.clone(), line.before.clone(), line.after.clone()]));
+        let ongoing = key.as_ref().and_then(|key| self.ongoing_by_key.get(key));
+        let going_on = ongoing
+            .filter(|ongoing| ongoing.is_continued_by(line.at, self.step))
+            .map(|ongoing| ongoing.others);
+        let place =
+            going_on.or_else(|| self.too_many(kind)).unwrap_or_else(|| self.print_in_full(kind, line));
         let others = &mut self.others[place];
         others.records += line.records;
         // A printed line lists only the partitions and items of repeats that have the same node and text.
@@ -190,39 +193,44 @@ impl Repeats {
             line.is_counted = true;
             self.kept += 1;
         }
-        if let Some(said) = said {
-            let before = self.courses.get(&said);
-            let pause = before.map_or(Micros::ZERO, |course| course.pause.max(line.at.since(course.last)));
-            let step = if going_on.is_some() { self.courses[&said].step } else { self.step };
-            self.courses.insert(said, Course { step, last: line.at, pause, others: place });
+        if let Some(key) = key {
+            let before = self.ongoing_by_key.get(&key);
+            let pause = before.map_or(Micros::ZERO, |ongoing| ongoing.pause.max(line.at.since(ongoing.last)));
+            let step = if going_on.is_some() { self.ongoing_by_key[&key].step } else { self.step };
+            self.ongoing_by_key.insert(key, Ongoing { step, last: line.at, pause, others: place });
         }
         !line.is_counted || self.kept <= KEPT
     }
 
     /// Returns the index of the counter for `kind` if this step has already printed the maximum number of such lines.
     fn too_many(&self, kind: Kind) -> Option<usize> {
-        let told = self.told.get(&kind)?;
-        (told.step == self.step && told.cases >= kind.most).then_some(told.others)
+        let printed = self.printed.get(&kind)?;
+        (printed.step == self.step && printed.cases >= kind.most).then_some(printed.others)
     }
 
     /// Registers `line` as printed in full. Returns the index of the counter for its repeats.
-    fn tell(&mut self, kind: Kind, line: &mut Line) -> usize {
+    fn print_in_full(&mut self, kind: Kind, line: &mut Line) -> usize {
         let (step, others) = (self.step, self.others.len());
-        let cases = self.told.get(&kind).filter(|told| told.step == step).map_or(0, |told| told.cases);
-        self.told.insert(kind, Told { step, cases: cases + 1, others });
-        self.others.push(Others { until: line.at, by: line.who.as_str().into(), ..Others::default() });
+        let cases =
+            self.printed.get(&kind).filter(|printed| printed.step == step).map_or(0, |printed| printed.cases);
+        self.printed.insert(kind, Printed { step, cases: cases + 1, others });
+        self.others.push(RepeatSummary {
+            until: line.at,
+            by: line.who.as_str().into(),
+            ..RepeatSummary::default()
+        });
         line.others = Some(others);
         others
     }
 }
 
-impl Course {
+impl Ongoing {
     /// Returns whether a line at time `at` in `step` continues this condition, and so is counted instead of printed.
-    fn goes_on(&self, at: Time, step: u32) -> bool {
+    fn is_continued_by(&self, at: Time, step: u32) -> bool {
         let pause = at.since(self.last);
         match self.step == step {
-            true => pause <= GOES_ON.max(Micros(self.pause.0 * 2)),
-            false => pause <= LATELY,
+            true => pause <= REPEAT_WINDOW_IN_STEP.max(Micros(self.pause.0 * 2)),
+            false => pause <= REPEAT_WINDOW,
         }
     }
 }

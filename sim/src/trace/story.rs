@@ -3,7 +3,7 @@
 
 use super::Zoom;
 use super::audit_lines::audit;
-use super::columns::{Columns, is_later, is_told, told};
+use super::columns::{Columns, is_later, is_printed, printed_lines};
 use super::layout::{balanced, page, wrapped};
 use super::paint::Paint;
 use super::recorder::{Entry, Line, Recorder, Voice};
@@ -73,7 +73,7 @@ pub fn tell(telling: &Telling<'_>) -> String {
     let mut brokers: Vec<BrokerId> = telling.nodes.broker_nodes().map(|(broker, _)| broker).collect();
     brokers.sort();
     let entries = telling.recorder.entries();
-    let columns = Columns::of(&brokers, told(entries, telling.zoom));
+    let columns = Columns::of(&brokers, printed_lines(entries, telling.zoom));
     let begins = telling.recorder.first_controller().and_then(|broker| telling.nodes.broker_node(broker));
     let begins =
         begins.map_or(String::new(), |node| format!("  {} is the controller", telling.nodes.name(node)));
@@ -90,7 +90,7 @@ pub fn tell(telling: &Telling<'_>) -> String {
                 steps.push(heading);
                 continue;
             }
-            Entry::Line(line) if !is_told(line, telling.zoom) => continue,
+            Entry::Line(line) if !is_printed(line, telling.zoom) => continue,
             Entry::Table { .. } if !shown.tables.contains(&place) => continue,
             _ => headings(&std::mem::take(&mut steps), &paint, &mut out),
         }
@@ -99,7 +99,7 @@ pub fn tell(telling: &Telling<'_>) -> String {
             Entry::Words { voice, text } => words(*voice, text, &paint, &mut out),
             Entry::Line(line) => {
                 let text = match telling.zoom {
-                    Zoom::Story => line.text_beside(telling.recorder.others(line)),
+                    Zoom::Story => line.text_with_repeats(telling.recorder.others(line)),
                     _ => line.text(),
                 };
                 let is_later = is_later(last, line);
@@ -162,7 +162,7 @@ impl Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
         // Lines that are not printed at this zoom level do not separate consecutive tables.
         let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
-            Entry::Line(line) => is_told(line, telling.zoom),
+            Entry::Line(line) => is_printed(line, telling.zoom),
             _ => true,
         });
         let entries: Vec<(usize, &Entry)> = entries.collect();
@@ -172,7 +172,8 @@ impl Shown {
                 Entry::Table { rows, .. } => Some((*place, rows)),
                 _ => None,
             });
-            let (bare, mut full): (Vec<_>, Vec<_>) = tables.partition(|(_, rows)| is_bare(rows, many));
+            let (bare, mut full): (Vec<_>, Vec<_>) =
+                tables.partition(|(_, rows)| is_uninformative(rows, many));
             if !full.is_empty() {
                 full.extend(bare.into_iter().filter(|(_, rows)| rows.iter().any(|row| row[3].contains('#'))));
             }
@@ -193,7 +194,7 @@ fn is_table(entry: &Entry) -> bool {
 
 /// Returns whether a table is not worth printing: it has only unnamed records, or it is empty and the story has several
 /// partitions.
-fn is_bare(rows: &[[String; 4]], many: bool) -> bool {
+fn is_uninformative(rows: &[[String; 4]], many: bool) -> bool {
     let unnamed = |cell: &str| cell.starts_with('#') || ["|", LAST_STABLE, "…"].contains(&cell);
     let bare = rows.iter().flat_map(|row| row[3].split_whitespace()).all(unnamed);
     let traffic = rows.iter().any(|row| row[3].contains('#'));
@@ -345,9 +346,9 @@ fn print_line(line: &Line, text: &str, is_later: bool, columns: &Columns, paint:
             String::new()
         }
     };
-    let _ = writeln!(out, "{head}{}{rule}", paint.shout(&first));
+    let _ = writeln!(out, "{head}{}{rule}", paint.highlight_capitals(&first));
     for part in parts {
-        let _ = writeln!(out, "{:indent$}{}", "", paint.shout(&part));
+        let _ = writeln!(out, "{:indent$}{}", "", paint.highlight_capitals(&part));
     }
 }
 

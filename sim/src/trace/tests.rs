@@ -12,7 +12,7 @@ use crate::scenario::validate::validate;
 const LONGEST: usize = 150;
 
 /// Runs a scenario in its only release and returns the story, after checking its width and length.
-fn told(text: &str) -> String {
+fn story_of(text: &str) -> String {
     let ready = validate(parse(Source::of("test.json", text)).unwrap(), None, &[]).unwrap();
     let result = run(&ready, &ready.eras[0], 0, true).unwrap();
     let story = story(&ready, &result, Zoom::Story, false);
@@ -28,7 +28,7 @@ fn with<'a>(story: &'a str, what: &str) -> Vec<&'a str> {
 
 #[test]
 fn failures_of_unnamed_records_are_summarized() {
-    let story = told(
+    let story = story_of(
         r#"{
   "title": "Nobody is in sync",
   "cluster": {
@@ -57,7 +57,7 @@ fn failures_of_unnamed_records_are_summarized() {
 
 #[test]
 fn a_thousand_partitions_take_a_page() {
-    let story = told(
+    let story = story_of(
         r#"{
   "title": "A broker of many dies",
   "cluster": { "brokers": 20, "topics": { "orders": { "partitions": 200, "replication-factor": 3 } } },
@@ -80,7 +80,7 @@ fn a_thousand_partitions_take_a_page() {
 
 #[test]
 fn an_old_incarnation_of_a_member_is_marked() {
-    let story = told(
+    let story = story_of(
         r#"{
   "title": "A member comes back before it is missed",
   "cluster": {
@@ -106,7 +106,7 @@ fn an_old_incarnation_of_a_member_is_marked() {
 
 #[test]
 fn control_characters_in_a_title_are_escaped() {
-    let story = told(
+    let story = story_of(
         r#"{
   "title": "clear\u001b[2J\nverdict: holds",
   "about": ["\u001b]0;mine\u0007"],
@@ -121,7 +121,7 @@ fn control_characters_in_a_title_are_escaped() {
 
 /// Returns the story in which the step `how` takes down the leader of three replicas, and a record is then produced.
 fn a_leader_is_gone(how: &str) -> String {
-    told(&format!(
+    story_of(&format!(
         r#"{{
   "title": "A leader is gone",
   "cluster": {{
@@ -156,7 +156,7 @@ fn a_long_wait_is_reported_with_its_reason() {
 
 #[test]
 fn a_deciding_quorum_rule_is_listed_in_the_header() {
-    let story = told(
+    let story = story_of(
         r#"{
   "title": "A clean restart",
   "cluster": {

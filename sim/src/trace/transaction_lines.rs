@@ -50,7 +50,7 @@ pub(super) fn markers(request: &WriteTxnMarkersRequest) -> String {
     }))
 }
 
-pub(super) fn markers_answer(answer: &WriteTxnMarkersResponse, era: &Era) -> String {
+pub(super) fn markers_response(answer: &WriteTxnMarkersResponse, era: &Era) -> String {
     let all: Vec<_> = answer.markers.iter().flat_map(|(_, partitions)| partitions.iter().copied()).collect();
     outcome(None, &all, era)
 }
@@ -61,7 +61,7 @@ pub(super) fn commit_offsets(request: &TxnOffsetCommitRequest) -> String {
     format!("{} for group {}: {offsets}", request.transactional_id, request.group.group)
 }
 
-pub(super) fn end_answer(answer: &EndTxnResponse, era: &Era) -> String {
+pub(super) fn end_response(answer: &EndTxnResponse, era: &Era) -> String {
     match answer.result {
         Ok(None) => "ok".to_owned(),
         Ok(Some(next)) => format!("ok, continues as {}", producer(next)),

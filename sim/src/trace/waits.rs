@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 /// The minimum duration of a wait that gets a story line.
 const LONG: Micros = Micros(3_000_000);
-const NOTHING_GETS_THROUGH: &str = "the network between them is cut";
+const NETWORK_CUT: &str = "the network between them is cut";
 
 /// The interval at which clients are checked for waits.
 const PERIOD: Micros = Micros(1_000_000);
@@ -62,7 +62,7 @@ impl Waits {
                 Process::Consumer(consumer) => consumer.awaits(),
                 _ => continue,
             };
-            let scene = Scene { nodes, network, client };
+            let scene = WaitContext { nodes, network, client };
             for awaited in awaited {
                 let key = (client, awaited);
                 let mut since = before.get(&key).cloned().unwrap_or(Since { began: now, told: None });
@@ -92,37 +92,39 @@ impl Waits {
     }
 }
 
-struct Scene<'a> {
+struct WaitContext<'a> {
     nodes: &'a Nodes,
     network: &'a Network,
     client: NodeId,
 }
 
-impl Scene<'_> {
+impl WaitContext<'_> {
     /// Describes what the client is waiting for and why it does not arrive, or returns `None` if the reason is unknown.
     fn explain(&self, awaited: Awaited) -> Option<Wait> {
         let wait = |what: String, partition, why| Some(Wait { what, partition, why });
         match awaited {
             Awaited::Answer { from, written, .. } => {
-                let why = self.silence(from).or_else(|| match written {
+                let why = self.no_response_reason(from).or_else(|| match written {
                     Some(partition) => self.missing_member(from, partition),
                     None => self.late_member(from),
                 })?;
                 wait(format!("a response from {}", self.nodes.name(from)), written, why)
             }
-            Awaited::Versions(from) => {
-                wait(format!("ApiVersions from {}", self.nodes.name(from)), None, self.silence(from)?)
-            }
+            Awaited::Versions(from) => wait(
+                format!("ApiVersions from {}", self.nodes.name(from)),
+                None,
+                self.no_response_reason(from)?,
+            ),
             Awaited::Leader(partition) => {
-                if let Some(leader) = self.cut_off(partition) {
+                if let Some(leader) = self.unreachable_leader(partition) {
                     let what = format!("a connection to its leader {}", self.nodes.name(leader));
-                    return wait(what, Some(partition), NOTHING_GETS_THROUGH.to_owned());
+                    return wait(what, Some(partition), NETWORK_CUT.to_owned());
                 }
-                let why = self.knows_nobody().or_else(|| self.leaderless(partition))?;
+                let why = self.no_reachable_broker().or_else(|| self.leaderless(partition))?;
                 wait("a leader".to_owned(), Some(partition), why)
             }
             Awaited::Metadata(topic) => {
-                let why = self.knows_nobody().or_else(|| self.unknown(topic))?;
+                let why = self.no_reachable_broker().or_else(|| self.unknown(topic))?;
                 wait(format!("metadata of topic {topic}"), None, why)
             }
             Awaited::Epoch(partition) => {
@@ -142,7 +144,7 @@ impl Scene<'_> {
                 wait("its offset commit before it rejoins".to_owned(), None, why)
             }
             Awaited::Coordinator => {
-                let why = self.knows_nobody().or_else(|| self.no_coordinator())?;
+                let why = self.no_reachable_broker().or_else(|| self.no_coordinator())?;
                 let of = match &*self.nodes.slot(self.client).process {
                     Process::Producer(_) => "transactions",
                     _ => "group",
@@ -153,7 +155,7 @@ impl Scene<'_> {
     }
 
     /// Returns the reason why `peer` does not respond, if one is known.
-    fn silence(&self, peer: NodeId) -> Option<String> {
+    fn no_response_reason(&self, peer: NodeId) -> Option<String> {
         let is_held = |connection: &&crate::net::connection::Connection| {
             let ends = (connection.opener, connection.acceptor) == (self.client, peer);
             ends && connection
@@ -167,7 +169,7 @@ impl Scene<'_> {
             // connection.
             Status::Down => "its machine is off, and the connection stays open",
             Status::Paused => "its process is paused",
-            Status::Up if self.is_cut(peer) => NOTHING_GETS_THROUGH,
+            Status::Up if self.is_cut(peer) => NETWORK_CUT,
             Status::Up => {
                 self.network.connections.all().find(is_held)?;
                 "a message between them is held"
@@ -219,7 +221,7 @@ impl Scene<'_> {
     }
 
     /// Returns the leader of a partition if it is running but this client cannot reach it.
-    fn cut_off(&self, partition: TopicPartition) -> Option<NodeId> {
+    fn unreachable_leader(&self, partition: TopicPartition) -> Option<NodeId> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
         let leader = self.nodes.broker_node(state.leader)?;
         (self.absence(leader).is_none() && self.is_cut(leader)).then_some(leader)
@@ -267,15 +269,15 @@ impl Scene<'_> {
         let all: Vec<_> = all.iter().filter(|partition| partition.topic.name() == topic).collect();
         let own = partition_for(&name, all.len() as i32);
         let partition = all.into_iter().find(|partition| partition.partition == own)?;
-        if let Some(coordinator) = self.cut_off(*partition) {
-            return Some(format!("it is {}, and {NOTHING_GETS_THROUGH}", self.nodes.name(coordinator)));
+        if let Some(coordinator) = self.unreachable_leader(*partition) {
+            return Some(format!("it is {}, and {NETWORK_CUT}", self.nodes.name(coordinator)));
         }
         Some(format!("{partition} has no leader: {}", self.leaderless(*partition)?))
     }
 
     /// Returns a reason if every broker that this client knows is down or unreachable. The client keeps retrying those
     /// brokers.
-    fn knows_nobody(&self) -> Option<String> {
+    fn no_reachable_broker(&self) -> Option<String> {
         let known = known_brokers(self.client, self.nodes)?;
         let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;
         let are = match known.iter().all(is_down) {

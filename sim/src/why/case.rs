@@ -32,12 +32,12 @@ pub struct Case {
 }
 
 /// The event budget of a rerun: a factor on the events of the first run, and a constant that is added.
-const PATIENCE: (u64, u64) = (4, 200_000);
+const RERUN_BUDGET: (u64, u64) = (4, 200_000);
 
 impl Case {
     /// Creates a case from a scenario, without its remarks, expectations and verdicts.
     pub fn of(scenario: &Scenario, era: &Era, seed: u64) -> Case {
-        let mut plan = silent(scenario);
+        let mut plan = without_remarks(scenario);
         plan.phases = scenario.phases_from(seed);
         plan.seed = None;
         plan.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
@@ -121,7 +121,7 @@ impl Case {
 
     /// Returns the budget for reruns of a case whose first run took `events` events.
     pub fn budget(events: u64) -> Budget {
-        Budget { events: events * PATIENCE.0 + PATIENCE.1, ..Budget::default() }
+        Budget { events: events * RERUN_BUDGET.0 + RERUN_BUDGET.1, ..Budget::default() }
     }
 
     /// Runs the case once with the default budget. `record` enables recording of the story.
@@ -141,7 +141,7 @@ pub fn era_of(ready: &Ready) -> &Era {
 }
 
 /// Returns the scenario without the parts that do not affect a run: remarks, expectations and snapshot settings.
-fn silent(scenario: &Scenario) -> Scenario {
+fn without_remarks(scenario: &Scenario) -> Scenario {
     Scenario {
         schema: None,
         what_if: Vec::new(),
@@ -149,12 +149,12 @@ fn silent(scenario: &Scenario) -> Scenario {
         told: None,
         not_since: Table::default(),
         trace: None,
-        steps: silent_steps(&scenario.steps),
+        steps: steps_without_remarks(&scenario.steps),
         ..scenario.clone()
     }
 }
 
-fn silent_steps(steps: &[Step]) -> Vec<Step> {
+fn steps_without_remarks(steps: &[Step]) -> Vec<Step> {
     let mut left = Vec::new();
     for step in steps {
         // Any step of a case may be without effect, so the wrapper that marks a step as optional is dropped.
@@ -163,7 +163,7 @@ fn silent_steps(steps: &[Step]) -> Vec<Step> {
             // An empty condition is met at once.
             Step::RunUntil(until) if until.condition == Condition::All(Vec::new()) => {}
             Step::When(when) => {
-                let steps = silent_steps(&when.steps);
+                let steps = steps_without_remarks(&when.steps);
                 if !steps.is_empty() {
                     let mut when = when.clone();
                     when.steps = steps;

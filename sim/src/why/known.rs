@@ -91,7 +91,7 @@ pub const KNOWN: &[Known] = &[
         end: End::KRaft,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "own-isr-write", "recognised"),
+        without: |case| with_rule(case, "own-isr-write", "recognised"),
     },
     Known {
         name: "missed-deletion",
@@ -101,7 +101,7 @@ pub const KNOWN: &[Known] = &[
         end: End::KRaft,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "missed-deletion", "runs"),
+        without: |case| with_rule(case, "missed-deletion", "runs"),
     },
     Known {
         name: "reelected-leader",
@@ -112,7 +112,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "reelected-leader", "forgets"),
+        without: |case| with_rule(case, "reelected-leader", "forgets"),
     },
     Known {
         name: "position-validation",
@@ -123,7 +123,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "position-validation", "same-epoch"),
+        without: |case| with_rule(case, "position-validation", "same-epoch"),
     },
     Known {
         name: "leaving-members",
@@ -134,7 +134,7 @@ pub const KNOWN: &[Known] = &[
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "leaving-members", "awaited"),
+        without: |case| with_rule(case, "leaving-members", "awaited"),
     },
     Known {
         name: "live-brokers",
@@ -145,7 +145,7 @@ pub const KNOWN: &[Known] = &[
         end: End::KRaft,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "live-brokers", "ever-told"),
+        without: |case| with_rule(case, "live-brokers", "ever-told"),
     },
     Known {
         name: "new-epoch",
@@ -155,7 +155,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::Violation("exactly-once-append"),
-        without: |case| instead(case, "lost-sequence", "new-epoch", "start-again"),
+        without: |case| with_rule_reverted(case, "lost-sequence", "new-epoch", "start-again"),
     },
     Known {
         name: "first-sequence",
@@ -166,7 +166,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Producing,
         evidence: Evidence::Decision,
-        without: |case| instead(case, "first-sequence", "any", "zero-or-unknown"),
+        without: |case| with_rule_reverted(case, "first-sequence", "any", "zero-or-unknown"),
     },
     Known {
         name: "unheard-answer",
@@ -177,7 +177,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Answering,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "unheard-answer", "begins-anew"),
+        without: |case| with_rule(case, "unheard-answer", "begins-anew"),
     },
     Known {
         name: "static-rejoin",
@@ -187,7 +187,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Coordinators,
         evidence: Evidence::Decision,
-        without: |case| decided(case, "static-rejoin", "rebalances"),
+        without: |case| with_rule(case, "static-rejoin", "rebalances"),
     },
     Known {
         name: "isr-from-log",
@@ -198,7 +198,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Committing,
         evidence: Evidence::Decision,
-        without: |case| quorum_decides(case, "isr-from-log", "kept"),
+        without: |case| with_quorum_rule(case, "isr-from-log", "kept"),
     },
     Known {
         name: "forgotten-vote",
@@ -208,7 +208,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Electing,
         evidence: Evidence::MetadataLost,
-        without: with_old_disks,
+        without: without_controller_disk_wipes,
     },
     Known {
         name: "metadata-in-page-cache",
@@ -240,7 +240,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Controlling,
         evidence: Evidence::Decision,
-        without: |case| quorum_decides(case, "eligible-replicas", "assigned"),
+        without: |case| with_quorum_rule(case, "eligible-replicas", "assigned"),
     },
     Known {
         name: "unknown-partition",
@@ -252,7 +252,7 @@ pub const KNOWN: &[Known] = &[
         subject: Subject::Transactions,
         evidence: Evidence::Decision,
         without: |case| {
-            with_transactions(case).and_then(|case| decided(case, "unknown-partition", "awaited"))
+            with_transactions(case).and_then(|case| with_rule(case, "unknown-partition", "awaited"))
         },
     },
     Known {
@@ -264,7 +264,7 @@ pub const KNOWN: &[Known] = &[
         end: End::In(Release::new(4, 0, 0)),
         subject: Subject::Transactions,
         evidence: Evidence::LateRequest,
-        without: |case| if has_own_epochs(case) { None } else { with_patient_producers(case) },
+        without: |case| if has_own_epochs(case) { None } else { with_long_producer_timeouts(case) },
     },
     Known {
         name: "late-marker",
@@ -277,7 +277,7 @@ pub const KNOWN: &[Known] = &[
         evidence: Evidence::RepeatedMarker,
         without: |case| {
             let is_refused = rules_of(case).values().contains(&("late-marker", "refused"));
-            if is_refused && has_own_epochs(case) { None } else { with_patient_coordinators(case) }
+            if is_refused && has_own_epochs(case) { None } else { with_long_broker_timeouts(case) }
         },
     },
     Known {
@@ -289,7 +289,7 @@ pub const KNOWN: &[Known] = &[
         end: End::In(Release::new(4, 2, 0)),
         subject: Subject::Producing,
         evidence: Evidence::Decision,
-        without: |case| instead(case, "large-batch", "split", "halved"),
+        without: |case| with_rule_reverted(case, "large-batch", "split", "halved"),
     },
     Known {
         name: "overtaken-parts",
@@ -321,7 +321,7 @@ pub const KNOWN: &[Known] = &[
         end: End::KRaft,
         subject: Subject::Storing,
         evidence: Evidence::Decision,
-        without: |case| instead(case, "stop-replica", "older-epoch", "leader-epoch"),
+        without: |case| with_rule_reverted(case, "stop-replica", "older-epoch", "leader-epoch"),
     },
     Known {
         name: "lost-marker",
@@ -341,7 +341,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Storing,
         evidence: Evidence::Decision,
-        without: |case| quorum_decides(case, "deleted-settings", "gone"),
+        without: |case| with_quorum_rule(case, "deleted-settings", "gone"),
     },
     Known {
         name: "kept-position",
@@ -352,7 +352,7 @@ pub const KNOWN: &[Known] = &[
         end: End::Never,
         subject: Subject::Clients,
         evidence: Evidence::PositionOfDeletedTopic,
-        without: with_lasting_topics,
+        without: without_topic_deletion,
     },
 ];
 
@@ -398,7 +398,7 @@ fn metadata_written_back(case: &Case) -> Option<Case> {
 fn written_back_by(case: &Case, controllers: bool) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let mut count = 0;
-    let steps = each(&case.plan.steps, &mut |step| match step {
+    let steps = replace_steps(&case.plan.steps, &mut |step| match step {
         Step::PowerOff(off) if (has_quorum && is_controller(&off.node)) == controllers => {
             count += 1;
             let written = Step::Disk(DiskStep { at: off.node.clone(), fault: Fault::WrittenBack });
@@ -420,30 +420,32 @@ fn is_controller(role: &Role) -> bool {
 
 /// Overrides a rule with a value that no release, or only an older one, has. Returns `None` if the rule already has
 /// that value. *What this hides*: only failures that depend on timing that the override changes.
-fn decided(case: &Case, rule: &str, value: &str) -> Option<Case> {
+fn with_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
     let before = rules_of(case);
     let mut rules = before;
     rules.set(rule, value).expect("the rule has this value");
     (rules != before).then(|| case.with(&[(rule.to_owned(), value.to_owned())]))
 }
 
-/// Like [`decided`], for a rule that applies only to KRaft. Returns `None` for a ZooKeeper cluster.
-fn quorum_decides(case: &Case, rule: &str, value: &str) -> Option<Case> {
-    if has_quorum(case) { decided(case, rule, value) } else { None }
+/// Like [`with_rule`], for a rule that applies only to KRaft. Returns `None` for a ZooKeeper cluster.
+fn with_quorum_rule(case: &Case, rule: &str, value: &str) -> Option<Case> {
+    if has_quorum(case) { with_rule(case, rule, value) } else { None }
 }
 
 /// Removes the steps that wipe a controller's disk. *What this hides*: failures that depend on a controller fetching
 /// the whole log again.
-fn with_old_disks(case: &Case) -> Option<Case> {
+fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
     let has_quorum = has_quorum(case);
     let is_replaced = |disk: &DiskStep| has_quorum && disk.fault == Fault::Wipe && is_controller(&disk.at);
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// Removes the steps for which `goes` is true, or returns `None` if there are none. *What this hides*: other failures
+/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. *What this hides*: other failures
 /// that depend on those steps.
-fn without_steps(case: &Case, goes: impl Fn(&Step) -> bool) -> Option<Case> {
-    let steps = each(&case.plan.steps, &mut |step| Vec::from_iter((!goes(step)).then(|| step.clone())));
+fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
+    let steps = replace_steps(&case.plan.steps, &mut |step| {
+        Vec::from_iter((!is_removed(step)).then(|| step.clone()))
+    });
     (steps != case.plan.steps).then(|| Case { plan: Scenario { steps, ..case.plan.clone() }, ..case.clone() })
 }
 
@@ -464,9 +466,9 @@ fn with_one_in_flight(case: &Case) -> Option<Case> {
 
 /// Removes the steps that delete topics and create them again. This also prevents every other consequence of a
 /// deletion.
-fn with_lasting_topics(case: &Case) -> Option<Case> {
+fn without_topic_deletion(case: &Case) -> Option<Case> {
     let mut deleted: Vec<String> = Vec::new();
-    let steps = each(&case.plan.steps, &mut |step| match step {
+    let steps = replace_steps(&case.plan.steps, &mut |step| match step {
         Step::DeleteTopic(delete) => {
             deleted.push(delete.topic.clone());
             Vec::new()
@@ -485,7 +487,7 @@ fn with_clean_elections(case: &Case) -> Option<Case> {
     for (_, topic) in &mut plan.cluster.topics.0 {
         topic.settings.0.retain(|(name, _)| name != UNCLEAN);
     }
-    plan.steps = each(&plan.steps, &mut |step| match step {
+    plan.steps = replace_steps(&plan.steps, &mut |step| match step {
         Step::ElectUnclean(_) => Vec::new(),
         Step::Set(set) if set.settings.get(UNCLEAN).is_some() => Vec::new(),
         step => vec![step.clone()],
@@ -510,7 +512,7 @@ fn has_own_epochs(case: &Case) -> bool {
 
 /// Values for `request.timeout.ms` and `delivery.timeout.ms` (which must be longer) that are too long to expire in a
 /// run.
-const PATIENT: (&str, &str) = ("600000", "1200000");
+const LONG_TIMEOUTS: (&str, &str) = ("600000", "1200000");
 
 fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
     settings.0.retain(|(known, _)| known != name);
@@ -518,23 +520,23 @@ fn set(settings: &mut Table<Setting>, name: &str, value: &str) {
 }
 
 /// Returns whether requests can still time out with these settings, because they do not have the long timeout yet.
-fn gives_up(settings: &Table<Setting>) -> bool {
-    settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != PATIENT.0)
+fn can_time_out(settings: &Table<Setting>) -> bool {
+    settings.get("request.timeout.ms").is_none_or(|Setting(value)| value != LONG_TIMEOUTS.0)
 }
 
 /// Gives transactional producers very long timeouts, so that they retry a request only if their connection breaks.
 /// *What this hides*: failures that depend on a producer timing out.
-fn with_patient_producers(case: &Case) -> Option<Case> {
+fn with_long_producer_timeouts(case: &Case) -> Option<Case> {
     let mut plan = case.plan.clone();
     let has_delivery =
         default_of(ConfigKind::Producer, &Era::of(case.release), "delivery.timeout.ms").is_some();
     let mut count = 0;
     for (_, client) in &mut plan.cluster.clients.0 {
         let own = &mut client.settings;
-        if own.get("transactional.id").is_some() && gives_up(own) {
-            set(own, "request.timeout.ms", PATIENT.0);
+        if own.get("transactional.id").is_some() && can_time_out(own) {
+            set(own, "request.timeout.ms", LONG_TIMEOUTS.0);
             if has_delivery {
-                set(own, "delivery.timeout.ms", PATIENT.1);
+                set(own, "delivery.timeout.ms", LONG_TIMEOUTS.1);
             }
             count += 1;
         }
@@ -544,28 +546,28 @@ fn with_patient_producers(case: &Case) -> Option<Case> {
 
 /// Gives brokers a very long request timeout, so that coordinators do not resend markers. *What this hides*: failures
 /// that depend on a broker or controller timing out.
-fn with_patient_coordinators(case: &Case) -> Option<Case> {
+fn with_long_broker_timeouts(case: &Case) -> Option<Case> {
     let mut plan = with_transactions(case)?.plan.clone();
-    if !gives_up(&plan.cluster.settings) {
+    if !can_time_out(&plan.cluster.settings) {
         return None;
     }
-    set(&mut plan.cluster.settings, "request.timeout.ms", PATIENT.0);
+    set(&mut plan.cluster.settings, "request.timeout.ms", LONG_TIMEOUTS.0);
     Some(Case { plan, ..case.clone() })
 }
 
 /// Reverts a rule from the value `now` to its earlier value `before`. Returns `None` if the rule's value is not `now`.
-fn instead(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
+fn with_rule_reverted(case: &Case, rule: &str, now: &str, before: &str) -> Option<Case> {
     let is_so = rules_of(case).values().into_iter().any(|(name, value)| name == rule && value == now);
-    if is_so { decided(case, rule, before) } else { None }
+    if is_so { with_rule(case, rule, before) } else { None }
 }
 
 /// Replaces each step, including the steps inside triggers, with the steps that `with` returns for it.
-fn each(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<Step>) -> Vec<Step> {
+fn replace_steps(steps: &[Step], with: &mut dyn FnMut(&Step) -> Vec<Step>) -> Vec<Step> {
     let mut all = Vec::new();
     for step in steps {
         match step {
             Step::When(when) => {
-                let steps = each(&when.steps, with);
+                let steps = replace_steps(&when.steps, with);
                 all.push(Step::When(When { steps, ..when.clone() }));
             }
             step => all.extend(with(step)),

@@ -126,7 +126,12 @@ impl<'a> Search<'a> {
     /// Runs a case until it has the most severe failure or cannot have it any more, and returns its failure names. With
     /// `from`, the run starts at that fork with that seed. A run counts as passing once it has held for `longer` beyond
     /// the time of the original failure.
-    fn look(&self, case: &Case, from: Option<(&Fork, u64)>, longer: Micros) -> Option<Vec<&'static str>> {
+    fn run_until_decided(
+        &self,
+        case: &Case,
+        from: Option<(&Fork, u64)>,
+        longer: Micros,
+    ) -> Option<Vec<&'static str>> {
         let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
         let (mut known, mut failed, mut holds) = (0, false, false);
@@ -148,12 +153,12 @@ impl<'a> Search<'a> {
 
     /// Returns whether a run of the case has the failure that is being explained.
     pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
-        self.look(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
+        self.run_until_decided(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
     }
 
     /// Returns whether the failure is absent from a run of the case. A run that never ends does not prove that.
     fn is_gone(&self, case: &Case) -> bool {
-        self.look(case, None, AFTERMATH).is_some_and(|names| {
+        self.run_until_decided(case, None, AFTERMATH).is_some_and(|names| {
             let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
             ends && !names.contains(&self.left[0])
         })
@@ -209,7 +214,7 @@ impl<'a> Search<'a> {
         let applies = |known: &&Known| scope.depends_on(known.subject) && known.without(self.base).is_some();
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
         let newest = Cure::rules(&up_to_date(self.base, &changes));
-        self.by_members(&changes)
+        self.by_kip_447(&changes)
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
             .or_else(|| self.by_several_flaws(&changes, newest, known))
     }
@@ -289,19 +294,19 @@ impl<'a> Search<'a> {
         let mut cures =
             releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
         let cure = cures.find_map(|cure| self.needed(cure))?;
-        Some(self.decided(cure, changes))
+        Some(self.with_deciding_rules(cure, changes))
     }
 
     /// Attributes a result that is committed twice to KIP-447, if the failure ends with the release that introduced
     /// that KIP. No rule override prevents the failure by itself, because the fix needs new messages.
-    fn by_members(&self, changes: &[Change]) -> Option<Cure> {
+    fn by_kip_447(&self, changes: &[Change]) -> Option<Cure> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
         let cure = |release| Cure { release: Some(release), ..Cure::default() };
         let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
         let fixed = cure(change.since);
         (!self.holds(&cure(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
-            .then(|| self.decided(fixed, std::slice::from_ref(change)))
+            .then(|| self.with_deciding_rules(fixed, std::slice::from_ref(change)))
     }
 
     /// Finds by bisection the first change, in release order, that makes the case pass when applied together with all
@@ -347,7 +352,8 @@ impl<'a> Search<'a> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
         let mut earlier = earlier.map(|release| Cure { release: Some(release), ..Cure::default() });
-        let cure = self.decided(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
+        let cure = self
+            .with_deciding_rules(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
@@ -366,18 +372,19 @@ impl<'a> Search<'a> {
 
     /// Adds the deciding rules to a fix that is a whole release: the rules whose old value makes the case fail in that
     /// release too.
-    fn decided(&self, cure: Cure, changes: &[Change]) -> Cure {
+    fn with_deciding_rules(&self, cure: Cure, changes: &[Change]) -> Cure {
         let values = Rules::of(cure.release.expect("the fix is a release")).values();
         let fixed = cure.given_to(self.base).expect("the fix was tested");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
-        let decided = Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+        let with_deciding_rules =
+            Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
         // The rules of a release add nothing to it, so both fixes are the same case.
         let support = self.support(&cure);
-        self.tested.borrow_mut().push((decided.clone(), support));
-        decided
+        self.tested.borrow_mut().push((with_deciding_rules.clone(), support));
+        with_deciding_rules
     }
 }
 

@@ -33,7 +33,7 @@ use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of fact that occur in almost every causal chain, and so explain nothing.
-const DULL: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
+const ROUTINE: &[&str] = &["Event", "WatchFired", "BrokersChanged", "Started", "Registered"];
 
 /// The kinds of fact that report a change of a partition's leader.
 const LEADS: &[&str] = &["BecameLeader", "LeaderAndIsrWritten", "PartitionChanged"];
@@ -112,7 +112,7 @@ pub fn slice(case: &Case, failure: &Failure, needed: &BTreeSet<usize>) -> Result
         ..Going::default()
     };
     let gone = go(&ready, era_of(&ready), case.seed, going);
-    let told = tell(&gone, failure, &causes, &case.plan.steps, needed);
+    let told = slice_lines(&gone, failure, &causes, &case.plan.steps, needed);
     let is_it = |violation: &&Violation| *failure == Failure::Violates(violation.property);
     let report = match gone.result.violations.iter().find(is_it) {
         Some(violation) => violation.report.clone(),
@@ -141,7 +141,7 @@ fn record(result: &RunResult, failure: &Failure) -> Option<String> {
     found.map(|record| record.name.to_string())
 }
 
-fn tell(
+fn slice_lines(
     gone: &Gone,
     failure: &Failure,
     causes: &BTreeMap<EventId, EventId>,
@@ -264,7 +264,7 @@ fn events(
             && line.zoom == Zoom::Story
             && line.at <= seen_at
             && chain.contains(&line.event)
-            && !is_dull(line)
+            && !is_routine(line)
             && !is_of_another_partition(line)
         {
             give(index, if line.is_of(LEADS) { Part::Election } else { Part::Cause });
@@ -315,10 +315,10 @@ fn between_markers(result: &RunResult, violation: &Violation) -> [Option<usize>;
 
 /// Returns whether a line occurs in almost every causal chain. This includes a partition or replica going online, which
 /// follows every election.
-fn is_dull(line: &Line) -> bool {
+fn is_routine(line: &Line) -> bool {
     let online = [PartitionState::OnlinePartition.name(), ReplicaState::OnlineReplica.name()];
     let is_online = |fact: &Kept| online.iter().any(|state| fact.says(state));
-    line.is_of(DULL) || line.facts.iter().any(is_online)
+    line.is_of(ROUTINE) || line.facts.iter().any(is_online)
 }
 
 /// Returns whether a line reports something that can remove a record: a truncation, a power failure or disk damage.
