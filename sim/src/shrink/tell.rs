@@ -226,7 +226,7 @@ fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(St
     let all: Vec<Release> = can_run().collect();
     let outcomes = outcomes(scenario, &all, crew);
     let known: Vec<(Release, Verdict)> =
-        all.into_iter().zip(outcomes).filter_map(|(release, outcomes)| Some((release, outcomes?))).collect();
+        all.into_iter().zip(outcomes).filter_map(|(release, outcome)| Some((release, outcome?))).collect();
     let mut told = Vec::new();
     for (index, (release, own)) in known.iter().enumerate() {
         let differs = |other: Option<&(Release, Verdict)>| other.is_some_and(|(_, other)| other != own);

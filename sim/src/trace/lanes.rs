@@ -111,7 +111,8 @@ impl Lanes {
     }
 }
 
-/// The character of each broker, in the order of their ids. `count_leads` says how many of the partitions a broker leads.
+/// Returns the lane character of each broker, in the order of broker ids. `count_leads` returns how many of the
+/// partitions a broker leads.
 pub(super) fn symbols(
     partitions: &[TopicPartition],
     nodes: &Nodes,

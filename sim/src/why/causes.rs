@@ -1,9 +1,9 @@
 //! The causes of a failing trial: for every property that it violates, the cause that [`super::search`] finds, or none.
 //! Then the failure is *unattributed*.
 //!
-//! The strongest failure comes first. Other violations that its fix prevents count as its consequences if they are in
-//! the same partition; otherwise they get a search of their own. Violations that remain with the fix are attributed
-//! next, and so on. If the strongest failure has no cause, the one that occurred first is tried: a late consequence
+//! The most severe failure comes first. Other violations that its fix prevents count as its consequences if they are in
+//! the same partition; otherwise they get their own search. Violations that remain with the fix are attributed
+//! next, and so on. If the most severe failure has no cause, the one that occurred first is tried: a late consequence
 //! recurs less reliably.
 //!
 //! The result is a pure function of the trial: no state is kept from one trial to the next.

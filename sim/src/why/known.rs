@@ -440,8 +440,8 @@ fn without_controller_disk_wipes(case: &Case) -> Option<Case> {
     without_steps(case, |step| matches!(step, Step::Disk(disk) if is_replaced(disk)))
 }
 
-/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. *What this hides*: other failures
-/// that depend on those steps.
+/// Removes the steps for which `is_removed` is true, or returns `None` if there are none. *What this hides*: other
+/// failures that depend on those steps.
 fn without_steps(case: &Case, is_removed: impl Fn(&Step) -> bool) -> Option<Case> {
     let steps = replace_steps(&case.plan.steps, &mut |step| {
         Vec::from_iter((!is_removed(step)).then(|| step.clone()))

@@ -49,7 +49,7 @@ const RECURS_WITHIN: Micros = Micros::from_millis(15_000);
 /// A function that returns the names of a run's failures.
 pub type Judge<'a> = &'a dyn Fn(&RunResult) -> Vec<&'static str>;
 
-/// The search for the cause of the strongest failure of a case.
+/// The search for the cause of the most severe failure of a case.
 pub struct Search<'a> {
     pub(super) base: &'a Case,
     left: &'a [&'static str],
@@ -379,12 +379,11 @@ impl<'a> Search<'a> {
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
-        let with_deciding_rules =
-            Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+        let with_rules = Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
         // The rules of a release add nothing to it, so both fixes are the same case.
         let support = self.support(&cure);
-        self.tested.borrow_mut().push((with_deciding_rules.clone(), support));
-        with_deciding_rules
+        self.tested.borrow_mut().push((with_rules.clone(), support));
+        with_rules
     }
 }
 
