@@ -1,22 +1,23 @@
-//! How long each partition was without a leader, how long with fewer in-sync replicas than `min.insync.replicas`, and how long
-//! without a reader in a group ([`Unread`]).
+//! Measures how long each partition had no leader, had fewer in-sync replicas than `min.insync.replicas`, or had no
+//! reader in a consumer group ([`Unread`]).
 //!
-//! Counted as clients feel it, from the first event of the story:
+//! Outages are measured as clients experience them, from the first event of the story:
 //!
-//! - A partition *has a leader* while the broker that was made its leader last runs, takes itself for the leader, and can be
-//!   reached by a client. It has none from the moment at which that process is killed, paused or cut off from every client,
-//!   until the next one leads (or the same one goes on).
-//! - A replica is *in sync* while the leader's ISR has it, its broker runs, and the leader reaches it. A broker that is dead and
-//!   still listed does not count: nothing that is sent with `acks=all` can be acknowledged while it is waited for.
-//! - `min.insync.replicas` is as it applies in the release, to a topic with that many replicas.
+//! - A partition *has a leader* while its most recently elected leader is running, considers itself the leader, and is
+//!   reachable by a client. It has no leader from the moment that broker is killed, paused or disconnected from every
+//!   client, until a new leader takes over or the same one resumes.
+//! - A replica is *in sync* while it is in the leader's ISR, its broker is running, and the leader can reach it. A dead
+//!   broker that is still in the ISR does not count, because no `acks=all` write can be acknowledged while the leader
+//!   waits for it.
+//! - `min.insync.replicas` is the value that the release applies to a topic with that many replicas.
 //!
-//! Kafka's own metrics begin later. `OfflinePartitionsCount` rises when the controller sees that a leader is gone: at the end of
-//! its session with ZooKeeper, and for a moment only if somebody else can lead. `UnderMinIsrPartitionCount` believes the ISR, which
-//! keeps a dead broker until its session ends, or until `replica.lag.time.max.ms` is over; and it is told by leaders: of a partition
-//! without one nobody speaks.
+//! Kafka's own metrics react later. `OfflinePartitionsCount` rises only when the leader's ZooKeeper session expires,
+//! and only briefly if another replica can lead. `UnderMinIsrPartitionCount` relies on the ISR, which keeps a dead
+//! broker until its session expires or `replica.lag.time.max.ms` passes. Only leaders report that metric, so it omits
+//! partitions without a leader.
 //!
-//! Left out: what messages that are held or dropped do to a leader; a leader that is merely slow; partitions that never had
-//! a leader. Where nothing is checked, nothing is counted. No hash depends on it.
+//! Left out: the effect of held or dropped messages on a leader, slow leaders, and partitions that never had a leader.
+//! Nothing is measured if the checkers are disabled. The measurements do not affect the hash of a run.
 
 mod readers;
 
@@ -34,23 +35,24 @@ use kafka::time::{Micros, Time};
 use readers::Readers;
 use std::sync::Arc;
 
-/// What one partition went through, or several together.
+/// The outage times of one partition, or of several partitions combined.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Outage {
-    /// How long it had no leader, all in all.
+    /// The total time without a leader.
     pub leaderless: Micros,
-    /// The longest that it had none without a break.
+    /// The longest continuous time without a leader.
     pub longest_leaderless: Micros,
-    /// How long it had fewer in-sync replicas than `min.insync.replicas`, all in all; with a leader or without.
+    /// The total time with fewer in-sync replicas than `min.insync.replicas`, with or without a leader.
     pub below_min_isr: Micros,
-    /// The longest of that without a break.
+    /// The longest continuous time with fewer in-sync replicas than `min.insync.replicas`.
     pub longest_below_min_isr: Micros,
-    /// How many in-sync replicas it had to have at most. If that is one, it had too few only while it had no leader.
+    /// The highest `min.insync.replicas` that applied. If it is 1, the partition was below the minimum only while it
+    /// had no leader.
     pub highest_minimum: usize,
 }
 
 impl Outage {
-    /// Whether there was any.
+    /// Returns whether there was no outage.
     pub fn is_none(&self) -> bool {
         self.leaderless == Micros::ZERO && self.below_min_isr == Micros::ZERO
     }
@@ -65,17 +67,17 @@ pub struct Outages {
     any_cut: bool,
 }
 
-/// One partition.
+/// The tracked state of one partition.
 #[derive(Clone, Debug)]
 struct Partition {
-    /// Who leads it, or led it last, and in which epoch.
+    /// The current or most recent leader. `epoch` is its leader epoch.
     leader: NodeId,
     epoch: LeaderEpoch,
-    /// Whether that broker takes itself for the leader, if it runs.
+    /// Whether that broker considers itself the leader, provided that it is running.
     leads: bool,
-    /// Its topic is being deleted: nobody misses it.
-    is_over: bool,
-    /// The ISR of that leader, and how many must be in it.
+    /// Whether the topic is being deleted, in which case no outage is counted.
+    is_deleted: bool,
+    /// The leader's ISR. `minimum` is its `min.insync.replicas`.
     isr: Vec<NodeId>,
     minimum: usize,
     highest_minimum: usize,
@@ -83,7 +85,7 @@ struct Partition {
     below_min_isr: Stopwatch,
 }
 
-/// Measures how long something is so.
+/// Measures how long a condition holds.
 #[derive(Copy, Clone, Default, Debug)]
 struct Stopwatch {
     since: Option<Time>,
@@ -99,7 +101,7 @@ impl Stopwatch {
         }
     }
 
-    /// All in all, and the longest without a break.
+    /// Returns the total time and the longest continuous time.
     fn read(&self, now: Time) -> (Micros, Micros) {
         let current = self.since.map_or(Micros::ZERO, |since| now.since(since));
         (self.total + current, self.longest.max(current))
@@ -110,26 +112,26 @@ impl Stopwatch {
     }
 }
 
-/// What decides whether a partition can be used.
+/// The state of nodes and network links that determines whether a partition is available.
 #[derive(Copy, Clone)]
-struct Scene<'a> {
+struct Context<'a> {
     nodes: &'a Nodes,
     links: &'a Links,
     any_cut: bool,
 }
 
-impl Scene<'_> {
+impl Context<'_> {
     fn runs(self, node: NodeId) -> bool {
         self.nodes.slot(node).status == Status::Up
     }
 
-    /// Whether two nodes can talk.
-    fn talk(self, one: NodeId, other: NodeId) -> bool {
+    /// Returns whether two nodes can reach each other.
+    fn can_communicate(self, one: NodeId, other: NodeId) -> bool {
         !self.any_cut || !(self.links.is_cut(one, other) || self.links.is_cut(other, one))
     }
 
-    /// Whether a client can talk to this broker; true if there are no clients.
-    fn is_reached(self, broker: NodeId) -> bool {
+    /// Returns whether any client can reach this broker, or true if there are no clients.
+    fn is_reachable(self, broker: NodeId) -> bool {
         if !self.any_cut {
             return true;
         }
@@ -138,24 +140,25 @@ impl Scene<'_> {
             matches!(*self.nodes.slot(*node).process, Process::Producer(_) | Process::Consumer(_))
         };
         let mut clients = nodes.filter(is_client).peekable();
-        clients.peek().is_none() || clients.any(|client| self.talk(client, broker))
+        clients.peek().is_none() || clients.any(|client| self.can_communicate(client, broker))
     }
 }
 
 impl Partition {
-    fn has_leader(&self, scene: Scene<'_>) -> bool {
-        self.leads && scene.runs(self.leader) && scene.is_reached(self.leader)
+    fn has_leader(&self, context: Context<'_>) -> bool {
+        self.leads && context.runs(self.leader) && context.is_reachable(self.leader)
     }
 
-    fn in_sync(&self, scene: Scene<'_>) -> usize {
-        let is_in_sync = |member: &&NodeId| scene.runs(**member) && scene.talk(self.leader, **member);
+    fn in_sync(&self, context: Context<'_>) -> usize {
+        let is_in_sync =
+            |member: &&NodeId| context.runs(**member) && context.can_communicate(self.leader, **member);
         self.isr.iter().filter(is_in_sync).count()
     }
 
-    fn look(&mut self, scene: Scene<'_>) {
-        let now = scene.nodes.now;
-        self.leaderless.set(!self.is_over && !self.has_leader(scene), now);
-        self.below_min_isr.set(!self.is_over && self.in_sync(scene) < self.minimum, now);
+    fn look(&mut self, context: Context<'_>) {
+        let now = context.nodes.now;
+        self.leaderless.set(!self.is_deleted && !self.has_leader(context), now);
+        self.below_min_isr.set(!self.is_deleted && self.in_sync(context) < self.minimum, now);
     }
 
     fn outage(&self, now: Time) -> Outage {
@@ -167,7 +170,7 @@ impl Partition {
 }
 
 impl Outages {
-    /// The story begins: what was before does not count.
+    /// Resets all measurements when the story starts.
     pub fn begin(&mut self, now: Time) {
         for partition in Arc::make_mut(&mut self.partitions).values_mut() {
             partition.leaderless.restart(now);
@@ -176,23 +179,23 @@ impl Outages {
         self.readers.begin(now);
     }
 
-    /// Every partition of a group that nobody of it read for some time, up to now.
+    /// Returns every partition that a consumer group was not reading for some time, up to `now`.
     pub fn unread(&self, now: Time) -> impl Iterator<Item = Unread> {
         self.readers.unread(now)
     }
 
-    /// What a partition went through up to now.
+    /// Returns a partition's outage times up to `now`.
     pub fn of(&self, partition: TopicPartition, now: Time) -> Outage {
         self.partitions.get(partition).map_or(Outage::default(), |partition| partition.outage(now))
     }
 
-    /// Every partition of the scenario's topics, and what it went through up to now. Kafka's own topics are not among them.
+    /// Returns the outage times up to `now` of every partition, except those of internal topics.
     pub fn all(&self, now: Time) -> impl Iterator<Item = (TopicPartition, Outage)> {
         let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
         own.map(move |(partition, kept)| (partition, kept.outage(now)))
     }
 
-    /// The partitions that have no leader, and have had none for so long.
+    /// Returns the partitions that currently have had no leader for at least `span`.
     pub fn leaderless_for(&self, span: Micros, now: Time) -> impl Iterator<Item = TopicPartition> {
         let own = self.partitions.iter().filter(|(partition, _)| !is_internal(partition.topic.name()));
         let still =
@@ -200,17 +203,19 @@ impl Outages {
         still.map(|(partition, _)| partition)
     }
 
-    /// The partition that was without a leader longest, without a break, if any was; the first of several.
+    /// Returns the partition with the longest continuous time without a leader, if any. The first partition wins a tie.
     pub fn longest_leaderless(&self, now: Time) -> Option<(TopicPartition, Outage)> {
         worst(self.all(now), |outage| outage.longest_leaderless)
     }
 
-    /// The partition that had too few in-sync replicas longest, without a break, if any had; the first of several.
+    /// Returns the partition with the longest continuous time below `min.insync.replicas`, if any. The first partition
+    /// wins a tie.
     pub fn longest_below_min_isr(&self, now: Time) -> Option<(TopicPartition, Outage)> {
         worst(self.all(now), |outage| outage.longest_below_min_isr)
     }
 
-    /// All partitions of the scenario's topics together: sums of their times, and the longest of all.
+    /// Combines all partitions except those of internal topics: total times are summed, and longest times are the
+    /// maximum.
     pub fn total(&self, now: Time) -> Outage {
         self.all(now).fold(Outage::default(), |all, (_, one)| Outage {
             leaderless: all.leaderless + one.leaderless,
@@ -221,72 +226,83 @@ impl Outages {
         })
     }
 
-    /// After an event: replicas whose role, ISR or minimum is another now, and processes that started or ended.
+    /// Updates the measurements after an event, given the replicas whose role, ISR or minimum ISR changed and the
+    /// processes that started or stopped.
     #[inline]
     pub(crate) fn observe(
         &mut self,
-        turned: &[(NodeId, TopicPartition)],
+        changed: &[(NodeId, TopicPartition)],
         lives: &[(NodeId, LifeEvent)],
         nodes: &Nodes,
         links: &Links,
     ) {
-        if !turned.is_empty() || !lives.is_empty() {
-            self.look(turned, lives, Scene { nodes, links, any_cut: self.any_cut });
+        if !changed.is_empty() || !lives.is_empty() {
+            self.look(changed, lives, Context { nodes, links, any_cut: self.any_cut });
         }
     }
 
-    /// After an event: members of groups that were given partitions, or gave them up.
+    /// Updates the readers after an event in which group members gained or lost partitions.
     #[inline]
     pub(crate) fn observe_groups(&mut self, deliveries: &[(NodeId, Delivery)], nodes: &Nodes, links: &Links) {
         let told = deliveries.iter().filter(|(_, delivery)| matches!(delivery, Delivery::Rebalanced(_)));
         let mut told = told.peekable();
         if told.peek().is_some() {
-            let scene = Scene { nodes, links, any_cut: self.any_cut };
-            told.for_each(|(node, delivery)| self.readers.on_delivery(*node, delivery, scene));
-            self.readers.look(&self.partitions, scene);
+            let context = Context { nodes, links, any_cut: self.any_cut };
+            told.for_each(|(node, delivery)| self.readers.on_delivery(*node, delivery, context));
+            self.readers.look(&self.partitions, context);
         }
     }
 
-    /// A process was stopped or goes on, or a link was cut or healed.
+    /// Rechecks every partition after a process was paused or resumed, or a link was cut or healed.
     pub(crate) fn look_at_all(&mut self, nodes: &Nodes, links: &Links) {
         self.any_cut = links.any_cut();
-        let scene = Scene { nodes, links, any_cut: self.any_cut };
-        Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.look(scene));
-        self.readers.look(&self.partitions, scene);
+        let context = Context { nodes, links, any_cut: self.any_cut };
+        Arc::make_mut(&mut self.partitions).values_mut().for_each(|partition| partition.look(context));
+        self.readers.look(&self.partitions, context);
     }
 
-    fn look(&mut self, turned: &[(NodeId, TopicPartition)], lives: &[(NodeId, LifeEvent)], scene: Scene<'_>) {
+    fn look(
+        &mut self,
+        changed: &[(NodeId, TopicPartition)],
+        lives: &[(NodeId, LifeEvent)],
+        context: Context<'_>,
+    ) {
         let partitions = Arc::make_mut(&mut self.partitions);
-        for (node, partition) in turned {
-            take(partitions, *node, *partition, scene);
+        for (node, partition) in changed {
+            update_partition(partitions, *node, *partition, context);
         }
-        let is_broker = |node: NodeId| matches!(*scene.nodes.slot(node).process, Process::Broker(_));
+        let is_broker = |node: NodeId| matches!(*context.nodes.slot(node).process, Process::Broker(_));
         for (node, life) in lives.iter().filter(|(node, _)| is_broker(*node)) {
             if *life == LifeEvent::DiskDamaged {
                 continue;
             }
             for partition in partitions.values_mut() {
-                // Whoever starts leads nothing until the controller says so.
+                // A broker that starts leads no partition until the controller assigns it one.
                 partition.leads &= partition.leader != *node;
-                partition.look(scene);
+                partition.look(context);
             }
         }
-        if !self.readers.is_empty() && (scene.any_cut || !lives.is_empty()) {
+        if !self.readers.is_empty() && (context.any_cut || !lives.is_empty()) {
             self.readers.on_lives(lives);
-            self.readers.look(&self.partitions, scene);
+            self.readers.look(&self.partitions, context);
         }
     }
 }
 
-/// Takes in how a broker sees its replica now.
-fn take(partitions: &mut PartitionMap<Partition>, node: NodeId, of: TopicPartition, scene: Scene<'_>) {
-    let replica = scene.nodes.broker(node).and_then(|broker| broker.replica(of));
+/// Updates a partition's tracked state from a broker's current view of its replica.
+fn update_partition(
+    partitions: &mut PartitionMap<Partition>,
+    node: NodeId,
+    of: TopicPartition,
+    context: Context<'_>,
+) {
+    let replica = context.nodes.broker(node).and_then(|broker| broker.replica(of));
     let known = partitions.get_mut(of);
     match replica.filter(|view| view.role == Role::Leader) {
         Some(view)
-            if known.as_ref().is_none_or(|known| known.is_over || known.epoch <= view.leader_epoch) =>
+            if known.as_ref().is_none_or(|known| known.is_deleted || known.epoch <= view.leader_epoch) =>
         {
-            let isr = view.isr.iter().filter_map(|member| scene.nodes.broker_node(*member)).collect();
+            let isr = view.isr.iter().filter_map(|member| context.nodes.broker_node(*member)).collect();
             let (leaderless, below_min_isr, highest) = known.map_or_else(Default::default, |known| {
                 (known.leaderless, known.below_min_isr, known.highest_minimum)
             });
@@ -294,7 +310,7 @@ fn take(partitions: &mut PartitionMap<Partition>, node: NodeId, of: TopicPartiti
                 leader: node,
                 epoch: view.leader_epoch,
                 leads: true,
-                is_over: false,
+                is_deleted: false,
                 isr,
                 minimum: view.min_insync_replicas,
                 highest_minimum: highest.max(view.min_insync_replicas),
@@ -306,12 +322,12 @@ fn take(partitions: &mut PartitionMap<Partition>, node: NodeId, of: TopicPartiti
         None => {
             let Some(known) = known.filter(|known| known.leader == node) else { return };
             known.leads = false;
-            known.is_over |= scene.nodes.control_plane().is_being_deleted(of.topic);
+            known.is_deleted |= context.nodes.control_plane().is_being_deleted(of.topic);
         }
-        // It was deposed, and does not know.
+        // Ignore a stale leader that has not yet learned of the newer epoch.
         Some(_) => return,
     }
-    partitions.get_mut(of).expect("it is known").look(scene);
+    partitions.get_mut(of).expect("it is known").look(context);
 }
 
 fn worst(
@@ -357,7 +373,7 @@ mod tests {
         [TopicPartition::new("t", 0), TopicPartition::new("t", 1), TopicPartition::new("u", 0)]
     }
 
-    /// Of each, in whole seconds: without a leader, and below the minimum.
+    /// Returns, for each partition, the whole seconds without a leader and below `min.insync.replicas`.
     fn seconds(result: &RunResult) -> [(u64, u64); 3] {
         partitions().map(|partition| {
             let outage = result.world.outages.of(partition, result.ended);
@@ -372,7 +388,8 @@ mod tests {
                { "run_for": "5s" }"#,
         );
         let session = 17;
-        // Two replicas, of which one is left: too few from the kill to the end. Three of which two are left will do.
+        // `t-0` has one of two replicas left, so it is below the minimum from the kill on. `u-0` has two of three left,
+        // which is enough.
         assert_eq!(seconds(&result), [(session, session + 5), (0, 0), (session, 0)]);
         let (worst, _) = result.world.outages.longest_leaderless(result.ended).unwrap();
         assert_eq!(worst, TopicPartition::new("t", 0));
@@ -382,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_paused_or_cut_off_serves_nobody() {
+    fn a_paused_or_unreachable_broker_causes_an_outage() {
         let paused = result(
             r#"{ "pause": "broker-0" }, { "run_for": "2s" }, { "resume": "broker-0" }, { "run_for": "1s" },
                { "pause": "broker-1" }, { "run_for": "3s" }, { "resume": "broker-1" }"#,
@@ -405,11 +422,11 @@ mod tests {
                { "run_for": "4s" }, { "set": { "topic": "t", "settings": { "min.insync.replicas": 1 } } },
                { "run_for": "1s" }, { "delete_topic": { "topic": "t" } }, { "run_for": "9s" }"#,
         );
-        // Whoever is deleted is missed by nobody.
+        // A deleted topic causes no outage.
         assert_eq!(seconds(&result), [(0, 4), (0, 4), (0, 0)]);
     }
 
-    /// Who leads in the newest epoch that anybody leads or has led in: computed from scratch.
+    /// Recomputes from scratch whether a running broker leads the partition in the newest leader epoch seen so far.
     fn has_leader(world: &World, partition: TopicPartition, newest: &mut LeaderEpoch) -> bool {
         let leaders = world.nodes.brokers().filter_map(|(node, broker)| {
             let view = broker.replica(partition).filter(|view| view.role == Role::Leader)?;
@@ -422,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn it_sees_what_a_look_at_every_event_sees() {
+    fn incremental_tracking_matches_a_check_after_every_event() {
         let ready = ready(
             r#", "replica.lag.time.max.ms": 5000"#,
             r#"{ "workload": { "to": "t", "every": "100ms", "for": "60s" } }, { "run_for": "1s" },

@@ -1,13 +1,11 @@
-//! Metrics of clients and brokers, under Kafka's own names, and what a whole story came to.
+//! Client and broker metrics under Kafka's own names, and totals for the whole story.
 //!
-//! 1. The kernel tells [`Metrics`] the facts that it tells the recorder, if somebody wants metrics; else nothing is done.
-//! 2. A process has its own, and takes them to its grave, as with JMX: one that has been restarted counts from zero.
-//! 3. Gauges are read off the cluster when somebody looks ([`Metrics::of`]).
+//! 1. If metrics are enabled, the kernel reports to [`Metrics`] the same facts that it reports to the recorder.
+//! 2. Metrics belong to a process and are lost when it exits, as with JMX. A restarted process counts from zero.
+//! 3. Gauges are read from the cluster on demand ([`Metrics::of`]).
 //!
-//! Clients' rates and means are those of the last two windows ([`sampled`]); `-total` counts since the process started, as
-//! do the meters of brokers, whose attributes are named: `IsrShrinksPerSec.Count`, `.MeanRate`.
-//!
-//! Left out: metrics per topic, partition and connection; moving averages (`OneMinuteRate`).
+//! Client rates and averages cover the last two sample windows ([`sampled`]). `-total` metrics count from the start of
+//! the process. So do broker meters, whose names include the attribute: `IsrShrinksPerSec.Count`, `.MeanRate`.
 
 pub mod quorum;
 pub mod report;
@@ -45,7 +43,7 @@ pub const OF_PRODUCERS: &[&str] = &[
     "batch-size-max",
     "compression-rate-avg",
 ];
-/// Names of a consumer's.
+/// Names of a consumer's metrics.
 pub const OF_CONSUMERS: &[&str] = &[
     "records-consumed-rate",
     "records-consumed-total",
@@ -54,7 +52,7 @@ pub const OF_CONSUMERS: &[&str] = &[
     "records-lag-max",
     "fetch-latency-avg",
     "fetch-latency-max",
-    // Of members of a group.
+    // Metrics of consumer group members.
     "assigned-partitions",
     "rebalance-total",
     "failed-rebalance-total",
@@ -64,13 +62,14 @@ pub const OF_CONSUMERS: &[&str] = &[
     "time-between-poll-avg",
     "time-between-poll-max",
 ];
-/// Names of a broker's.
+/// Names of a broker's metrics.
 pub const OF_BROKERS: &[&str] = &[
     "ActiveControllerCount",
     "UnderReplicatedPartitions",
-    // Kafka has it for each partition: this is the largest among those that the broker leads.
+    // Kafka has this metric per partition. Here it is the maximum over the partitions that the broker leads.
     "LastStableOffsetLag",
-    // Kafka has no such metric: what `kafka-transactions.sh describe-producers` shows of the partitions that the broker leads.
+    // Not a Kafka metric. It counts what `kafka-transactions.sh describe-producers` shows for the partitions that the
+    // broker leads.
     "OpenTransactions",
     "IsrShrinksPerSec.Count",
     "IsrShrinksPerSec.MeanRate",
@@ -99,18 +98,19 @@ pub fn names_of(process: &Process) -> Vec<&'static str> {
     }
 }
 
-/// Names of a broker's metrics, in a cluster with a quorum of controllers or without.
+/// Returns the names of a broker's metrics in a KRaft (`has_quorum`) or ZooKeeper cluster.
 pub fn of_brokers(has_quorum: bool) -> Vec<&'static str> {
     let of_readers = [quorum::OF_READERS, quorum::OF_MEMBERS].concat();
     OF_BROKERS.iter().copied().chain(of_readers.into_iter().filter(|_| has_quorum)).collect()
 }
 
-/// Names of the metrics of a quorum's controller.
+/// Returns the names of a KRaft controller's metrics.
 pub fn of_controllers() -> Vec<&'static str> {
     [quorum::OF_CONTROLLERS, quorum::OF_MEMBERS].concat()
 }
 
-/// A value in thousandths; none is `NaN`: there was nothing to measure. But see [`Value::in_words`].
+/// A metric value in thousandths. `None` means that there was nothing to measure, and prints as `NaN` (or -1, see
+/// [`Value::in_words`]).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Value(pub Option<u64>);
 
@@ -123,7 +123,7 @@ impl fmt::Display for Value {
 }
 
 impl Value {
-    /// As Kafka says it under this name: some gauges are -1 where they know nothing.
+    /// Formats the value as Kafka reports the metric `name`. Some gauges report -1 for an unknown value.
     pub fn in_words(self, name: &str) -> String {
         match self.is_below_zero(name) {
             true => "-1".to_owned(),
@@ -131,51 +131,51 @@ impl Value {
         }
     }
 
-    /// Whether Kafka says -1 under this name.
+    /// Returns whether Kafka reports this value of the metric `name` as -1.
     pub fn is_below_zero(self, name: &str) -> bool {
         self.0.is_none() && quorum::UNKNOWN.contains(&name)
     }
 }
 
-/// A client's sensor: late values, and all since it started.
+/// A client's sensor: the recent samples, and the total since the client started.
 #[derive(Clone, Default, Debug)]
 struct Sensor {
-    late: Sampled,
+    recent: Sampled,
     total: u64,
 }
 
 impl Sensor {
     fn record(&mut self, value: u64, at: Time) {
-        self.late.record(value, at);
+        self.recent.record(value, at);
         self.total += value;
     }
 }
 
-/// What is measured of one process.
+/// The measurements of one process.
 #[derive(Clone, Default, Debug)]
 struct Sensors {
     started: Time,
-    /// Requests whose latency is measured: to whom, what, since when.
-    asked: Vec<(NodeId, ApiKey, Time)>,
+    /// In-flight requests whose latency is measured: destination, API and send time.
+    in_flight: Vec<(NodeId, ApiKey, Time)>,
     /// Records sent or consumed, and their bytes.
     records: Sensor,
     bytes: Sensor,
     errors: Sensor,
     retries: Sensor,
-    /// In microseconds, so that thousandths are those of a millisecond.
+    /// Request latency in microseconds, which are the thousandths of the reported milliseconds.
     latency: Sampled,
     lag: Sampled,
-    /// Of a producer's requests how many records they had, of its batches how many bytes, and what compression left of these,
-    /// in thousandths.
+    /// The number of records in each produce request. The next two fields hold each batch's size in bytes, and its
+    /// compression ratio in thousandths.
     per_request: Sampled,
     batch_size: Sampled,
     compression: Sampled,
     shrinks: u64,
     expansions: u64,
-    /// What a broker has sent to consumers, whether it arrived or not.
+    /// The bytes that a broker has sent to consumers, whether or not they arrived.
     bytes_out: u64,
-    group: OfMember,
-    quorum: quorum::OfMember,
+    group: MemberSensors,
+    quorum: quorum::MemberSensors,
 }
 
 impl Sensors {
@@ -191,33 +191,33 @@ impl Sensors {
     }
 }
 
-/// What is measured of a consumer in a group.
+/// The measurements of a consumer group member.
 #[derive(Clone, Default, Debug)]
-struct OfMember {
+struct MemberSensors {
     rebalances: u64,
     failed_rebalances: u64,
     heartbeats: u64,
     commits: u64,
-    /// Whether it has asked to join, or for its assignment, and whom.
-    joins_at: Option<NodeId>,
-    /// When `poll` was called last, and how long after the time before.
+    /// The coordinator to which a JoinGroup or SyncGroup request is in flight, if any.
+    joining_with: Option<NodeId>,
+    /// The time of the last `poll` call, and the interval since the call before it.
     polled: Option<(Time, Micros)>,
-    /// In microseconds.
+    /// The intervals between `poll` calls, in microseconds.
     between_polls: Sampled,
-    /// In millionths: what part of the time the application spent in `poll`.
+    /// The fraction of time that the application spent in `poll`, in millionths.
     idle: Sampled,
 }
 
-impl OfMember {
+impl MemberSensors {
     /// `KafkaConsumerMetrics.recordPollStart`.
-    fn polls(&mut self, at: Time) {
+    fn on_poll_start(&mut self, at: Time) {
         let since = self.polled.map_or(Micros::ZERO, |(before, _)| at.since(before));
         self.between_polls.record(since.0, at);
         self.polled = Some((at, since));
     }
 
     /// `KafkaConsumerMetrics.recordPollEnd`.
-    fn poll_returns(&mut self, at: Time) {
+    fn on_poll_end(&mut self, at: Time) {
         let Some((began, since)) = self.polled else { return };
         let inside = at.since(began).0;
         if let Some(ratio) = (inside * 1_000_000).checked_div(inside + since.0) {
@@ -225,16 +225,17 @@ impl OfMember {
         }
     }
 
-    fn asks(&mut self, request: &Request, of: NodeId) {
+    fn on_request(&mut self, request: &Request, of: NodeId) {
         match request {
-            Request::JoinGroup(_) | Request::SyncGroup(_) => self.joins_at = Some(of),
+            Request::JoinGroup(_) | Request::SyncGroup(_) => self.joining_with = Some(of),
             Request::Heartbeat(_) => self.heartbeats += 1,
             _ => {}
         }
     }
 
-    /// Who joins is answered: every refusal is a rebalance that has failed, also the one that only brings a member id.
-    fn is_answered(&mut self, response: &Response) {
+    /// Handles a JoinGroup or SyncGroup response. Every error counts as a failed rebalance, even one that only assigns
+    /// a member id.
+    fn on_response(&mut self, response: &Response) {
         let refused = match response {
             Response::JoinGroup(answer) => answer.error.is_some(),
             Response::SyncGroup(answer) => {
@@ -243,66 +244,66 @@ impl OfMember {
             }
             _ => return,
         };
-        self.joins_at = None;
+        self.joining_with = None;
         self.failed_rebalances += u64::from(refused);
     }
 }
 
-/// What applications saw of a whole story, whoever of them still runs.
+/// Totals over the whole story for all clients, including those that have stopped.
 #[derive(Clone, Default, Debug)]
 pub struct Story {
-    /// When it began.
+    /// The time at which the story started.
     pub began: Time,
-    /// Records that producers were told are written.
+    /// The number of records acknowledged to producers.
     pub written: u64,
-    /// How long all of these were waited for.
+    /// The sum of the waits for acknowledgement of all acknowledged records.
     pub waited: Micros,
-    /// The longest of these waits.
+    /// The longest wait for an acknowledgement.
     pub longest: Micros,
-    /// Records that producers gave up on.
+    /// The number of records whose send failed.
     pub failed: u64,
-    /// Records that consumers were given.
+    /// The number of records that consumers received.
     pub read: u64,
-    /// Records that producers sent again.
+    /// The number of records that producers retried.
     pub retried: u64,
-    /// Batches that producers sent, those that were sent again among them, and the records in them.
+    /// The number of batches that producers sent, including retries, and the number of records in them.
     pub batches: (u64, u64),
-    /// How many bytes these had, compressed or not.
+    /// The total size of the sent batches in bytes, after any compression.
     pub bytes: u64,
-    /// Connections that clients gave up after `request.timeout.ms`.
+    /// The number of connections that clients closed after `request.timeout.ms`.
     pub timed_out: u64,
 }
 
 /// All metrics of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Metrics {
-    /// By node; nothing at all if nobody wants them.
+    /// The sensors of each node. Empty if metrics are disabled.
     nodes: Vec<Sensors>,
     /// The nodes of brokers.
     brokers: Vec<NodeId>,
-    /// The whole story.
+    /// The totals over the whole story.
     pub story: Story,
 }
 
 impl Metrics {
-    /// From now on they are kept, of these.
+    /// Enables metrics for the given nodes.
     pub fn keep(&mut self, nodes: &Nodes) {
         self.nodes = vec![Sensors::default(); nodes.slots.len()];
         self.brokers = nodes.broker_nodes().map(|(_, node)| node).collect();
     }
 
-    /// Whether they are kept.
+    /// Returns whether metrics are enabled.
     #[inline]
     pub fn is_on(&self) -> bool {
         !self.nodes.is_empty()
     }
 
-    /// The story begins.
+    /// Records the time at which the story starts.
     pub fn begin(&mut self, at: Time) {
         self.story.began = at;
     }
 
-    /// Takes a fact of a node.
+    /// Updates the metrics with a fact reported for a node.
     pub fn take(&mut self, at: Time, node: NodeId, fact: &Fact<'_>, ledger: &Ledger) {
         let Some(sensors) = self.nodes.get_mut(usize::from(node.0)) else { return };
         match fact {
@@ -317,29 +318,29 @@ impl Metrics {
                     self.story.bytes +=
                         produce.partitions.iter().map(|(_, records)| records.size()).sum::<u64>();
                     if produce.acks != Acks::None {
-                        sensors.asked.push((*to, ApiKey::Produce, at));
+                        sensors.in_flight.push((*to, ApiKey::Produce, at));
                     }
                 }
-                Request::Fetch(_) => sensors.asked.push((*to, ApiKey::Fetch, at)),
-                request => sensors.group.asks(request, *to),
+                Request::Fetch(_) => sensors.in_flight.push((*to, ApiKey::Fetch, at)),
+                request => sensors.group.on_request(request, *to),
             },
             Fact::Response { to, response, event: MessageEvent::Arrived } => {
-                self.answered(at, *to, node, response)
+                self.on_response(at, *to, node, response)
             }
-            // Of followers Kafka has another count.
+            // Kafka counts the bytes sent to followers in a separate metric.
             Fact::Response { to, response: Response::Fetch(fetch), event: MessageEvent::Sent }
                 if !self.brokers.contains(to) =>
             {
                 let records = fetch.partitions.iter().flat_map(|fetched| &fetched.records);
                 sensors.bytes_out += records.map(RecordBatch::size).sum::<u64>() + fetch.cut_off;
             }
-            Fact::Delivery(delivery) => self.delivered(at, node, delivery, ledger),
-            Fact::Note(note) => self.noted(at, node, note, ledger),
+            Fact::Delivery(delivery) => self.on_delivery(at, node, delivery, ledger),
+            Fact::Note(note) => self.on_note(at, node, note, ledger),
             _ => {}
         }
     }
 
-    /// A controller of a quorum has taken a step.
+    /// Updates a KRaft controller's quorum metrics after it has taken a step.
     pub(crate) fn look(&mut self, nodes: &Nodes, node: NodeId) {
         if let (Some(sensors), Some((_, raft))) =
             (self.nodes.get_mut(usize::from(node.0)), nodes.quorum_controller(node))
@@ -348,17 +349,17 @@ impl Metrics {
         }
     }
 
-    fn answered(&mut self, at: Time, asker: NodeId, by: NodeId, response: &Response) {
+    fn on_response(&mut self, at: Time, asker: NodeId, by: NodeId, response: &Response) {
         let sensors = &mut self.nodes[usize::from(asker.0)];
-        sensors.group.is_answered(response);
+        sensors.group.on_response(response);
         let is_it = |(to, api, _): &(NodeId, ApiKey, Time)| *to == by && Some(*api) == response.api();
-        if let Some(index) = sensors.asked.iter().position(is_it) {
-            let (.., since) = sensors.asked.remove(index);
+        if let Some(index) = sensors.in_flight.iter().position(is_it) {
+            let (.., since) = sensors.in_flight.remove(index);
             sensors.latency.record(at.since(since).0, at);
         }
     }
 
-    fn delivered(&mut self, at: Time, node: NodeId, delivery: &Delivery, ledger: &Ledger) {
+    fn on_delivery(&mut self, at: Time, node: NodeId, delivery: &Delivery, ledger: &Ledger) {
         let sensors = &mut self.nodes[usize::from(node.0)];
         let story = &mut self.story;
         match delivery {
@@ -375,7 +376,7 @@ impl Metrics {
                 story.failed += records;
             }
             Delivery::Polled { from, position, batches, high_watermark, .. } => {
-                // The position also moves over markers and aborted records behind the last batch.
+                // The position also advances over markers and aborted records after the last batch.
                 let end = batches.last().map_or(*from, |last| last.header.next_offset().min(*position));
                 let records = u64::try_from(end - *from).unwrap_or(0);
                 sensors.records.record(records, at);
@@ -388,7 +389,7 @@ impl Metrics {
         }
     }
 
-    fn noted(&mut self, at: Time, node: NodeId, note: &Note, ledger: &Ledger) {
+    fn on_note(&mut self, at: Time, node: NodeId, note: &Note, ledger: &Ledger) {
         let sensors = &mut self.nodes[usize::from(node.0)];
         match note {
             Note::Client(ClientNote::Retries { send, .. }) => {
@@ -397,13 +398,13 @@ impl Metrics {
                 self.story.retried += records;
             }
             Note::Client(ClientNote::ConnectionLost { node: to, timed_out }) => {
-                sensors.asked.retain(|(asked, ..)| asked != to);
-                let joined = sensors.group.joins_at.take_if(|asked| asked == to);
+                sensors.in_flight.retain(|(in_flight, ..)| in_flight != to);
+                let joined = sensors.group.joining_with.take_if(|in_flight| in_flight == to);
                 sensors.group.failed_rebalances += u64::from(joined.is_some());
                 self.story.timed_out += u64::from(*timed_out);
             }
-            Note::Client(ClientNote::Polls) => sensors.group.polls(at),
-            Note::Client(ClientNote::PollReturned { .. }) => sensors.group.poll_returns(at),
+            Note::Client(ClientNote::Polls) => sensors.group.on_poll_start(at),
+            Note::Client(ClientNote::PollReturned { .. }) => sensors.group.on_poll_end(at),
             Note::Replica(_, ReplicaNote::AppendedAsLeader { records, .. }) => {
                 sensors.records.total += records.count();
                 sensors.bytes.total += records.size();
@@ -414,7 +415,7 @@ impl Metrics {
         }
     }
 
-    /// One metric of a process that runs; none if it has none of this name.
+    /// Returns one metric of a running process, or `None` if the process has no metric with that name.
     pub fn of(&self, nodes: &Nodes, node: NodeId, name: &str) -> Option<Value> {
         let sensors = self.nodes.get(usize::from(node.0))?;
         let (slot, now) = (nodes.slot(node), nodes.now);
@@ -437,15 +438,15 @@ impl Metrics {
             _ => 0,
         };
         Some(Value(match name {
-            "record-send-rate" | "records-consumed-rate" => Some(records.late.rate(now)),
+            "record-send-rate" | "records-consumed-rate" => Some(records.recent.rate(now)),
             "record-send-total" | "records-consumed-total" => Some(records.total * 1000),
-            "bytes-consumed-rate" => Some(bytes.late.rate(now)),
+            "bytes-consumed-rate" => Some(bytes.recent.rate(now)),
             "bytes-consumed-total" => Some(bytes.total * 1000),
-            "record-error-rate" => Some(errors.late.rate(now)),
+            "record-error-rate" => Some(errors.recent.rate(now)),
             "record-error-total" => Some(errors.total * 1000),
-            "record-retry-rate" => Some(retries.late.rate(now)),
+            "record-retry-rate" => Some(retries.recent.rate(now)),
             "record-retry-total" => Some(retries.total * 1000),
-            // Measured in microseconds, told in milliseconds.
+            // Measured in microseconds, reported in milliseconds.
             "request-latency-avg" | "fetch-latency-avg" => latency.average(now).map(|value| value / 1000),
             "request-latency-max" | "fetch-latency-max" => latency.largest(now).map(|value| value / 1000),
             "records-lag-max" => lag.largest(now),
@@ -461,7 +462,7 @@ impl Metrics {
             "poll-idle-ratio-avg" => group.idle.average(now).map(|value| value / 1_000_000),
             "time-between-poll-avg" => group.between_polls.average(now).map(|value| value / 1000),
             "time-between-poll-max" => group.between_polls.largest(now).map(|value| value / 1000),
-            other => unreachable!("{other} is in a list, and nobody measures it"),
+            other => unreachable!("metric {other} is listed but not implemented"),
         }))
     }
 }
@@ -493,7 +494,7 @@ fn of_broker(broker: &Broker, sensors: &Sensors, now: Time, name: &str) -> u64 {
             broker.groups().groups().filter(|group| group.state == GroupState::Stable).count() as u64
         }
         "NumOffsets" => broker.groups().groups().map(|group| group.offsets.len() as u64).sum(),
-        other => unreachable!("{other} is in a list, and nobody measures it"),
+        other => unreachable!("metric {other} is listed but not implemented"),
     };
     match attribute {
         "MeanRate" => (counted * 1_000_000_000).checked_div(now.since(sensors.started).0).unwrap_or(0),

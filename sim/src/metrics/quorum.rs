@@ -1,9 +1,11 @@
-//! What a controller of a quorum measures, and what it shares with the brokers that read its log (`raft-metrics`,
-//! `KafkaController`, `broker-metadata-metrics`).
+//! Metrics of KRaft controllers, and of brokers as readers of the metadata log (`raft-metrics`, `KafkaController`,
+//! `broker-metadata-metrics`).
 //!
-//! 1. Gauges are read off the process when somebody looks. What it does not know is -1.
-//! 2. An election lasts from when a member stands for the last time until it leads or follows somebody.
-//! 3. A commit lasts from when the leader appends a batch until a majority has it; the time counts for each record a part.
+//! 1. Gauges are read from the process on demand. An unknown value is -1.
+//! 2. Election latency runs from a voter's last change to prospective or candidate until it becomes the leader or a
+//!    follower.
+//! 3. Commit latency runs from the leader's append of a batch until a majority has it, divided by the number of records
+//!    in the batch.
 
 use super::Value;
 use super::sampled::Sampled;
@@ -15,7 +17,7 @@ use kafka::raft::quorum_state::Role;
 use kafka::time::Time;
 use std::collections::VecDeque;
 
-/// Names of a controller's metrics, beside those of [`OF_MEMBERS`].
+/// Names of a controller's metrics, in addition to [`OF_MEMBERS`].
 pub const OF_CONTROLLERS: &[&str] = &[
     "ActiveControllerCount",
     "ActiveBrokerCount",
@@ -32,11 +34,11 @@ pub const OF_CONTROLLERS: &[&str] = &[
     "election-latency-max",
 ];
 
-/// Names of what every reader of the metadata log has.
+/// Names of the metrics that every replica of the metadata log has.
 pub const OF_MEMBERS: &[&str] =
     &["current-leader", "current-epoch", "current-vote", "high-watermark", "log-end-offset", "log-end-epoch"];
 
-/// What these say when they know nothing is -1, and not `NaN`.
+/// The metrics that report an unknown value as -1 instead of `NaN`.
 pub(super) const UNKNOWN: &[&str] = &[
     "current-leader",
     "current-vote",
@@ -46,31 +48,31 @@ pub(super) const UNKNOWN: &[&str] = &[
     "LastCommittedRecordOffset",
 ];
 
-/// Names of what brokers have in clusters without ZooKeeper, beside those.
+/// Names of the metrics that only brokers in KRaft clusters have, in addition to [`OF_MEMBERS`].
 pub const OF_READERS: &[&str] = &["last-applied-record-offset"];
 
-/// What is measured of a member of the quorum.
+/// The measurements of a member of the metadata quorum.
 #[derive(Clone, Default, Debug)]
-pub(super) struct OfMember {
+pub(super) struct MemberSensors {
     role: &'static str,
-    stands_since: Option<Time>,
-    /// Batches that the leader has appended: the offset behind the last record, how many records, since when.
+    election_started: Option<Time>,
+    /// The leader's uncommitted batches: the offset after the last record, the record count, and the append time.
     uncommitted: VecDeque<(Offset, u64, Time)>,
     known_to: Offset,
-    /// In microseconds, both.
+    /// Election latencies in microseconds. `commits` holds commit latencies in the same unit.
     elections: Sampled,
     commits: Sampled,
 }
 
-impl OfMember {
-    /// It has taken a step.
+impl MemberSensors {
+    /// Updates the election and commit latencies after the member has taken a step.
     pub fn look(&mut self, raft: &RaftClient, now: Time) {
         let role = raft.role().name();
         let is_new = std::mem::replace(&mut self.role, role) != role;
         match raft.role() {
-            Role::Prospective(_) | Role::Candidate(_) if is_new => self.stands_since = Some(now),
+            Role::Prospective(_) | Role::Candidate(_) if is_new => self.election_started = Some(now),
             Role::Leader(_) | Role::Follower { .. } if is_new => {
-                if let Some(since) = self.stands_since.take() {
+                if let Some(since) = self.election_started.take() {
                     self.elections.record(now.since(since).0, now);
                 }
             }
@@ -99,7 +101,7 @@ impl OfMember {
 
     fn latency(&self, name: &str, now: Time) -> Option<u64> {
         let of = if name.starts_with("commit") { &self.commits } else { &self.elections };
-        // Measured in microseconds, told in milliseconds.
+        // Measured in microseconds, reported in milliseconds.
         let value = if name.ends_with("-avg") { of.average(now) } else { of.largest(now) };
         value.map(|value| value / 1000)
     }
@@ -108,7 +110,7 @@ impl OfMember {
 /// A metric of a controller.
 pub(super) fn of_controller(
     (controller, raft): (&QuorumController, &RaftClient),
-    measured: &OfMember,
+    measured: &MemberSensors,
     now: Time,
     name: &str,
 ) -> Value {
@@ -133,12 +135,12 @@ pub(super) fn of_controller(
         }
         "LastAppliedRecordOffset" => return offset(Some(controller.applied_to())),
         "LastCommittedRecordOffset" => return offset(Some(controller.committed_to())),
-        other => unreachable!("{other} is in a list, and nobody measures it"),
+        other => unreachable!("metric {other} is listed but not implemented"),
     };
     Value(Some(count as u64 * 1000))
 }
 
-/// A metric that brokers have only where a quorum keeps the metadata; none if it has none of this name.
+/// Returns a metric that only brokers in KRaft clusters have, or `None` if there is no such metric with that name.
 pub(super) fn of_reader(broker: &Broker, name: &str) -> Option<Value> {
     let (raft, read_to) = broker.metadata_log()?;
     match name {
@@ -158,7 +160,7 @@ fn of_member(raft: &RaftClient, name: &str) -> Value {
         "high-watermark" => offset(raft.high_watermark()),
         "log-end-offset" => offset(Some(raft.log().map_or(Offset::ZERO, |log| log.end().offset))),
         "log-end-epoch" => Value(Some(raft.log().map_or(0, |log| log.end().epoch.0 as u64 * 1000))),
-        other => unreachable!("{other} is in a list, and nobody measures it"),
+        other => unreachable!("metric {other} is listed but not implemented"),
     }
 }
 
@@ -173,7 +175,7 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    /// A condition on a metric: whose, its name, from, to.
+    /// Returns an `expect` step for a metric, given its node, name, minimum and maximum.
     fn metric((at, name, least, most): (&str, &str, u64, u64)) -> String {
         format!(
             r#"{{ "expect": {{ "metric": {{ "at": "{at}", "name": "{name}", "at_least": {least}, "at_most": {most} }} }} }}"#
@@ -181,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quorum_and_who_reads_its_log_are_measured_under_kafkas_names() {
+    fn kraft_metrics_have_kafkas_names() {
         let before = [
             ("controller", "ActiveControllerCount", 1, 1),
             ("controller", "ActiveBrokerCount", 3, 3),
@@ -200,7 +202,7 @@ mod tests {
             ("controller", "FencedBrokerCount", 1, 1),
             ("controller", "ActiveBrokerCount", 2, 2),
             ("controller", "OfflinePartitionsCount", 1, 1),
-            // It stood after it had missed the old one, and was elected by one other.
+            // The new controller started an election after its fetch timed out, and won with one other vote.
             ("controller", "election-latency-avg", 0, 3_000),
             ("controller", "current-epoch", 2, 20),
         ];

@@ -1,4 +1,4 @@
-//! Metrics at the end of a run: a table for each kind of process, an object for programs.
+//! Formats the metrics at the end of a run: as one table for each kind of process, or as JSON.
 
 use super::{Metrics, Value, names_of};
 use crate::trace::layout::table;
@@ -6,14 +6,14 @@ use crate::world::World;
 use kafka::ids::NodeId;
 use serde_json::{Map, Value as Json};
 
-/// As many processes stand side by side.
+/// The maximum number of processes in one table.
 const SIDE_BY_SIDE: usize = 6;
 
 /// The metrics of one process.
 type OfProcess = (String, Vec<(&'static str, Value)>);
 
 impl Metrics {
-    /// Every metric of every process that runs.
+    /// Returns every metric of every running process.
     pub fn all(&self, world: &World) -> Vec<(String, Vec<(&'static str, Value)>)> {
         let nodes = &world.nodes;
         let of_node = |index: usize| {
@@ -27,7 +27,7 @@ impl Metrics {
     }
 }
 
-/// Tables: metrics by process; those of one kind side by side.
+/// Formats the metrics as tables, with processes of the same kind side by side.
 pub fn text(world: &World) -> String {
     let all = world.metrics.all(world);
     let is_like = |one: &OfProcess, other: &OfProcess| one.1[0].0 == other.1[0].0;
@@ -44,7 +44,8 @@ pub fn text(world: &World) -> String {
     text
 }
 
-/// By process and name; `null` where there was nothing to measure. None if nobody wanted them.
+/// Returns the metrics as JSON, by process and name, with `null` where there was nothing to measure. Returns `None` if
+/// metrics are disabled.
 pub fn json(world: &World) -> Option<Json> {
     let number = |name: &str, value: Value| serde_json::from_str(&value.in_words(name)).unwrap_or(Json::Null);
     let of = |(process, metrics): OfProcess| {

@@ -1,30 +1,31 @@
-//! A client's statistics as Kafka keeps them (`SampledStat`): over the last two windows of 30 s, of which the younger one
-//! is still filling (`metrics.num.samples`, `metrics.sample.window.ms`).
+//! Client statistics as Kafka's `SampledStat` keeps them: over the last two windows of 30 s, the newer of which is
+//! still filling (`metrics.num.samples`, `metrics.sample.window.ms`).
 //!
-//! 1. A value goes into the current window, or into a new one if that has lasted long enough.
-//! 2. Before anybody looks, windows that began too long ago are emptied.
-//! 3. A rate divides by the time since the oldest window began, or by one whole window if that was less.
+//! 1. A value is added to the current window, or to a new window if the current one is complete.
+//! 2. Expired windows are cleared before a statistic is read.
+//! 3. A rate is divided by the time since the oldest window started, plus one window if that time is less than a
+//!    window.
 //!
-//! Whole numbers: results come in thousandths of what is measured.
+//! All arithmetic uses integers. Results are in thousandths of the measured unit.
 
 use kafka::time::Time;
 
 /// How long a window lasts, in milliseconds.
 const WINDOW: u64 = 30_000;
-/// How many there are.
+/// The number of sample windows.
 const WINDOWS: usize = 2;
 
-/// What was measured of late.
+/// The values recorded in the recent sample windows.
 #[derive(Clone, Default, Debug)]
 pub struct Sampled {
     windows: Vec<Window>,
     current: usize,
 }
 
-/// One window.
+/// One sample window.
 #[derive(Copy, Clone, Default, Debug)]
 struct Window {
-    /// When it began, in milliseconds.
+    /// The start time of the window, in milliseconds.
     began: u64,
     values: u64,
     sum: u64,
@@ -32,7 +33,7 @@ struct Window {
 }
 
 impl Sampled {
-    /// Takes a value.
+    /// Records a value.
     pub fn record(&mut self, value: u64, at: Time) {
         let now = at.millis();
         if self.windows.is_empty() {
@@ -51,7 +52,7 @@ impl Sampled {
         window.largest = window.largest.max(value);
     }
 
-    /// The windows that count, each from when it began.
+    /// Returns the windows, with each expired window replaced by an empty one that starts at `now`.
     fn recent(&self, now: u64) -> impl Iterator<Item = Window> + '_ {
         let is_old = move |window: &Window| now - window.began >= WINDOW * WINDOWS as u64;
         self.windows.iter().map(move |window| match is_old(window) {
@@ -60,7 +61,7 @@ impl Sampled {
         })
     }
 
-    /// The sum of all values a second (`Rate`), in thousandths.
+    /// Returns the sum of the recent values per second (`Rate`), in thousandths.
     pub fn rate(&self, at: Time) -> u64 {
         let now = at.millis();
         let began = self.recent(now).map(|window| window.began).min().unwrap_or(now);
@@ -70,7 +71,7 @@ impl Sampled {
         self.recent(now).map(|window| window.sum).sum::<u64>() * 1_000_000 / lasted
     }
 
-    /// Their mean, in thousandths; none if there were none (`NaN`).
+    /// Returns the mean of the recent values in thousandths, or `None` (`NaN`) if there are none.
     pub fn average(&self, at: Time) -> Option<u64> {
         let recent = || self.recent(at.millis());
         let values: u64 = recent().map(|window| window.values).sum();
@@ -78,7 +79,7 @@ impl Sampled {
         (sum * 1000).checked_div(values)
     }
 
-    /// The largest of them, in thousandths; none if there were none (`NaN`).
+    /// Returns the maximum of the recent values in thousandths, or `None` (`NaN`) if there are none.
     pub fn largest(&self, at: Time) -> Option<u64> {
         let filled = self.recent(at.millis()).filter(|window| window.values > 0);
         filled.map(|window| window.largest * 1000).max()

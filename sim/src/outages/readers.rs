@@ -1,13 +1,14 @@
-//! How long each partition of a group had no reader.
+//! Measures how long each partition of a consumer group had no reader.
 //!
-//! A partition *has a reader* while a member of the group has it that runs and can reach the partition's leader. What a member has
-//! is what its rebalance listener was told. Counted from the moment at which a member first had it, so that the time in which a
-//! group forms is no outage; and on to the end, also where all members were closed.
+//! A partition *has a reader* while it is owned by a group member that is running and can reach the partition's leader.
+//! Ownership is what the member's rebalance listener was given. Measurement starts when the partition is first
+//! assigned, so the initial rebalance is not an outage. It continues to the end of the run, even if all members were
+//! closed.
 //!
-//! Left out: members that poll no more, or whose application has paused a partition; partitions without a leader, which are
-//! counted as such.
+//! Not counted: members that have stopped polling or have paused the partition, and partitions without a leader, which
+//! are measured separately.
 
-use super::{Partition, Scene, Stopwatch};
+use super::{Context, Partition, Stopwatch};
 use crate::world::facts::LifeEvent;
 use crate::world::nodes::Process;
 use kafka::command::Delivery;
@@ -18,26 +19,27 @@ use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A partition that nobody of a group read for some time.
+/// A partition that no member of a group was reading for some time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unread {
-    /// The group.
+    /// The id of the consumer group.
     pub group: Arc<str>,
-    /// The partition.
+    /// The partition that had no reader.
     pub partition: TopicPartition,
-    /// For how long, all in all.
+    /// The total time without a reader.
     pub total: Micros,
-    /// The longest without a break.
+    /// The longest continuous time without a reader.
     pub longest: Micros,
 }
 
-/// Who reads what, by group and partition.
+/// The owners and the unread time of each partition, by group and partition.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Readers(Arc<BTreeMap<(Arc<str>, TopicPartition), Reader>>);
 
 #[derive(Clone, Default, Debug)]
 struct Reader {
-    /// The members that have it: for a moment one may not know yet that it is another's.
+    /// The members that own the partition. There can briefly be several, if one has not yet learned that it lost the
+    /// partition.
     by: Vec<NodeId>,
     unread: Stopwatch,
 }
@@ -51,13 +53,13 @@ impl Readers {
         self.0.is_empty()
     }
 
-    /// A member is given partitions, or gives them up.
-    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, scene: Scene<'_>) {
+    /// Records that partitions were assigned to a member or taken from it.
+    pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, context: Context<'_>) {
         let Delivery::Rebalanced(event) = delivery else { return };
         let readers = Arc::make_mut(&mut self.0);
         match event {
             RebalanceEvent::Assigned(partitions) | RebalanceEvent::ReadsOn(partitions) => {
-                let Process::Consumer(consumer) = &*scene.nodes.slot(node).process else { return };
+                let Process::Consumer(consumer) = &*context.nodes.slot(node).process else { return };
                 let Some(member) = consumer.member() else { return };
                 let group: Arc<str> = Arc::from(&**member.membership.group());
                 for partition in partitions {
@@ -75,7 +77,7 @@ impl Readers {
         }
     }
 
-    /// The memory of these processes is gone, and with it what they had.
+    /// Removes the partition ownership of processes that have stopped or restarted.
     pub fn on_lives(&mut self, lives: &[(NodeId, LifeEvent)]) {
         let is_gone = |node: &NodeId| {
             lives.iter().any(|(other, life)| other == node && *life != LifeEvent::DiskDamaged)
@@ -86,22 +88,23 @@ impl Readers {
         }
     }
 
-    /// Looks who can read now.
-    pub fn look(&mut self, partitions: &PartitionMap<Partition>, scene: Scene<'_>) {
+    /// Updates for each partition whether it currently has a reader.
+    pub fn look(&mut self, partitions: &PartitionMap<Partition>, context: Context<'_>) {
         for ((_, partition), reader) in Arc::make_mut(&mut self.0) {
             let leader = partitions.get(*partition).map(|partition| partition.leader);
-            let reads =
-                |node: &NodeId| scene.runs(*node) && leader.is_none_or(|leader| scene.talk(*node, leader));
+            let reads = |node: &NodeId| {
+                context.runs(*node) && leader.is_none_or(|leader| context.can_communicate(*node, leader))
+            };
             let has_reader = reader.by.iter().any(reads);
             let is_deleted = || {
-                scene.nodes.control_plane().partition_state(*partition).is_none()
-                    || scene.nodes.control_plane().is_being_deleted(partition.topic)
+                context.nodes.control_plane().partition_state(*partition).is_none()
+                    || context.nodes.control_plane().is_being_deleted(partition.topic)
             };
-            reader.unread.set(!has_reader && !is_deleted(), scene.nodes.now);
+            reader.unread.set(!has_reader && !is_deleted(), context.nodes.now);
         }
     }
 
-    /// What nobody read for some time.
+    /// Returns the partitions that had no reader for some time.
     pub fn unread(&self, now: Time) -> impl Iterator<Item = Unread> {
         self.0.iter().filter_map(move |((group, partition), reader)| {
             let (total, longest) = reader.unread.read(now);

@@ -1,7 +1,8 @@
-//! What verbs need to carry out a step: who is meant at this moment, whether he can do it, and a heading of the story.
+//! Helpers for verbs that execute a step: resolving a role to a node, checking that node's status, and adding a heading
+//! to the story.
 //!
-//! Everything happens now, and what follows from it in the steps that let time pass; only an operator waits for his answer
-//! (`operate`).
+//! A step takes no virtual time; its effects unfold during later steps that wait. Only operator commands wait for their
+//! response (`operate`).
 
 use super::look::Look;
 use super::{Runner, Stop};
@@ -13,33 +14,33 @@ use crate::scenario::words::Role;
 use crate::world::nodes::Status;
 use kafka::ids::NodeId;
 
-/// Where the step stands that is carried out, and by whom.
+/// The location in the scenario file of the step that is being executed.
 pub struct At<'a> {
-    /// The step.
+    /// The path of the step.
     pub step: &'a Path,
-    /// Its verb.
+    /// The verb of the step.
     pub verb: &'static str,
-    /// Its argument.
+    /// The path of the step's argument.
     pub argument: Path,
-    /// Whether a trigger does it: then no time passes.
+    /// Whether a trigger executes the step. No virtual time passes inside a trigger.
     pub in_trigger: bool,
 }
 
 impl<'a> At<'a> {
-    /// Where a step stands.
+    /// Returns the location of `step`, which is at `path`.
     pub fn new(step: &Step, path: &'a Path, in_trigger: bool) -> At<'a> {
         At { step: path, verb: step.verb(), argument: path.key(step.verb()), in_trigger }
     }
 }
 
 impl Runner<'_> {
-    /// Begins a part of the story.
+    /// Starts a new section of the story under the heading `text`.
     pub fn heading(&mut self, text: &str) {
         let now = self.world.now();
         self.world.recorder.step(now, text);
     }
 
-    /// A view on the world.
+    /// Returns a read-only view of the world.
     pub fn look(&self) -> Look<'_> {
         Look(&self.world)
     }
@@ -49,12 +50,12 @@ impl Runner<'_> {
         &self.world.kernel.machines[usize::from(node.0)]
     }
 
-    /// Who plays a role now, if anybody does.
+    /// Returns the node that currently has `role`, if any.
     pub fn who(&self, role: &Role) -> Option<NodeId> {
         self.look().find(role).ok()
     }
 
-    /// Who plays a role now, and how the story calls him.
+    /// Returns the node that currently has `role`, and the name that the story uses for it.
     pub fn find(&self, role: &Role, path: &Path) -> Result<(NodeId, String), Stop> {
         let node = self.look().find(role).map_err(|problem| Stop::Bad((path.clone(), problem)))?;
         let name = self.world.nodes.name(node);
@@ -65,14 +66,14 @@ impl Runner<'_> {
         Ok((node, called))
     }
 
-    /// The same of a process that must be so at this moment.
+    /// Like [`Self::find`], but fails unless the status of the process is one of `wanted`.
     pub fn process_in(&self, role: &Role, wanted: &[Status], path: &Path) -> Result<(NodeId, String), Stop> {
         let (node, called) = self.find(role, path)?;
         self.must_be(node, wanted, path)?;
         Ok((node, called))
     }
 
-    /// Whether a process is so at this moment.
+    /// Fails unless the current status of the process is one of `wanted`.
     pub fn must_be(&self, node: NodeId, wanted: &[Status], path: &Path) -> Result<(), Stop> {
         let status = self.world.nodes.slot(node).status;
         if wanted.contains(&status) {
@@ -87,12 +88,12 @@ impl Runner<'_> {
         Err(Stop::Bad((path.clone(), problem)))
     }
 
-    /// The client that does a step, if it has a node.
+    /// Returns the node of the client that executes the step, if there is one.
     pub fn doer(&self, at: &At<'_>) -> Option<NodeId> {
         self.world.nodes.find(self.ready.names.doers.of(&at.argument))
     }
 
-    /// The client that does a step: it must run.
+    /// Returns the node of the client that executes the step. Fails if the client is down.
     pub fn client(&self, at: &At<'_>) -> Result<NodeId, Stop> {
         let node = self.doer(at).expect("clients are nodes");
         self.must_be(node, &[Status::Up, Status::Paused], &at.argument)?;

@@ -1,9 +1,9 @@
-//! The prologue: the cluster comes up, topics are made, everybody knows who leads. Not part of the story.
+//! Cluster startup before the story: starts the brokers, creates the topics and waits for leaders.
 //!
-//! 1. Until every broker is registered and one of them is the active controller.
-//! 2. An operator creates the topics, one after the other, as the tools of the era do.
-//! 3. Until every partition has its preferred leader and its whole ISR, and every replica follows.
-//! 4. A second more for what is still on its way, and on to the next round time: there the story begins.
+//! 1. Wait until every broker is registered and there is an active controller.
+//! 2. Create the topics one at a time, as the admin tools of the release do.
+//! 3. Wait until every partition has its preferred leader and a full ISR, and every other replica is a follower.
+//! 4. Wait one more second for messages in flight, then until the next round time, at which the story starts.
 
 use super::{Runner, Stop, Unmet};
 use crate::kernel::changes::LooksAt;
@@ -18,11 +18,11 @@ use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::cell::Cell;
 
-/// How long each part may take.
+/// The timeout of each startup phase.
 const PATIENCE: Micros = Micros(120_000_000);
-/// What is waited after everything has settled.
+/// The extra wait for messages in flight after the cluster is ready.
 const SETTLE: Micros = Micros(1_000_000);
-/// The story begins at a multiple of this.
+/// The story starts at a multiple of this many microseconds.
 const ROUND: u64 = 5_000_000;
 
 impl Runner<'_> {
@@ -31,7 +31,7 @@ impl Runner<'_> {
         let ready = self.ready;
         let cluster = Path::default().key("cluster");
         let brokers: Vec<BrokerId> = ready.names.brokers.iter().map(|broker| BrokerId(broker.id)).collect();
-        // Znodes are found by their paths, which takes longer than most events.
+        // Looking up znodes by path costs more than most events, so skip the check while no role has changed.
         let looked_at = Cell::new(None);
         self.boot_until("every broker is registered and one is the controller", &cluster, &|runner| {
             let version = Some(runner.world.version(LooksAt::ROLES));
@@ -53,9 +53,10 @@ impl Runner<'_> {
             let count = ready.names.with_defaults(spec).partition_count();
             partitions.extend((0..count).map(|number| TopicPartition::new(topic, number)));
         }
-        // The first that was not complete when it was last looked at: as long as it is not, no other need be looked at.
+        // The index of the first partition that was not ready at the last check. While it is not ready, the other
+        // partitions need no check.
         let missing = Cell::new(0);
-        self.boot_until("every partition has its leader and its whole ISR", &cluster, &|runner| {
+        self.boot_until("every partition has its preferred leader and a full ISR", &cluster, &|runner| {
             let lacks = |index: &usize| !is_complete(Look(&runner.world), partitions[*index]);
             let (before, after) = (0..missing.get(), missing.get()..partitions.len());
             let first = after.into_iter().chain(before).find(lacks);
@@ -91,12 +92,15 @@ impl Runner<'_> {
         let look = Look(&self.world);
         let instead =
             look.0.nodes.control_plane().partitions().into_iter().map(|of| look.state_in_words(of)).collect();
-        let what = format!("the cluster did not come up: not after {} s: {what}", PATIENCE.0 / 1_000_000);
+        let what = format!(
+            "the cluster did not come up: timed out after {} s waiting until {what}",
+            PATIENCE.0 / 1_000_000
+        );
         Err(Stop::Unmet(Unmet { what, instead, place: self.place(path) }))
     }
 }
 
-/// The operator's command for a topic of the file.
+/// Returns the operator command that creates a topic listed in the scenario file.
 pub fn create_topic(name: &str, spec: &TopicSpec) -> Command {
     let placement = match &spec.assignment {
         Some(assignment) => Placement::Assigned(
@@ -117,7 +121,8 @@ pub fn create_topic(name: &str, spec: &TopicSpec) -> Command {
     Command::CreateTopic { topic: Topic::new(name), placement, settings }
 }
 
-/// Whether a partition has its preferred leader, all replicas in the ISR, and everybody in their role.
+/// Returns whether a partition has its preferred leader and a full ISR, and every replica has the matching role and
+/// leader epoch.
 fn is_complete(look: Look<'_>, partition: TopicPartition) -> bool {
     let assigned = look.assigned(partition);
     let Some((state, _)) = look.state(partition) else { return false };

@@ -1,8 +1,9 @@
-//! What a run may spend: it is stopped when a budget is empty, and says so.
+//! Resource limits of a run. A run that reaches a limit stops and reports which one.
 //!
-//! Memory is counted in the simulation's own bytes, so that a run ends at the same event on every machine: what disks
-//! hold, what waits in producers, and so much for each thing that is remembered of a batch, a send or a line of the story.
-//! That is about what the run takes of the machine's memory, and more where records are large: replicas share their bytes.
+//! Memory is estimated from the simulation's own state, so that a run stops at the same event on every machine. The
+//! estimate covers the contents of disks, records buffered in producers, and a fixed size for each tracked batch, send
+//! and story line. It is close to the real memory use, but higher when records are large, because replicas share their
+//! bytes.
 
 use super::{Runner, Stop, Unmet};
 use crate::checkers::history::Ghost;
@@ -12,19 +13,19 @@ use crate::world::nodes::Process;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
-/// What a run may spend before it is stopped.
+/// The resource limits at which a run is stopped.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Budget {
-    /// So many events.
+    /// The maximum number of events.
     pub events: u64,
-    /// So much virtual time.
+    /// The maximum virtual time.
     pub time: Micros,
-    /// So many bytes of memory.
+    /// The maximum estimated memory, in bytes.
     pub bytes: u64,
 }
 
 impl Budget {
-    /// What a machine of 8 GB has for a run, whoever else is on it; a browser gives less.
+    /// The default memory limit: 5 GiB, which fits a shared machine with 8 GB, or 1 GiB in a browser.
     pub const MEMORY: u64 = if cfg!(target_family = "wasm") { 1 << 30 } else { 5 << 30 };
 }
 
@@ -34,23 +35,24 @@ impl Default for Budget {
     }
 }
 
-/// Memory is counted after so many events, and as many times more as there are so many files: it costs nothing that counts.
-const LOOK_EVERY: u64 = 4096;
+/// The number of events between memory estimates. The interval grows with the number of files on the simulated disks,
+/// so that the cost stays negligible.
+const MEMORY_CHECK_INTERVAL: u64 = 4096;
 
-/// What is remembered of a batch in one list of the checkers, or of the broker.
+/// The estimated bytes of one batch's entry in a list kept by the checkers or by a broker.
 const BATCH: u64 = 64;
-/// What is remembered of a send.
+/// The estimated bytes needed to track one send.
 const SEND: u64 = 400;
-/// What a line of the story takes.
+/// The estimated bytes of one story line.
 const LINE: u64 = 500;
 
 impl Runner<'_> {
-    /// Whether there is something left to spend.
+    /// Fails if the run has reached one of its resource limits.
     #[inline]
     pub(super) fn check_budget(&self, path: &Path) -> Result<(), Stop> {
         let (events, now) = (self.world.events(), self.world.now());
         let is_far = events < self.budget.events && now < Time::ZERO + self.budget.time;
-        if is_far && !events.is_multiple_of(LOOK_EVERY) { Ok(()) } else { self.count_budget(path) }
+        if is_far && !events.is_multiple_of(MEMORY_CHECK_INTERVAL) { Ok(()) } else { self.count_budget(path) }
     }
 
     #[cold]
@@ -60,7 +62,7 @@ impl Runner<'_> {
             format!("the run has spent its budget of {events} events")
         } else if self.world.now() >= Time::ZERO + time {
             format!("the run has spent its budget of {} s of virtual time", time.0 / 1_000_000)
-        } else if is_time_to_look(&self.world) && held(&self.world) > bytes {
+        } else if is_memory_check_due(&self.world) && held(&self.world) > bytes {
             format!("the run has spent its budget of {} MB of memory", bytes >> 20)
         } else {
             return Ok(());
@@ -75,15 +77,15 @@ fn nodes(world: &World) -> impl Iterator<Item = NodeId> {
 }
 
 #[inline]
-fn is_time_to_look(world: &World) -> bool {
+fn is_memory_check_due(world: &World) -> bool {
     let events = world.events();
-    events.is_multiple_of(LOOK_EVERY) && {
+    events.is_multiple_of(MEMORY_CHECK_INTERVAL) && {
         let files: u64 = nodes(world).map(|node| world.disk(node).files()).sum();
-        (events / LOOK_EVERY).is_multiple_of((files / LOOK_EVERY).next_power_of_two())
+        (events / MEMORY_CHECK_INTERVAL).is_multiple_of((files / MEMORY_CHECK_INTERVAL).next_power_of_two())
     }
 }
 
-/// What the simulation holds in memory.
+/// Returns the estimated memory use of the simulation, in bytes.
 fn held(world: &World) -> u64 {
     let disks: u64 = nodes(world).map(|node| world.disk(node).held()).sum();
     let entries: usize = world.checks.history.ghosts().map(entries).sum();
@@ -98,7 +100,7 @@ fn held(world: &World) -> u64 {
         + world.recorder.entries().len() as u64 * LINE
 }
 
-/// How many batches are remembered of a partition, here and in the indexes of its brokers.
+/// Returns the number of batch entries kept for a partition by the checkers and in the brokers' indexes.
 fn entries(ghost: &Ghost) -> usize {
     let logs: usize = ghost.replicas.iter().map(|seen| 2 * seen.batches.len()).sum();
     let once = ghost.committed.len() + ghost.links.len() + ghost.reads.len() + ghost.sent.len();

@@ -1,10 +1,10 @@
-//! What applications asked of their transactional producers, and what they were told.
+//! Tracks the calls that applications make on transactional producers, and their results.
 
 use kafka::command::{ClientError, TransactionCall};
 use kafka::ids::NodeId;
 use std::collections::BTreeMap;
 
-/// What came of a call: nothing yet, success, or an exception.
+/// The result of a call: `None` while it is pending, then success or an exception.
 pub type Outcome = Option<Result<(), ClientError>>;
 
 /// The last call of each kind, by producer.
@@ -15,19 +15,19 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// An application makes a call.
+    /// Records that an application made a call.
     pub fn made(&mut self, by: NodeId, call: TransactionCall) {
         self.count += 1;
         self.last.insert((by, call), (self.count, None));
     }
 
-    /// It is told what came of it.
+    /// Records the result of a call.
     pub fn returned(&mut self, by: NodeId, call: TransactionCall, result: Result<(), ClientError>) {
         let number = self.last.get(&(by, call)).map_or(0, |(number, _)| *number);
         self.last.insert((by, call), (number, Some(result)));
     }
 
-    /// The last call of a producer: the last of this kind, if one is wanted.
+    /// Returns a producer's last call and its result. With `wanted`, only calls of that kind are considered.
     pub fn last(&self, by: NodeId, wanted: Option<TransactionCall>) -> Option<(TransactionCall, Outcome)> {
         let own = self.last.iter().filter(|((node, _), _)| *node == by);
         let fits = own.filter(|((_, call), _)| wanted.is_none_or(|wanted| wanted == *call));

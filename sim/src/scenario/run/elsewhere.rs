@@ -1,31 +1,33 @@
-//! What one run lacks, and another era of the same file has: asked only if something is missing.
+//! Reruns a scenario in its other eras when a step had no effect or an expected note is missing in this era.
 
 use super::{Budget, RunResult, Unmet, run_within};
 use crate::scenario::compare::fits;
 use crate::scenario::validate::Ready;
 use kafka::era::Era;
 
-/// Why a step without effect does not fail a run. It is the last line of [`Unmet::instead`] for such a step.
+/// Why a step without effect does not fail a run. This text is the last line of [`Unmet::instead`] for such a step.
 pub(in crate::scenario) const ONLY_A_WARNING: &str = "the file still gets the violation that it expects";
 
-/// Takes back what a run lacks, as far as another era has it.
-pub(super) fn look_elsewhere(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
-    forgive(ready, era, seed, result);
+/// Removes from `result` the failures that a run in another era excuses.
+pub(super) fn check_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+    excuse_by_other_eras(ready, era, seed, result);
     warn_if_violated(ready, era, seed, result);
     if !result.unseen.is_empty() && is_seen_elsewhere(ready, era, seed) {
         result.unseen.clear();
     }
 }
 
-/// A step must come to something in one era of the verdicts at least: a guard against what only some releases do comes to
-/// nothing in the others. Whoever reads the verdict is told so.
-fn forgive(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+/// Excuses steps that had no effect in this era but have one in another era of the verdicts. For example, a step that
+/// guards against the behaviour of some releases has no effect in the others. The verdict still lists such steps.
+fn excuse_by_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
     let others = ready.eras.iter().filter(|other| result.in_vain && other.release != era.release);
     for other in others.collect::<Vec<_>>() {
         let Ok(there) = run_within(ready, other, seed, false, Budget::default()) else { continue };
         if there.unmet.is_none() || there.in_vain {
-            let is_vain = |unmet: &Unmet| there.not_reached.iter().any(|also| also.place == unmet.place);
-            let (still, forgiven) = std::mem::take(&mut result.not_reached).into_iter().partition(is_vain);
+            let has_no_effect =
+                |unmet: &Unmet| there.not_reached.iter().any(|also| also.place == unmet.place);
+            let (still, forgiven) =
+                std::mem::take(&mut result.not_reached).into_iter().partition(has_no_effect);
             result.not_reached = still;
             result.only_elsewhere.extend::<Vec<Unmet>>(forgiven);
         }
@@ -68,7 +70,8 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &Ready, seed: u64) -> b
     })
 }
 
-/// Whether what `sees` asks for occurs in another era of the verdicts, where the file does not say in which it must.
+/// Returns whether all notes listed in `sees` occur in another era of the verdicts. Always false if the file names the
+/// era of its story (`told`).
 fn is_seen_elsewhere(ready: &Ready, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);

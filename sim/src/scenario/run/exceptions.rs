@@ -1,10 +1,10 @@
-//! The exceptions that calls of Kafka's clients throw, by the names of their classes.
+//! Maps client errors to the class names of the exceptions that Kafka's Java clients throw.
 
 use kafka::command::ClientError;
 use kafka::era::{Era, RELEASES, Release};
 use kafka::error::KafkaError;
 
-/// The class of the exception that a caller gets, whose client is of `era`.
+/// Returns the class name of the exception that a client of `era` throws for `error`.
 pub(crate) fn class(error: ClientError, era: &Era) -> String {
     match error {
         ClientError::TimedOut => "TimeoutException".to_owned(),
@@ -16,9 +16,9 @@ pub(crate) fn class(error: ClientError, era: &Era) -> String {
     }
 }
 
-/// The class that `Errors` of a release has for an error of the protocol.
+/// Returns the exception class that Kafka's `Errors` enum maps a protocol error to in `era`.
 fn class_of(error: KafkaError, era: &Era) -> String {
-    /// Up to 2.6 a stale epoch always meant that somebody else has the id.
+    /// Up to 2.6, a stale producer epoch always meant that another producer had fenced this one.
     const STALE_EPOCH: &[(Release, &str)] = &[
         (Release::FIRST, "ProducerFencedException"),
         (Release::new(2, 7, 0), "InvalidProducerEpochException"),
@@ -37,13 +37,13 @@ fn class_of(error: KafkaError, era: &Era) -> String {
         KafkaError::InvalidProducerIdMapping => "InvalidPidMappingException",
         KafkaError::InvalidTransactionTimeout => "InvalidTxnTimeoutException",
         KafkaError::InvalidProducerEpoch => *era.release.look_up(STALE_EPOCH).expect("a first one is listed"),
-        other => return by_rule(other),
+        other => return derive_class_name(other),
     };
     odd.to_owned()
 }
 
-/// `NOT_ENOUGH_REPLICAS` is `NotEnoughReplicasException`.
-fn by_rule(error: KafkaError) -> String {
+/// Derives the class name from the error name: `NOT_ENOUGH_REPLICAS` becomes `NotEnoughReplicasException`.
+fn derive_class_name(error: KafkaError) -> String {
     let mut class = String::new();
     for word in error.newest_name().trim_end_matches("_EXCEPTION").split('_') {
         let (first, rest) = word.split_at(1);
@@ -52,7 +52,7 @@ fn by_rule(error: KafkaError) -> String {
     class + "Exception"
 }
 
-/// All that there are, as the newest release has them.
+/// Returns the sorted names of all exception classes in the newest release.
 pub(crate) fn classes() -> Vec<String> {
     let era = Era::of(*RELEASES.last().expect("Kafka was released"));
     let others = [

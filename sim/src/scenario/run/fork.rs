@@ -1,12 +1,12 @@
-//! Forks: a run at one of its moments, to be gone on with as often as one likes, also by another scenario that begins the
-//! same.
+//! Forks: snapshots of a run that can be resumed any number of times, also by another scenario with the same initial
+//! steps.
 //!
-//! A fork is taken before a step, or in the middle of one that waits. It goes on to the same hash as the run that it was
-//! taken from. Candidates of the shrinker share most of their steps with what they were made of, and start where they
-//! begin to differ; the futures of `trial why` start where others are drawn.
+//! A fork is taken before a step, or during a step that waits. Resuming it gives the same hash as the original run. The
+//! shrinker's candidates share most steps with their parent plan, and resume at the first difference. `trial why`
+//! resumes forks with other seeds to explore alternative outcomes.
 //!
-//! Where a fork would be wrong: another cluster, seed, era or client makes another world from the first event on
-//! ([`Fork::fits`]).
+//! A fork cannot be resumed with a different cluster, seed, era or set of clients, because these change the world from
+//! the first event on ([`Fork::fits`]).
 
 use super::groups::Applications;
 use super::operate::Order;
@@ -30,54 +30,54 @@ use std::collections::{BTreeSet, VecDeque};
 /// Which forks a run keeps.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Keep {
-    /// None.
+    /// Keep no forks.
     Nothing,
-    /// One before each step, and one after the last.
+    /// Keep a fork before each step, and one after the last step.
     Steps,
-    /// One at every so many events of steps that wait.
+    /// During steps that wait, keep a fork at this interval of events.
     Events(u64),
 }
 
-/// A run at one of its moments.
+/// A snapshot of a run, from which the run can be resumed.
 #[derive(Clone)]
 pub struct Fork {
-    /// The step that comes next, or waits.
+    /// The index of the next step, or of the step that is waiting.
     pub step: usize,
-    /// The world.
+    /// The state of the simulated world at the snapshot.
     pub world: World,
     waits_until: Option<Time>,
     sends: Sends,
     traffic: Traffic,
     applications: Applications,
     message_rules: Vec<(Option<String>, MessageRuleId)>,
-    operator_said: Option<Result<(), OperatorError>>,
+    operator_result: Option<Result<(), OperatorError>>,
     listed: Vec<OngoingReassignment>,
     orders: VecDeque<Order>,
     triggers: Triggers,
     quiet: Option<super::Fingerprint>,
     quiet_since: Time,
-    violations_told: usize,
-    passed_over: Option<BTreeSet<String>>,
+    violations_recorded: usize,
+    skipped: Option<BTreeSet<String>>,
     unmet: BTreeSet<String>,
 }
 
-/// How to go through a plan.
+/// Options for running a plan with [`go`].
 pub struct Going<'a> {
-    /// Whether a story will be told.
+    /// Whether to record the story.
     pub record: bool,
-    /// Whether notes are counted although nothing is told.
+    /// Whether to count notes even if the story is not recorded.
     pub count_notes: bool,
-    /// What may be spent.
+    /// The resource limits of the run.
     pub budget: Budget,
-    /// Whether conditions that are not met are passed over, as are steps that cannot be carried out.
+    /// Whether to skip unmet conditions, in addition to steps that cannot be executed.
     pub forgiving: bool,
-    /// Where to begin; at the beginning if nowhere else.
+    /// The fork to resume, or `None` to run from the start.
     pub from: Option<&'a Fork>,
-    /// Another seed from there on.
+    /// A new seed to use from the starting point on.
     pub reseed: Option<u64>,
     /// Which forks to keep.
     pub keep: Keep,
-    /// Who looks on.
+    /// A callback that observes the world after every event.
     pub onlooker: Option<Onlooker<'a>>,
 }
 
@@ -96,22 +96,22 @@ impl Default for Going<'_> {
     }
 }
 
-/// What going through a plan came to.
+/// The outcome of running a plan with [`go`].
 pub struct Gone {
-    /// As of any run.
+    /// The result of the run.
     pub result: RunResult,
-    /// The steps that were carried out.
+    /// The scenario with only the steps that were executed.
     pub realised: Scenario,
-    /// Paths of the steps whose condition was not met, and which were passed over.
+    /// The paths of the steps that were skipped because their condition was not met.
     pub unmet: BTreeSet<String>,
-    /// The forks that were asked for.
+    /// The forks requested by [`Going::keep`].
     pub forks: Vec<Fork>,
 }
 
-/// Runs a plan leniently, from the beginning or from a fork that fits.
+/// Runs a plan from the start or from a fork, skipping steps that cannot be executed.
 ///
 /// # Panics
-/// If the fork does not fit.
+/// If the fork does not fit the scenario (see [`Fork::fits`]).
 pub fn go<'a>(ready: &'a Ready, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
     host(seed, || {
         let mut runner = match going.from {
@@ -126,7 +126,7 @@ pub fn go<'a>(ready: &'a Ready, era: &'a Era, seed: u64, going: Going<'a>) -> Go
         if going.count_notes {
             runner.world.recorder.count_notes();
         }
-        runner.passed_over.get_or_insert_default();
+        runner.skipped.get_or_insert_default();
         if let Some(seed) = going.reseed {
             runner.world.reseed(seed);
             runner.world.draw_ties();
@@ -135,7 +135,7 @@ pub fn go<'a>(ready: &'a Ready, era: &'a Era, seed: u64, going: Going<'a>) -> Go
             Some(fork) => runner.rest(fork.step).err(),
             None => runner.whole(),
         };
-        assert!(!matches!(stopped, Some(Stop::Bad(_))), "a lenient run passes over what cannot be");
+        assert!(!matches!(stopped, Some(Stop::Bad(_))), "a lenient run skips steps that cannot be executed");
         let realised = runner.realised();
         let unmet = std::mem::take(&mut runner.unmet);
         let forks = std::mem::take(&mut runner.forks);
@@ -144,8 +144,9 @@ pub fn go<'a>(ready: &'a Ready, era: &'a Era, seed: u64, going: Going<'a>) -> Go
 }
 
 impl Fork {
-    /// Whether `other` has the same past up to here as `scenario`, which this was taken from: the same world, the same
-    /// steps, and the same ones asked for. Seed and era must be the same, too.
+    /// Returns whether `other` can resume this fork, which was taken from `of`. Both scenarios must have the same
+    /// cluster, the same steps up to the fork, and the same kinds of tracked conditions. The caller must also use the
+    /// same seed and era.
     pub fn fits(&self, of: &Ready, other: &Ready) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
@@ -160,16 +161,16 @@ impl Fork {
             && watched(a) == watched(b)
     }
 
-    /// The conditions that hold at this moment, among these.
+    /// Returns whether `condition` holds at this fork.
     pub fn holds(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
         Watch { world, sends, era, quiet_since: *quiet_since }.holds(condition)
     }
 
-    /// A runner that goes on from here.
+    /// Creates a runner that resumes from this fork.
     fn runner<'a>(&self, ready: &'a Ready, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
-        let Fork { waits_until, quiet, quiet_since, violations_told, .. } = *self;
+        let Fork { waits_until, quiet, quiet_since, violations_recorded, .. } = *self;
         let fork = self.clone();
         Runner {
             ready,
@@ -180,7 +181,7 @@ impl Fork {
             traffic: fork.traffic,
             applications: fork.applications,
             message_rules: fork.message_rules,
-            operator_said: fork.operator_said,
+            operator_result: fork.operator_result,
             listed: fork.listed,
             orders: fork.orders,
             in_vain: None,
@@ -190,10 +191,10 @@ impl Fork {
             quiet,
             quiet_since,
             reads_wanted: any_condition(&ready.scenario().steps, &asks_for_reads),
-            violations_told,
+            violations_recorded,
             budget: Budget::default(),
             onlooker: None,
-            passed_over: fork.passed_over,
+            skipped: fork.skipped,
             forgiving: false,
             regardless: !ready.set.is_empty(),
             unmet: fork.unmet,
@@ -207,7 +208,8 @@ impl Fork {
 }
 
 impl Runner<'_> {
-    /// From a step on; the rest of a wait first, if it waits.
+    /// Runs the remaining steps, starting at index `from`. First finishes the wait of that step, if the fork was taken
+    /// during it.
     fn rest(&mut self, from: usize) -> Result<(), Stop> {
         let Some(until) = self.waits_until else { return self.steps(from) };
         let ready = self.ready;
@@ -219,9 +221,11 @@ impl Runner<'_> {
                 self.advance(until, &path, &|runner| runner.watch_since(began).holds(condition)).and_then(
                     |met| match met {
                         true => Ok(()),
-                        false => {
-                            Err(self.unmet("not in time".to_owned(), std::slice::from_ref(condition), &path))
-                        }
+                        false => Err(self.unmet(
+                            "the condition was not met in time".to_owned(),
+                            std::slice::from_ref(condition),
+                            &path,
+                        )),
                     },
                 )
             }
@@ -235,20 +239,20 @@ impl Runner<'_> {
         self.steps(from + 1)
     }
 
-    /// A step begins to wait for so long. Returns until when.
+    /// Records that the current step starts to wait for `span`. Returns the deadline.
     pub(in crate::scenario) fn wait(&mut self, span: Micros) -> Time {
         let until = self.world.now() + span;
         self.waits_until = Some(until);
         until
     }
 
-    pub(super) fn keep_boundary(&mut self) {
+    pub(super) fn fork_between_steps(&mut self) {
         if self.keep == Keep::Steps {
             self.take();
         }
     }
 
-    pub(super) fn keep_moment(&mut self) {
+    pub(super) fn fork_during_wait(&mut self) {
         if let Keep::Events(every) = self.keep
             && self.waits_until.is_some()
             && self.world.events().is_multiple_of(every)
@@ -266,14 +270,14 @@ impl Runner<'_> {
             traffic: self.traffic.clone(),
             applications: self.applications.clone(),
             message_rules: self.message_rules.clone(),
-            operator_said: self.operator_said.clone(),
+            operator_result: self.operator_result.clone(),
             listed: self.listed.clone(),
             orders: self.orders.clone(),
             triggers: self.triggers.clone(),
             quiet: self.quiet,
             quiet_since: self.quiet_since,
-            violations_told: self.violations_told,
-            passed_over: self.passed_over.clone(),
+            violations_recorded: self.violations_recorded,
+            skipped: self.skipped.clone(),
             unmet: self.unmet.clone(),
         });
     }

@@ -1,8 +1,8 @@
-//! Consumer groups in a run: what applications were told to do, and what is so of a group.
+//! Consumer groups in a run: the instructions given to consumer applications, and queries about the state of a group.
 //!
-//! 1. A consumer with a `group.id` subscribes: when the story begins, if its entry says so, or by a step. An application
-//!    that is killed and restarted subscribes again, as its program does; or it assigns its partitions again.
-//! 2. A group is what its coordinator says of it: the leader of its partition of that topic.
+//! 1. A consumer with a `group.id` subscribes when the story starts, if its client entry says so, or in a step. A
+//!    restarted application subscribes again, or assigns its partitions again, as a real program would.
+//! 2. The state of a group is read from its coordinator: the leader of the group's partition of `__consumer_offsets`.
 
 use super::look::Look;
 use super::transforms::Transform;
@@ -23,35 +23,36 @@ use kafka::messages::list_transactions::TransactionListing;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What applications of consumers in groups were told to do.
+/// The instructions that steps have given to the applications of consumers in groups.
 #[derive(Clone, Default, Debug)]
 pub struct Applications {
     processing: BTreeMap<NodeId, Processing>,
-    /// To what they have subscribed.
+    /// The subscription of each consumer.
     pub subscribed: BTreeMap<NodeId, MemberCommand>,
-    /// Which partitions they have assigned to themselves, of a group that they commit in, and where they begin.
+    /// The manually assigned partitions and start positions of each consumer that has a `group.id`.
     assigned: BTreeMap<NodeId, Vec<(TopicPartition, StartAt)>>,
-    /// Those that do not poll.
+    /// The consumers whose applications have stopped polling.
     pub away: BTreeSet<NodeId>,
-    /// What they wanted nothing of, since they last started.
+    /// The partitions that each consumer has paused since it last started.
     pub paused: BTreeSet<(NodeId, TopicPartition)>,
-    /// Those that read one topic and write another.
+    /// The consume-transform-produce applications.
     pub transforms: Vec<Transform>,
-    /// As which member each has joined last: `groupMetadata()` says so also after the group has put it out.
+    /// The group metadata from each consumer's last join. `groupMetadata()` still returns it after the member is
+    /// removed from the group.
     pub joined: BTreeMap<NodeId, ConsumerGroupMetadata>,
-    /// The transactional ids that a tool has listed last.
+    /// The transactional ids that an admin tool listed last.
     pub listed: Vec<TransactionListing>,
 }
 
 impl Applications {
-    /// What one does with its records.
+    /// Returns how a consumer's application processes records.
     pub fn does(&self, node: NodeId) -> Processing {
         self.processing.get(&node).copied().unwrap_or_default()
     }
 }
 
 impl Runner<'_> {
-    /// The story begins: this client's application does what its entry says.
+    /// Starts a client's application as its entry in the scenario file specifies. Called when the story starts.
     pub(in crate::scenario) fn begin_application(&mut self, node: NodeId, spec: &ClientSpec) {
         let first = Processing {
             threads: spec.threads.unwrap_or_default(),
@@ -68,20 +69,20 @@ impl Runner<'_> {
         }
     }
 
-    /// Its application does this with records from now on.
+    /// Sets how a consumer's application processes records.
     pub fn process(&mut self, node: NodeId, wanted: Processing) {
         self.applications.processing.insert(node, wanted);
         self.tell(node, MemberCommand::Process(wanted));
     }
 
-    /// It subscribes, and polls.
+    /// Makes a consumer subscribe and poll.
     pub fn subscribe(&mut self, node: NodeId, command: MemberCommand) {
         self.applications.away.remove(&node);
         self.applications.subscribed.insert(node, command.clone());
         self.tell(node, command);
     }
 
-    /// It reads these partitions.
+    /// Assigns partitions to a consumer manually.
     pub fn assign(&mut self, node: NodeId, partitions: Vec<(TopicPartition, StartAt)>) {
         let name = self.world.nodes.name(node);
         let client = self.ready.names.clients.iter().find(|client| client.name == name);
@@ -91,12 +92,12 @@ impl Runner<'_> {
         self.world.command(node, Command::Assign(partitions));
     }
 
-    /// An application tells its consumer something.
+    /// Sends a command from an application to its consumer.
     pub fn tell(&mut self, node: NodeId, command: MemberCommand) {
         self.world.command(node, Command::Member(command));
     }
 
-    /// The nodes of these clients, which have to run for a step like this.
+    /// Returns the nodes of the named clients. Fails if one of them is down.
     pub fn running(&self, clients: &[String], path: &Path) -> Result<Vec<NodeId>, Stop> {
         let mut nodes = Vec::with_capacity(clients.len());
         for name in clients {
@@ -107,7 +108,7 @@ impl Runner<'_> {
         Ok(nodes)
     }
 
-    /// A process has started anew: its application does what it did.
+    /// Repeats an application's subscription, assignment and processing instructions after its process has restarted.
     pub(in crate::scenario) fn subscribe_again(&mut self, node: NodeId) {
         self.applications.joined.remove(&node);
         self.applications.away.remove(&node);
@@ -124,7 +125,8 @@ impl Runner<'_> {
         self.begin_transforms(node);
     }
 
-    /// What the application of a consumer commits by itself: as which member, and up to where it has worked.
+    /// Returns what a consumer's application would commit manually: its group metadata, and the offsets up to which it
+    /// has processed records.
     pub fn to_commit(&self, node: NodeId) -> Option<(ConsumerGroupMetadata, Vec<(TopicPartition, Offset)>)> {
         let Process::Consumer(consumer) = &*self.world.nodes.slot(node).process else { return None };
         let member = consumer.member()?;
@@ -146,7 +148,7 @@ impl Runner<'_> {
 }
 
 impl Watch<'_> {
-    /// How many results the applications of a group have of a record.
+    /// Returns how many results a group's applications have produced for a record.
     pub(in crate::scenario) fn results_of(&self, results: &ResultsAre) -> usize {
         let (mut count, mut in_table) = (0, false);
         for (index, slot) in self.world.nodes.slots.iter().enumerate() {
@@ -166,7 +168,7 @@ impl Watch<'_> {
 }
 
 impl<'a> Look<'a> {
-    /// A group, as its coordinator has it, and who that is.
+    /// Returns the node of a group's coordinator, and the group's state there.
     pub fn group(self, name: &str) -> Option<(NodeId, &'a Group)> {
         let nodes = &self.0.nodes;
         nodes.brokers().find_map(|(node, broker)| {
@@ -187,7 +189,8 @@ impl<'a> Look<'a> {
             && is.generation_at_least.is_none_or(|least| group.generation >= least)
     }
 
-    /// Whether `poll` has thrown at a consumer's application: it goes on when it is told to do so again.
+    /// Returns whether a consumer's application has stopped because `poll` threw an exception. A later step can restart
+    /// it.
     pub fn has_ended(self, node: NodeId) -> bool {
         match &*self.0.nodes.slot(node).process {
             Process::Consumer(consumer) => {
@@ -197,7 +200,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// What a consumer owns, as it knows itself; of one that does not run, nothing.
+    /// Returns the partitions that a consumer believes it owns. Empty if the consumer is down.
     pub fn owned(self, node: NodeId) -> &'a [TopicPartition] {
         let slot = self.0.nodes.slot(node);
         match (&*slot.process, slot.status) {
@@ -216,7 +219,7 @@ impl<'a> Look<'a> {
             })
     }
 
-    /// Up to where a group has committed a partition.
+    /// Returns a group's committed offset for a partition.
     pub fn committed(self, group: &str, of: TopicPartition) -> Option<Offset> {
         let (_, group) = self.group(group)?;
         group.offsets.get(&of).map(|record| record.committed.offset)
@@ -231,10 +234,10 @@ impl<'a> Look<'a> {
 
     pub(in crate::scenario) fn group_in_words(self, name: &str, era: &Era) -> Vec<String> {
         let Some((node, group)) = self.group(name) else {
-            return vec![format!("nobody knows a group {name}")];
+            return vec![format!("no coordinator knows group {name}")];
         };
         let members: Vec<&str> = group.members.iter().map(|member| &*member.client).collect();
-        let members = if members.is_empty() { "nobody".to_owned() } else { members.join(", ") };
+        let members = if members.is_empty() { "none".to_owned() } else { members.join(", ") };
         vec![format!(
             "group {name} at {}: {}, generation {}, members: {members}",
             self.0.nodes.name(node),
@@ -252,7 +255,7 @@ impl<'a> Look<'a> {
     pub(in crate::scenario) fn committed_in_words(self, group: &str, of: TopicPartition) -> String {
         match self.committed(group, of) {
             Some(offset) => format!("group {group} has committed {of} at {offset}"),
-            None => format!("group {group} has committed nothing of {of}"),
+            None => format!("group {group} has no committed offset for {of}"),
         }
     }
 }

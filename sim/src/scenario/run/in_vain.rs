@@ -1,13 +1,13 @@
-//! Steps that came to nothing: whoever reads that a test has passed believes that what it says has happened.
+//! Detects steps that had no effect, so that a test cannot pass without doing what its file describes.
 //!
-//! 1. Before a step is carried out it is asked whether it would change anything at this moment
-//!    (`Verb::idle`).
-//! 2. What it is to bring about is looked at later ([`Needs`]): time has to pass after it, while whoever is asked runs, and before
-//!    another step undoes it; a rule about messages has to take one; somebody has to use the disk that is out of order; a trigger
-//!    has to fire.
-//! 3. A step of which nothing came makes the run "not reached", at its place. `may_miss` allows it.
+//! 1. Before a step is executed, `Verb::idle` checks whether it would change anything at that moment.
+//! 2. Other requirements are checked later ([`Needs`]). Time must pass after the step, while the target process runs
+//!    and before another step undoes it. A message rule must match a message, a faulty disk must be used, and a trigger
+//!    must fire.
+//! 3. A step without effect makes the run "not reached", and is reported with its location. `may_miss` allows such a
+//!    step.
 //!
-//! Nobody asks in a plan that was drawn, nor in a run that is lenient.
+//! Generated plans and lenient runs are not checked.
 
 use super::operate::Order;
 use super::watch::asks_for_illegal_state;
@@ -23,64 +23,64 @@ use kafka::command::{ClientError, Delivery, TransactionCall};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 
-/// Where a step stands in its file, and its verb.
-type Written = (Path, &'static str);
+/// The path of a step in its file, and its verb.
+type StepLocation = (Path, &'static str);
 
-/// What has come of the steps so far.
+/// Tracks whether the steps executed so far have had an effect.
 #[derive(Default)]
 pub(in crate::scenario) struct InVain {
     open: Vec<Open>,
     missed: Vec<Miss>,
-    /// Calls about transactions that have not returned, oldest first: whose, which, and the step if something has to come of it.
-    calls: Vec<(NodeId, TransactionCall, Option<Written>)>,
-    /// How many times links were watched.
+    /// Pending transactional calls, oldest first: the producer, the call, and the step if it must have an effect.
+    calls: Vec<(NodeId, TransactionCall, Option<StepLocation>)>,
+    /// The number of link watches registered so far.
     watches: u32,
-    /// Whether the file is about calls in the wrong state, once somebody has looked.
+    /// Whether the scenario has a condition on `IllegalStateException`. Computed on first use.
     is_about_illegal_state: Option<bool>,
 }
 
-/// A step of which something has yet to come.
+/// A step whose effect has not been confirmed yet.
 struct Open {
     path: Path,
     verb: &'static str,
     needs: Needs,
-    /// Since when time can do the rest; none while whoever is asked stands still.
+    /// The time from which the step could take effect. `None` while the target process is paused or down.
     since: Option<Time>,
 }
 
-/// What a step needs, so that something comes of it.
+/// The requirement that must be met for a step to have an effect.
 #[derive(Clone, PartialEq)]
 pub(in crate::scenario) enum Needs {
-    /// Time.
+    /// Virtual time must pass.
     Time,
-    /// Time, in which this process stands still.
+    /// Virtual time must pass while this process is paused.
     Standstill(NodeId),
-    /// That this process runs: what it was told goes with its memory.
+    /// This process must run. The command is lost if the process dies first.
     Process(NodeId),
-    /// That a process runs on this machine.
+    /// A process must run on this machine.
     Machine(NodeId),
-    /// That a process on this machine feels what is wrong with its disk: how often it had before.
+    /// A process on this machine must hit the disk fault. The number is the count of such hits before the step.
     Disk(NodeId, u64),
-    /// That this rule takes a message.
+    /// This message rule must match a message.
     Message(MessageRuleId),
-    /// That anybody sends something on one of these links: under which number they are watched.
+    /// A message must be sent on one of these links. The number identifies the watch on the links.
     Links(u32, Vec<(NodeId, NodeId)>),
-    /// That one of these applications works on a record.
+    /// One of these applications must process a record.
     Work(Vec<NodeId>),
-    /// That one of these applications is given a record.
+    /// One of these applications must receive a record.
     Input(Vec<NodeId>),
-    /// What cannot be any more: this process was gone too soon.
+    /// The step can no longer have an effect, because this process died too soon.
     Gone(NodeId),
 }
 
 impl Needs {
-    /// That anybody sends something on one of these links.
+    /// Returns the requirement that a message is sent on one of `links`.
     pub fn links(links: Vec<(NodeId, NodeId)>) -> Needs {
         Needs::Links(0, links)
     }
 
-    /// The process that this is about, if it is about one.
-    fn whom(&self) -> Option<NodeId> {
+    /// Returns the process that this requirement refers to, if any.
+    fn target(&self) -> Option<NodeId> {
         match self {
             Needs::Standstill(node) | Needs::Process(node) | Needs::Machine(node) => Some(*node),
             _ => None,
@@ -88,7 +88,7 @@ impl Needs {
     }
 }
 
-/// A step of which nothing came.
+/// A step that had no effect.
 struct Miss {
     path: Path,
     what: String,
@@ -97,12 +97,12 @@ struct Miss {
 
 impl Miss {
     fn new(path: &Path, verb: &str, why: &str) -> Miss {
-        Miss { path: path.clone(), what: format!("`{verb}` came to nothing: {why}"), instead: Vec::new() }
+        Miss { path: path.clone(), what: format!("`{verb}` had no effect: {why}"), instead: Vec::new() }
     }
 }
 
 impl InVain {
-    /// A process stops running; perhaps its memory goes, too.
+    /// Records that a process stops running. `with_memory` is true if it also loses its in-memory state.
     pub fn stops(&mut self, node: NodeId, now: Time, with_memory: bool) {
         self.calls.retain(|(by, ..)| !with_memory || *by != node);
         self.open.retain_mut(|open| {
@@ -110,7 +110,7 @@ impl InVain {
             if !is_disks && ![Needs::Process(node), Needs::Machine(node)].contains(&open.needs) {
                 return true;
             }
-            // A disk may be felt by the next process.
+            // The next process on the machine may still hit a disk fault.
             if open.since.is_some_and(|since| since < now) {
                 return is_disks;
             }
@@ -122,7 +122,7 @@ impl InVain {
         });
     }
 
-    /// It goes on, or another one starts on its machine.
+    /// Records that a process resumes, or that a new process starts on its machine.
     pub fn goes_on(&mut self, node: NodeId, now: Time) {
         for open in &mut self.open {
             let is_disks = matches!(open.needs, Needs::Disk(of, _) if of == node);
@@ -132,7 +132,7 @@ impl InVain {
         }
     }
 
-    /// Takes what an application was told.
+    /// Updates the pending steps with a result that a client delivered to its application.
     #[inline]
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
@@ -147,8 +147,7 @@ impl InVain {
                 if let Some((.., Some((path, verb)))) = made.map(|place| self.calls.remove(place))
                     && *result == Err(ClientError::IllegalState)
                 {
-                    let why =
-                        "the producer threw IllegalStateException, since the call does not fit its state";
+                    let why = "the producer threw IllegalStateException, because the call is invalid in its current state";
                     self.missed.push(Miss::new(&path, verb, why));
                 }
             }
@@ -157,16 +156,17 @@ impl InVain {
     }
 }
 
-/// Whether any step of a scenario may come to nothing: it says so, or it is a plan that `explore` wrote down before there was
-/// a word for that.
+/// Returns whether all steps of a scenario are allowed to have no effect: the file sets `may_miss`, or it is a plan
+/// saved by a version of `explore` that did not write `may_miss`.
 pub(in crate::scenario) fn may_miss(scenario: &Scenario) -> bool {
     let is_found = |line: &String| line.starts_with("trial replay era=");
     scenario.may_miss || scenario.ties == Ties::Drawn && scenario.about.first().is_some_and(is_found)
 }
 
 impl Runner<'_> {
-    /// A step is about to be carried out. Whether it would change anything at this moment, if anybody asks.
-    pub(super) fn look_before(&mut self, step: &Step, path: &Path) -> bool {
+    /// Called before a step is executed. Returns whether the step would change anything, or true if effects are not
+    /// checked.
+    pub(super) fn check_before_step(&mut self, step: &Step, path: &Path) -> bool {
         let Some(mut in_vain) = self.in_vain.take() else { return true };
         step.ends(self, &mut in_vain);
         let idle = step.idle(self);
@@ -175,8 +175,8 @@ impl Runner<'_> {
         idle.is_none()
     }
 
-    /// A step has been carried out: something has to come of it.
-    pub(super) fn look_after(&mut self, step: &Step, at: &At<'_>) {
+    /// Called after a step is executed. Registers what must happen for the step to have an effect.
+    pub(super) fn track_after_step(&mut self, step: &Step, at: &At<'_>) {
         if self.in_vain.is_none() || !step.needs_time() {
             return;
         }
@@ -187,31 +187,31 @@ impl Runner<'_> {
             *watch = in_vain.watches;
             self.world.kernel.network.links.watch(*watch, links);
         }
-        let stands_still = match &needs {
+        let is_stopped = match &needs {
             Needs::Process(node) | Needs::Machine(node) | Needs::Disk(node, _) => {
                 self.world.nodes.slot(*node).status != Status::Up
             }
             _ => false,
         };
-        let since = (!stands_still).then_some(self.world.now());
+        let since = (!is_stopped).then_some(self.world.now());
         in_vain.open.push(Open { path: at.step.clone(), verb: at.verb, needs, since });
     }
 
-    /// A step is about to undo what another with this verb has done to the same process: if that was at this moment, nothing has
-    /// come of it.
-    pub fn undo(&self, in_vain: &mut InVain, verb: &str, whom: Option<NodeId>) {
+    /// Called before a step undoes an earlier `verb` step on the same process. If no time has passed in between, the
+    /// earlier step is reported as having no effect.
+    pub fn undo(&self, in_vain: &mut InVain, verb: &str, target: Option<NodeId>) {
         let now = self.world.now();
-        self.look_at(in_vain, |open| {
-            open.verb == verb && open.since == Some(now) && whom.is_some() && open.needs.whom() == whom
+        self.check_pending(in_vain, |open| {
+            open.verb == verb && open.since == Some(now) && target.is_some() && open.needs.target() == target
         });
     }
 
-    /// Looks at what has come by now of the steps that need such a thing.
+    /// Checks and stops tracking the pending steps whose requirement matches `ends`.
     pub fn settle(&self, in_vain: &mut InVain, ends: impl Fn(&Needs) -> bool) {
-        self.look_at(in_vain, |open| ends(&open.needs));
+        self.check_pending(in_vain, |open| ends(&open.needs));
     }
 
-    fn look_at(&self, in_vain: &mut InVain, ends: impl Fn(&Open) -> bool) {
+    fn check_pending(&self, in_vain: &mut InVain, ends: impl Fn(&Open) -> bool) {
         let (ending, open): (Vec<Open>, Vec<Open>) =
             std::mem::take(&mut in_vain.open).into_iter().partition(&ends);
         in_vain.open = open;
@@ -220,7 +220,7 @@ impl Runner<'_> {
         in_vain.missed.extend(missed);
     }
 
-    /// Why nothing has come of a step, if so.
+    /// Returns why a step had no effect, or `None` if it had one.
     fn why(&self, open: &Open) -> Option<String> {
         let network = &self.world.kernel.network;
         let name = |node: &NodeId| self.world.nodes.name(*node);
@@ -234,24 +234,26 @@ impl Runner<'_> {
             return Some("no time passed after it".to_owned());
         }
         match &open.needs {
-            Needs::Gone(node) => Some(format!("{} was gone before it could do it", name(node))),
+            Needs::Gone(node) => Some(format!("{} stopped before it could execute the step", name(node))),
             Needs::Process(node) | Needs::Machine(node) | Needs::Disk(node, _) if open.since.is_none() => {
-                Some(format!("{} did not run from then on", name(node)))
+                Some(format!("{} did not run after it", name(node)))
             }
             Needs::Time | Needs::Standstill(_) | Needs::Process(_) | Needs::Machine(_) => None,
-            Needs::Disk(node, _) => Some(format!("{} has not used what was wrong with its disk", name(node))),
+            Needs::Disk(node, _) => Some(format!("{} never hit the disk fault", name(node))),
             Needs::Message(rule) => {
                 (network.rules.taken(*rule) == 0).then(|| "no message matched".to_owned())
             }
-            Needs::Links(watch, _) => {
-                network.links.is_silent(*watch).then(|| "nobody sent anything there meanwhile".to_owned())
-            }
-            Needs::Work(_) => Some("nobody worked on a record after it".to_owned()),
-            Needs::Input(_) => Some("no instance was given a record".to_owned()),
+            Needs::Links(watch, _) => network
+                .links
+                .is_silent(*watch)
+                .then(|| "no message was sent on those links in the meantime".to_owned()),
+            Needs::Work(_) => Some("no application processed a record after it".to_owned()),
+            Needs::Input(_) => Some("no instance received a record".to_owned()),
         }
     }
 
-    /// A step makes a call about transactions. It has to fit the state of the producer, unless the file is about what it throws then.
+    /// Records a transactional call made by a step. The call must be valid in the producer's state, unless the scenario
+    /// tests for `IllegalStateException`.
     pub(in crate::scenario) fn calls(&mut self, by: NodeId, call: TransactionCall, at: &At<'_>) {
         let Some(in_vain) = &mut self.in_vain else { return };
         let look = || any_condition(&self.ready.scenario().steps, &asks_for_illegal_state);
@@ -259,20 +261,24 @@ impl Runner<'_> {
         in_vain.calls.push((by, call, (!is_meant).then(|| (at.step.clone(), at.verb))));
     }
 
-    /// Nothing came of a step.
+    /// Records that a step had no effect.
     pub(in crate::scenario) fn miss(&mut self, path: &Path, verb: &str, why: &str) {
         if let Some(in_vain) = &mut self.in_vain {
             in_vain.missed.push(Miss::new(path, verb, why));
         }
     }
 
-    /// The last step is done: what has come to nothing by now has come to nothing.
+    /// Called after the last step. Reports every step that has still had no effect.
     pub(super) fn conclude(&mut self) -> Result<(), Stop> {
         let Some(mut in_vain) = self.in_vain.take() else { return Ok(()) };
         self.settle(&mut in_vain, |_| true);
         for order in &self.orders {
-            if let Order::ByTheWay { path, verb, .. } = order {
-                in_vain.missed.push(Miss::new(path, verb, "it was not done before the end"));
+            if let Order::Background { path, verb, .. } = order {
+                in_vain.missed.push(Miss::new(
+                    path,
+                    verb,
+                    "the command did not complete before the run ended",
+                ));
             }
         }
         for trigger in std::mem::take(&mut self.triggers).all() {
@@ -286,7 +292,7 @@ impl Runner<'_> {
             .collect();
         if self.regardless || self.ready.is_changed {
             for unmet in &missed {
-                self.world.recorder.say(Voice::Says, &format!("Not as the file has it: {}.", unmet.what));
+                self.world.recorder.say(Voice::Says, &format!("Not as in the file: {}.", unmet.what));
             }
             self.missed.append(&mut missed);
         }
@@ -295,24 +301,27 @@ impl Runner<'_> {
         Err(Stop::Unmet(first))
     }
 
-    /// A trigger that is left in the end. Where it had only so much time, the story says that it has lapsed.
+    /// Returns the failure for a trigger that has not fired by the end of the run. If its `within` limit has expired,
+    /// the story reports that instead.
     fn never_fired(&mut self, trigger: &Trigger) -> Option<Miss> {
         let Trigger { when, path, due, may_miss, .. } = trigger;
         let condition = &when.condition;
         let why = match (due, when.within) {
             (Some(_), _) => {
                 let after = when.after.unwrap_or(Span(kafka::time::Micros::ZERO));
-                format!("the run ended before it was {after} after {condition}")
+                format!("the run ended less than {after} after the condition held: {condition}")
             }
             (None, Some(within)) if self.world.now() < trigger.until => {
-                format!("the run ended before {within} were over, and it was never so: {condition}")
+                format!("the run ended before {within} had passed, and the condition never held: {condition}")
             }
             (None, Some(within)) => {
-                let text = format!("This was not so within {within}, and nothing is done: {condition}.");
+                let text = format!(
+                    "The trigger did not fire, because its condition did not hold within {within}: {condition}."
+                );
                 self.world.recorder.say(Voice::Says, &text);
                 return None;
             }
-            (None, None) => format!("it was never so: {condition}"),
+            (None, None) => format!("the condition never held: {condition}"),
         };
         let instead = if due.is_none() { self.watch().what_is(condition) } else { Vec::new() };
         (!may_miss).then(|| Miss { instead, ..Miss::new(path, "when", &why) })

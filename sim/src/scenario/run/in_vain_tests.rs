@@ -1,4 +1,4 @@
-//! Small files that pass or not: nothing came of some of their steps.
+//! Tests that small scenarios with steps that have no effect are reported.
 
 use crate::scenario::look::Look;
 use crate::scenario::parse::parse;
@@ -10,7 +10,7 @@ use crate::scenario::words::Role;
 use crate::scenario::write::write;
 use kafka::ids::TopicPartition;
 
-/// A file whose first step stands in line 2.
+/// Returns a scenario file whose first step is on line 2.
 fn file(steps: &[&str], more: &str) -> String {
     let cluster = r#"{ "brokers": 3, "topics": { "orders": { "replication-factor": 3 } },
         "clients": { "producer-1": {}, "consumer-1": { "group.id": "billing", "subscribe": "orders" }, "consumer-2": {} } }"#;
@@ -29,7 +29,7 @@ fn result(text: &str) -> RunResult {
     run(&ready, &ready.eras[0], 0, true).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 
-/// Line and reason of what comes to nothing, known before the run (`!`) or after it.
+/// Returns the line and reason of each step without effect. A `!` marks those that validation finds before the run.
 fn told(steps: &[&str]) -> Vec<String> {
     let text = file(steps, "");
     if let Err(problem) = ready(&text) {
@@ -47,7 +47,7 @@ fn told(steps: &[&str]) -> Vec<String> {
 const SECOND: &str = r#"{ "run_for": "1s" }"#;
 
 #[test]
-fn a_step_of_which_nothing_comes_is_named() {
+fn steps_without_effect_are_reported() {
     for (steps, wanted) in [
         // What is never carried out.
         (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends here"),
@@ -66,7 +66,7 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 r#"{ "run_until": { "alive": "broker-0" } }"#,
             ],
-            "2 `produce` came to nothing: no time passed after it",
+            "2 `produce` had no effect: no time passed after it",
         ),
         (
             vec![
@@ -74,7 +74,7 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 r#"{ "run_until": { "acked": "m1" } }"#,
             ],
-            "2 `kill` came to nothing: no time passed after it",
+            "2 `kill` had no effect: no time passed after it",
         ),
         (
             vec![
@@ -82,7 +82,7 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "kill": "producer-1" }"#,
                 SECOND,
             ],
-            "2 `produce` came to nothing: producer-1 was gone before it could do it",
+            "2 `produce` had no effect: producer-1 stopped before it could execute the step",
         ),
         (
             vec![
@@ -90,28 +90,28 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#,
                 SECOND,
             ],
-            "3 `produce` came to nothing: producer-1 did not run from then on",
+            "3 `produce` had no effect: producer-1 did not run after it",
         ),
         // Triggers.
         (
             vec![r#"{ "when": { "not": { "alive": "broker-1" }, "do": [{ "kill": "broker-2" }] } }"#, SECOND],
-            "2 `when` came to nothing: it was never so: broker-1 is down",
+            "2 `when` had no effect: the condition never held: broker-1 is down",
         ),
         (
             vec![
                 r#"{ "when": { "alive": "broker-1", "after": "5s", "do": [{ "kill": "broker-2" }] } }"#,
                 SECOND,
             ],
-            "2 `when` came to nothing: the run ended before it was 5s after broker-1 is up",
+            "2 `when` had no effect: the run ended less than 5s after the condition held: broker-1 is up",
         ),
         (
             vec![r#"{ "when": { "alive": "broker-1", "do": [{ "delete_znode": "/nowhere" }] } }"#, SECOND],
-            "2 `delete_znode` came to nothing: refused with",
+            "2 `delete_znode` had no effect: refused with",
         ),
         // Messages.
         (
             vec![r#"{ "drop": { "api": "DeleteRecords" } }"#, SECOND],
-            "2 `drop` came to nothing: no message matched",
+            "2 `drop` had no effect: no message matched",
         ),
         (
             vec![
@@ -119,7 +119,7 @@ fn a_step_of_which_nothing_comes_is_named() {
                 SECOND,
                 r#"{ "release": "d" }"#,
             ],
-            "2 `delay` came to nothing: no message matched",
+            "2 `delay` had no effect: no message matched",
         ),
         (vec![r#"{ "release": "all" }"#, SECOND], "!2 there is nothing to release"),
         // Links.
@@ -134,19 +134,19 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#,
                 r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#,
             ],
-            "5 `heal` came to nothing: nothing is cut there",
+            "5 `heal` had no effect: nothing is cut there",
         ),
         (
             vec![r#"{ "cut": { "from": "producer-1", "to": "consumer-2" } }"#, SECOND],
-            "2 `cut` came to nothing: nobody sent anything there meanwhile",
+            "2 `cut` had no effect: no message was sent on those links in the meantime",
         ),
         (
             vec![r#"{ "slow_link": { "from": "broker-0", "to": "broker-1", "latency": "1ms" } }"#, SECOND],
-            "2 `slow_link` came to nothing: the link is so already",
+            "2 `slow_link` had no effect: the link is so already",
         ),
         (
             vec![r#"{ "sync_clock": "broker-1" }"#, SECOND],
-            "2 `sync_clock` came to nothing: the clock of broker-1 is right already",
+            "2 `sync_clock` had no effect: the clock of broker-1 is right already",
         ),
         (
             vec![
@@ -154,36 +154,36 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "sync_clock": "broker-1" }"#,
                 SECOND,
             ],
-            "2 `skew_clock` came to nothing: no time passed after it",
+            "2 `skew_clock` had no effect: no time passed after it",
         ),
         (
             vec![r#"{ "reset": { "between": ["producer-1", "consumer-2"] } }"#, SECOND],
-            "2 `reset` came to nothing: they are not connected",
+            "2 `reset` had no effect: they are not connected",
         ),
         // Machines and operators.
         (
             vec![r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#, SECOND],
-            "2 `slow_cpu` came to nothing",
+            "2 `slow_cpu` had no effect",
         ),
-        (vec![r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#, SECOND], "2 `disk` came to nothing"),
+        (vec![r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#, SECOND], "2 `disk` had no effect"),
         (
             vec![
                 r#"{ "disk": { "at": "broker-0", "fault": "broken" } }"#,
                 r#"{ "disk": { "at": "broker-0", "fault": "mended" } }"#,
                 SECOND,
             ],
-            "2 `disk` came to nothing: no time passed after it",
+            "2 `disk` had no effect: no time passed after it",
         ),
         (
             vec![
                 r#"{ "disk": { "at": "broker-0", "fault": { "unreadable": "orders-0/00000000000000000000.log" } } }"#,
                 SECOND,
             ],
-            "2 `disk` came to nothing: broker-0 has not used what was wrong with its disk",
+            "2 `disk` had no effect: broker-0 never hit the disk fault",
         ),
         (
             vec![r#"{ "pause": "broker-0" }"#, r#"{ "resume": "broker-0" }"#, SECOND],
-            "2 `pause` came to nothing: no time passed after it",
+            "2 `pause` had no effect: no time passed after it",
         ),
         (
             vec![
@@ -191,7 +191,7 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "slow_cpu": { "node": "broker-0", "factor": 1 } }"#,
                 SECOND,
             ],
-            "2 `slow_cpu` came to nothing: no time passed after it",
+            "2 `slow_cpu` had no effect: no time passed after it",
         ),
         (
             vec![
@@ -200,17 +200,17 @@ fn a_step_of_which_nothing_comes_is_named() {
                 r#"{ "poll_again": "consumer-1" }"#,
                 SECOND,
             ],
-            "3 `stop_polling` came to nothing: no time passed after it",
+            "3 `stop_polling` had no effect: no time passed after it",
         ),
-        (vec![r#"{ "resend": "producer-1" }"#, SECOND], "2 `resend` came to nothing"),
-        (vec![r#"{ "elect_preferred": "orders-0" }"#, SECOND], "2 `elect_preferred` came to nothing"),
+        (vec![r#"{ "resend": "producer-1" }"#, SECOND], "2 `resend` had no effect"),
+        (vec![r#"{ "elect_preferred": "orders-0" }"#, SECOND], "2 `elect_preferred` had no effect"),
         (
             vec![r#"{ "delete_records": { "of": "orders-0", "before": -1 } }"#, SECOND],
-            "2 `delete_records` came",
+            "2 `delete_records` had no effect",
         ),
         (
             vec![r#"{ "set": { "topic": "orders", "settings": { "min.insync.replicas": 1 } } }"#, SECOND],
-            "2 `set` came to nothing: orders has these settings already",
+            "2 `set` had no effect: orders has these settings already",
         ),
         // Groups.
         (
@@ -224,21 +224,21 @@ fn a_step_of_which_nothing_comes_is_named() {
         ),
         (
             vec![SECOND, r#"{ "poll_again": "consumer-1" }"#, SECOND],
-            "3 `poll_again` came to nothing: consumer-1 polls",
+            "3 `poll_again` had no effect: consumer-1 polls",
         ),
         (
             vec![r#"{ "process": { "by": "consumer-1", "each": "5ms" } }"#, SECOND],
-            "2 `process` came to nothing: nobody worked on a record after it",
+            "2 `process` had no effect: no application processed a record after it",
         ),
         (
             vec![r#"{ "seek": { "by": "consumer-1", "of": "orders-0", "to": "latest" } }"#, SECOND],
-            "2 `seek` came to nothing: consumer-1 does not own orders-0 at this moment",
+            "2 `seek` had no effect: consumer-1 does not own orders-0 at this moment",
         ),
     ] {
         let told = told(&steps);
         let is_told = told.iter().any(|line| line.starts_with(wanted));
         assert!(is_told && told.len() == 1, "{steps:#?}\nwanted {wanted}\ntold {told:#?}");
-        // Whoever means it says so.
+        // `may_miss` allows a step to have no effect.
         let always = ["!2 consumer-1 is a member", "!2 consumer-2 is in no group", "!2 no record"];
         if !always.iter().any(|refused| wanted.starts_with(refused)) {
             let allowed = |step: &&str| {
@@ -255,7 +255,7 @@ fn a_step_of_which_nothing_comes_is_named() {
 }
 
 #[test]
-fn a_request_that_a_release_lacks_is_known_before() {
+fn validation_rejects_an_api_that_the_release_lacks() {
     let text = file(&[r#"{ "hold": { "api": "AlterPartition" } }"#, SECOND], "");
     let old = text.replace("\"3.9\"", "\"2.6\"");
     let said = ready(&old).unwrap_err().to_string();
@@ -264,7 +264,7 @@ fn a_request_that_a_release_lacks_is_known_before() {
 }
 
 #[test]
-fn what_has_its_effect_in_another_release_only_is_told() {
+fn a_step_with_an_effect_only_in_another_release_is_listed() {
     let steps =
         [r#"{ "hold": { "api": "ControlledShutdown", "as": "it" } }"#, r#"{ "shutdown": "broker-1" }"#];
     let text = file(&[steps[0], steps[1], SECOND, r#"{ "release": "it" }"#, SECOND], "");
@@ -274,12 +274,12 @@ fn what_has_its_effect_in_another_release_only_is_told() {
         assert!(result.unmet.is_none() && result.not_reached.is_empty());
         result.only_elsewhere.into_iter().map(|unmet| unmet.what).collect::<Vec<_>>()
     };
-    assert_eq!(told(0), ["`hold` came to nothing: no message matched"]);
+    assert_eq!(told(0), ["`hold` had no effect: no message matched"]);
     assert_eq!(told(1), [""; 0]);
 }
 
 #[test]
-fn what_is_asked_otherwise_may_come_to_nothing() {
+fn overridden_settings_allow_steps_without_effect() {
     let text = file(&[r#"{ "hold": { "api": "AlterPartition" } }"#, SECOND], "");
     let given = [("min.insync.replicas".to_owned(), "1".to_owned())];
     let parsed = parse(Source::of("x", &text)).unwrap();
@@ -291,7 +291,7 @@ fn what_is_asked_otherwise_may_come_to_nothing() {
 }
 
 #[test]
-fn plans_that_were_found_before_are_known_by_their_line() {
+fn old_saved_plans_are_recognised_by_their_replay_line() {
     let steps = [r#"{ "hold": { "api": "AlterPartition" } }"#, SECOND];
     let line = r#""about": ["trial replay era=3.9.2 profile=elections seed=1"],"#;
     assert!(result(&file(&steps, line)).unmet.is_some());
@@ -319,7 +319,7 @@ fn may_miss_is_written_as_it_is_read() {
 }
 
 #[test]
-fn a_cluster_is_quiet_when_everybody_has_noticed() {
+fn quiet_waits_until_a_failure_is_detected() {
     let quiet = r#"{ "run_until": { "quiet": "5s" } }"#;
     let of = TopicPartition::new("orders", 0);
     for (fault, leads_on) in [("kill", false), ("pause", false), ("power_off", false)] {
@@ -327,12 +327,12 @@ fn a_cluster_is_quiet_when_everybody_has_noticed() {
         let text = file(&[r#"{ "run_for": "10s" }"#, &fault, quiet], "");
         let result = result(&text.replace(r#""group.id": "billing", "subscribe": "orders""#, ""));
         assert_eq!(result.unmet, None, "{fault}");
-        let leader = Look(&result.world).find(&Role::Leader(of)).expect("somebody leads");
+        let leader = Look(&result.world).find(&Role::Leader(of)).expect("the partition has a leader");
         assert_eq!(
             Look(&result.world).runs(leader) && result.world.nodes.name(leader) == "broker-0",
             leads_on
         );
     }
     let calm = result(&file(&[r#"{ "run_for": "10s" }"#, quiet], ""));
-    assert!(calm.ended.millis() >= 20_000, "it waits from its step on");
+    assert!(calm.ended.millis() >= 20_000, "the quiet period is counted from the start of the step");
 }

@@ -1,5 +1,5 @@
-//! The topics in which brokers keep groups and transactions. They exist when the story begins, as in a cluster that has
-//! had groups and transactions before, and are created with the settings of the first broker.
+//! The internal topics for consumer offsets and transaction state. They exist when the story starts, as in a cluster
+//! that has already served groups and transactions, and are created with the settings of the first broker.
 //!
 //! Where the settings name a replication factor, it is used as Kafka uses it: with too few brokers the topic does not
 //! exist (rule `offsets-topic`), and clients find no coordinator. Where they name none, Kafka's default is lowered to
@@ -24,12 +24,12 @@ const OFFSETS_FACTOR: &str = "offsets.topic.replication.factor";
 const TRANSACTIONS_FACTOR: &str = "transaction.state.log.replication.factor";
 const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
 
-/// Whether anybody is in a group, or commits for one.
+/// Returns whether any client is a member of a consumer group, or commits offsets for one.
 pub(in crate::scenario) fn has_groups(names: &Names) -> bool {
     !names.groups.is_empty() || any_client_has(names, "group.id")
 }
 
-/// Whether anybody has transactions.
+/// Returns whether any client has a `transactional.id`.
 pub(in crate::scenario) fn has_transactions(names: &Names) -> bool {
     any_client_has(names, "transactional.id")
 }
@@ -38,15 +38,15 @@ fn any_client_has(names: &Names, setting: &str) -> bool {
     names.clients.iter().any(|client| client.spec.settings.get(setting).is_some())
 }
 
-/// Such a topic, as brokers make it.
+/// An internal topic, as brokers create it.
 pub(crate) struct InternalTopic {
-    /// Its name.
+    /// The name of the topic.
     pub name: &'static str,
-    /// How many partitions it has.
+    /// The number of partitions.
     pub partitions: i32,
-    /// How many replicas each of them has.
+    /// The replication factor.
     pub replicas: i16,
-    /// Its settings.
+    /// The topic-level configuration.
     pub settings: Vec<(String, String)>,
 }
 
@@ -55,7 +55,7 @@ fn topic(name: &'static str, partitions: i32, replicas: i16, settings: &[(&str, 
     InternalTopic { name, partitions, replicas, settings }
 }
 
-/// The topic of groups, where there are so many brokers.
+/// Returns the `__consumer_offsets` topic for a cluster with this many brokers.
 pub(crate) fn of_groups(config: &BrokerConfig, brokers: i16) -> InternalTopic {
     let settings = [
         ("cleanup.policy", "compact".to_owned()),
@@ -66,7 +66,7 @@ pub(crate) fn of_groups(config: &BrokerConfig, brokers: i16) -> InternalTopic {
     topic(OFFSETS_TOPIC, config.offsets_topic_partitions, replicas, &settings)
 }
 
-/// The topic of transactional ids, where there are so many brokers.
+/// Returns the `__transaction_state` topic for a cluster with this many brokers.
 pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTopic {
     let own = &config.transactions;
     let settings = [
@@ -79,7 +79,7 @@ pub(crate) fn of_transactions(config: &BrokerConfig, brokers: i16) -> InternalTo
     topic(TRANSACTION_STATE_TOPIC, own.log_partitions, own.log_replication_factor.min(brokers), &settings)
 }
 
-/// The internal topics that exist when the story begins, and what the user is told about them.
+/// The internal topics that exist when the story starts, and the notes about them for the user.
 #[derive(Default)]
 struct Setup {
     topics: Vec<InternalTopic>,
@@ -87,7 +87,7 @@ struct Setup {
 }
 
 impl Setup {
-    /// For the topics that a client needs and that `cluster.topics` does not list.
+    /// Plans the internal topics that a client needs and that `cluster.topics` does not list.
     fn of(ready: &Ready, era: &Era) -> Setup {
         let (scenario, names) = (ready.scenario(), &ready.names);
         let is_listed = |topic: &str| scenario.cluster.topics.get(topic).is_some();
@@ -100,8 +100,8 @@ impl Setup {
         let broker = &names.brokers[0];
         let era = eras::of_node(scenario, era, &broker.name);
         let settings = of_broker(scenario, &era, &broker.name);
-        let mut config =
-            BrokerConfig::new(&era, BrokerId(broker.id), &settings).expect("it is checked before");
+        let mut config = BrokerConfig::new(&era, BrokerId(broker.id), &settings)
+            .expect("validation has checked the broker settings");
         let is_given = |setting: &str| settings.iter().any(|(name, _)| name == setting);
         let brokers = names.brokers.len() as i16;
         let own = &mut config.transactions;
@@ -145,7 +145,7 @@ fn lowered(setting: &str, default: i64, brokers: i16) -> String {
     )
 }
 
-/// What the user should know of the internal topics of a run in this era.
+/// Returns the notes for the user about the internal topics of a run in `era`.
 pub(in crate::scenario) fn notes(ready: &Ready, era: &Era) -> Vec<String> {
     let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
     let mut notes = Setup::of(ready, era).notes;

@@ -1,6 +1,6 @@
-//! Looking at a world from outside: who plays which role now, what a replica holds, what the controller wrote.
+//! Read-only queries on a world: which node has a role, what a replica contains, and what the controller has written.
 //!
-//! Reads what checkers read: znodes, replicas' views, disks. Nothing here changes anything.
+//! The queries read the same state as the checkers: znodes, replica views and disks.
 
 use super::sends::values;
 use crate::scenario::problem::Problem;
@@ -14,7 +14,7 @@ use kafka::log::batch::{BatchHeader, RecordBatch};
 use kafka::raft::Voter;
 use kafka::zookeeper::znode::{self, PartitionState, ZnodeData};
 
-/// A view on a world.
+/// A read-only view of a world.
 #[derive(Copy, Clone)]
 pub struct Look<'a>(pub &'a World);
 
@@ -24,12 +24,12 @@ impl<'a> Look<'a> {
         self.0.nodes.slot(node).status != Status::Down
     }
 
-    /// Whether it is a broker that hangs in its shutdown.
+    /// Returns whether the node is a broker that is stuck in its shutdown.
     pub fn hangs(self, node: NodeId) -> bool {
         self.0.nodes.broker(node).is_some_and(|broker| broker.hangs())
     }
 
-    /// A partition's state, as the cluster has agreed on it.
+    /// Returns a partition's state and its version, as stored in ZooKeeper or the metadata log.
     #[inline]
     pub fn state(self, partition: TopicPartition) -> Option<(&'a PartitionState, ZkVersion)> {
         self.0.nodes.control_plane().partition_state(partition)
@@ -40,12 +40,12 @@ impl<'a> Look<'a> {
         self.0.nodes.control_plane().assignment(partition)
     }
 
-    /// The partition's leader, as the cluster has agreed.
+    /// Returns the partition's leader, as stored in ZooKeeper or the metadata log.
     pub fn leader(self, partition: TopicPartition) -> Option<BrokerId> {
         self.state(partition).map(|(state, _)| state.leader).filter(|leader| *leader != BrokerId::NONE)
     }
 
-    /// The controller as ZooKeeper names it, or the active one of a quorum, and the epoch of the last one elected.
+    /// Returns the controller named in ZooKeeper (or the active KRaft controller), and the latest controller epoch.
     pub fn controller(self) -> (Option<BrokerId>, Option<ControllerEpoch>) {
         if !self.0.nodes.has_zookeeper() {
             let active = self.0.nodes.active_controller();
@@ -64,7 +64,7 @@ impl<'a> Look<'a> {
         (broker, epoch)
     }
 
-    /// Whether a broker's ephemeral node stands, or it is unfenced.
+    /// Returns whether a broker's ephemeral znode exists (ZooKeeper), or the broker is unfenced (KRaft).
     pub fn is_registered(self, broker: BrokerId) -> bool {
         self.0.nodes.control_plane().is_registered(broker)
     }
@@ -78,7 +78,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// A controller as it would be added to the voters: with the id of the disk that it has now.
+    /// Returns a controller as it would be added to the voter set, with its current directory id.
     pub fn as_voter(self, node: NodeId) -> Voter {
         let directory = self.0.nodes.quorum_controller(node).map(|(_, raft)| raft.directory());
         Voter {
@@ -88,7 +88,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// With which disk a voter is listed, as an operator reads it in `kafka-metadata-quorum describe`.
+    /// Returns the directory id of a voter, as `kafka-metadata-quorum describe` lists it.
     pub fn listed_directory(self, id: BrokerId) -> DirectoryId {
         let nodes = &self.0.nodes;
         let active = nodes.active_controller().and_then(|(active, _)| nodes.quorum_controller(active));
@@ -102,10 +102,10 @@ impl<'a> Look<'a> {
         self.0.nodes.broker(node)?.replica(partition)
     }
 
-    /// Who plays a role now.
+    /// Returns the node that currently has `role`.
     ///
     /// # Errors
-    /// If nobody does.
+    /// If no node has the role.
     #[inline]
     pub fn find(self, role: &Role) -> Result<NodeId, Problem> {
         let nodes = &self.0.nodes;
@@ -123,12 +123,12 @@ impl<'a> Look<'a> {
             }),
             Role::Controller => match self.controller().0 {
                 Some(broker) => place(broker),
-                None => Err(Problem::new("nobody is the controller at this moment")),
+                None => Err(Problem::new("there is no controller at this moment")),
             },
             Role::Leader(of) => {
                 match self.leader(*of) {
                     Some(broker) => place(broker),
-                    None => Err(Problem::new(format!("nobody leads {of} at this moment"))
+                    None => Err(Problem::new(format!("{of} has no leader at this moment"))
                         .help(self.state_in_words(*of))),
                 }
             }
@@ -139,24 +139,25 @@ impl<'a> Look<'a> {
                     running.filter_map(|broker| nodes.broker_node(*broker)).filter(|node| self.runs(*node));
                 running.nth(*index).ok_or_else(|| {
                     let which = if *index == 0 { "no follower" } else { "no other follower" };
-                    Problem::new(format!("{which} of {of} runs at this moment")).help(self.who_is_down(*of))
+                    Problem::new(format!("{which} of {of} runs at this moment"))
+                        .help(self.describe_down_replicas(*of))
                 })
             }
         }
     }
 
-    /// Which replicas of a partition are down, in words.
-    fn who_is_down(self, of: TopicPartition) -> String {
+    /// Describes which replicas of a partition are down.
+    fn describe_down_replicas(self, of: TopicPartition) -> String {
         let nodes = &self.0.nodes;
         let down = self.assigned(of).iter().filter_map(|broker| nodes.broker_node(*broker));
         let down: Vec<&str> = down.filter(|node| !self.runs(*node)).map(|node| nodes.name(node)).collect();
         let leader = self
             .leader(of)
-            .map_or("nobody leads it".to_owned(), |leader| format!("{} is its leader", self.name(leader)));
+            .map_or("it has no leader".to_owned(), |leader| format!("{} is its leader", self.name(leader)));
         match &down[..] {
             [] => format!("it has no more replicas; {leader}"),
-            [one] => format!("of its replicas {one} is down; {leader}"),
-            many => format!("of its replicas {} are down; {leader}", many.join(", ")),
+            [one] => format!("its replica on {one} is down; {leader}"),
+            many => format!("its replicas on {} are down; {leader}", many.join(", ")),
         }
     }
 
@@ -168,20 +169,20 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Who keeps what the cluster agrees on.
-    fn keeper(self) -> &'static str {
+    /// Returns the name of the metadata store, for messages.
+    fn metadata_store(self) -> &'static str {
         if self.0.nodes.has_zookeeper() { "ZooKeeper" } else { "the metadata log" }
     }
 
-    /// A partition's agreed state, in words.
+    /// Describes a partition's state in ZooKeeper or the metadata log.
     pub fn state_in_words(self, partition: TopicPartition) -> String {
         let Some((state, version)) = self.state(partition) else {
-            return format!("{partition} has no state in {}", self.keeper());
+            return format!("{partition} has no state in {}", self.metadata_store());
         };
         let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
         format!(
             "{partition} in {}: leader {}, leader epoch {}, ISR [{}], controller epoch {}, version {}",
-            self.keeper(),
+            self.metadata_store(),
             state.leader,
             state.leader_epoch,
             isr.join(","),
@@ -190,7 +191,7 @@ impl<'a> Look<'a> {
         )
     }
 
-    /// A replica, in words, with the names of its records.
+    /// Describes a replica, including the names of its records.
     pub fn replica_in_words(self, node: NodeId, partition: TopicPartition) -> String {
         let name = self.0.nodes.name(node);
         let Some(view) = self.replica(node, partition) else {
@@ -201,7 +202,7 @@ impl<'a> Look<'a> {
         };
         let role = match view.role {
             ReplicaRole::Leader => "leads".to_owned(),
-            ReplicaRole::Follower(BrokerId::NONE) => "follows nobody".to_owned(),
+            ReplicaRole::Follower(BrokerId::NONE) => "has no leader".to_owned(),
             ReplicaRole::Follower(leader) => format!("follows {}", self.name(leader)),
             ReplicaRole::Idle => "has no role".to_owned(),
         };
@@ -217,18 +218,19 @@ impl<'a> Look<'a> {
         )
     }
 
-    /// Up to where a leader knows the other replicas to be, in words.
+    /// Describes the log end offsets that a leader has recorded for its followers.
     pub fn remembered_in_words(self, node: NodeId, partition: TopicPartition) -> String {
         let followers = self.replica(node, partition).map_or(&[][..], |view| view.followers);
         let known: Vec<String> = followers
             .iter()
             .map(|follower| format!("{} at {}", self.name(follower.broker), follower.log_end))
             .collect();
-        let known = if known.is_empty() { "nobody".to_owned() } else { known.join(", ") };
-        format!("{} remembers of {partition}: {known}", self.0.nodes.name(node))
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        format!("follower offsets of {partition} known to {}: {known}", self.0.nodes.name(node))
     }
 
-    /// The records of a replica, as cells: `m1@0`; without an epoch where the format has none.
+    /// Returns the records of a replica as `name@epoch`, such as `m1@0`. The epoch is omitted if the message format has
+    /// none.
     pub fn log(self, node: NodeId, partition: TopicPartition) -> Vec<String> {
         let mut cells = Vec::new();
         for batch in self.batches_on_disk(node, partition) {
@@ -247,8 +249,8 @@ impl<'a> Look<'a> {
         cells
     }
 
-    /// What a node's disk holds of a partition, running or not: batch after batch, up to the first that is torn. What cannot be
-    /// read now is there when the disk works again.
+    /// Returns a partition's batches on a node's disk, up to the first torn batch, whether or not the node is running.
+    /// Data that a disk fault makes temporarily unreadable is included.
     pub fn batches_on_disk(self, node: NodeId, partition: TopicPartition) -> Vec<RecordBatch> {
         let disk = self.0.disk(node);
         let mut disk = if disk.is_readable() { disk.clone() } else { disk.to_look_at() };

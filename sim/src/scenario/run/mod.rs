@@ -1,15 +1,16 @@
-//! One trial: a scenario, in an era, from a seed.
+//! Runs one trial: a scenario in one era with one seed.
 //!
-//! 1. The cluster comes up and topics are made (`boot`): not part of the story, which begins at a round time.
-//! 2. Steps are carried out in order (`verbs`); time passes only in those that wait.
-//! 3. After every event: applications' answers are noted, traffic is sent when it is due, triggers whose condition holds
-//!    fire, violations go into the story where they happened.
-//! 4. At the end the auditor accounts for every record, and the verdict is drawn.
+//! 1. The cluster starts and the topics are created (`boot`). This is not part of the story, which starts at a round
+//!    time.
+//! 2. The steps are executed in order (`verbs`). Virtual time passes only in steps that wait.
+//! 3. After every event, the runner records results delivered to applications, sends traffic that is due, fires
+//!    triggers whose condition holds, and adds new violations to the story.
+//! 4. At the end, the audit accounts for every record and the verdict is computed.
 //!
-//! A run has a budget of events and of virtual time. It ends early when a condition is not met in time, an `expect` is
-//! not so, or the budget is spent ([`Unmet`], exit code 1); and when the file asks for what cannot be at that moment, such
-//! as a role that nobody holds ([`Aborted`], exit code 2). A plan that was drawn is run leniently ([`realise`]): such a
-//! step is passed over, and what was carried out comes back as a scenario of its own.
+//! A run has a budget of events and of virtual time. It ends early when a condition is not met in time, an `expect`
+//! fails, or the budget is spent ([`Unmet`], exit code 1). It is aborted when a step is impossible at that moment, for
+//! example because no node has the role that it names ([`Aborted`], exit code 2). A generated plan is run leniently
+//! ([`realise`]): impossible steps are skipped, and the executed steps are returned as a new scenario.
 
 mod act;
 pub(in crate::scenario) mod boot;
@@ -35,7 +36,7 @@ pub(in crate::scenario) mod watch;
 
 pub(in crate::scenario) use act::At;
 pub use budget::Budget;
-use elsewhere::look_elsewhere;
+use elsewhere::check_other_eras;
 pub(in crate::scenario) use elsewhere::{ONLY_A_WARNING, is_violated_as_written};
 pub use fork::{Fork, Going, Gone, Keep, go};
 pub(in crate::scenario) use in_vain::{InVain, Needs, may_miss};
@@ -70,41 +71,41 @@ use watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
 
 /// Why a run ends early.
 pub(in crate::scenario) enum Stop {
-    /// The file asks for what cannot be: exit code 2.
+    /// A step is impossible at this moment: exit code 2.
     Bad(Found),
     /// A condition was not met: exit code 1.
     Unmet(Unmet),
-    /// Whoever looks on has seen enough.
+    /// The [`Onlooker`] callback stopped the run.
     Enough,
 }
 
-/// Somebody who looks at the world after every event, and says whether to go on.
+/// A callback that observes the world after every event and returns whether the run should continue.
 pub type Onlooker<'a> = &'a mut dyn FnMut(&World) -> bool;
 
-/// Runs a scenario. `record`: whether a story will be told; it changes nothing else.
+/// Runs a scenario. `record` selects whether the story is recorded, and does not affect the run.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
     let mut result = run_within(ready, era, seed, record, Budget::default())?;
-    look_elsewhere(ready, era, seed, &mut result);
+    check_other_eras(ready, era, seed, &mut result);
     Ok(result)
 }
 
 /// Runs a scenario, and measures its clients and brokers.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_measured(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
-    let mut result = strictly(ready, era, seed, record, |runner| runner.world.measure())?;
-    look_elsewhere(ready, era, seed, &mut result);
+    let mut result = run_strict(ready, era, seed, record, |runner| runner.world.measure())?;
+    check_other_eras(ready, era, seed, &mut result);
     Ok(result)
 }
 
-/// Runs a scenario, records its story, and tells a probe what it does.
+/// Runs a scenario, records its story, and reports the simulator's activity to a profiling probe.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_probed(
     ready: &Ready,
     era: &Era,
@@ -112,34 +113,34 @@ pub fn run_probed(
     probe: &Arc<Probe>,
 ) -> Result<RunResult, Box<Aborted>> {
     let mut result =
-        strictly(ready, era, seed, true, |runner| runner.world.kernel.probe = Some(Arc::clone(probe)))?;
-    look_elsewhere(ready, era, seed, &mut result);
+        run_strict(ready, era, seed, true, |runner| runner.world.kernel.probe = Some(Arc::clone(probe)))?;
+    check_other_eras(ready, era, seed, &mut result);
     probe.turns_to(Chore::World);
     Ok(result)
 }
 
-/// Runs a scenario, tells its story, and keeps every moment of it. Somebody may look on.
+/// Runs a scenario, and records its story and its timeline. An optional callback observes every event.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_kept<'a>(
     ready: &'a Ready,
     era: &'a Era,
     seed: u64,
     onlooker: Option<Onlooker<'a>>,
 ) -> Result<RunResult, Box<Aborted>> {
-    let mut result = strictly(ready, era, seed, true, |runner| {
+    let mut result = run_strict(ready, era, seed, true, |runner| {
         runner.world.keep_moments();
         runner.onlooker = onlooker;
     })?;
-    look_elsewhere(ready, era, seed, &mut result);
+    check_other_eras(ready, era, seed, &mut result);
     Ok(result)
 }
 
-/// Runs a scenario on a budget.
+/// Runs a scenario with the given resource limits.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_within(
     ready: &Ready,
     era: &Era,
@@ -153,7 +154,7 @@ pub fn run_within(
 /// Calls `prepare` on the new world, then runs the scenario: for tests of checkers.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_prepared(
     ready: &Ready,
     era: &Era,
@@ -162,16 +163,17 @@ pub fn run_prepared(
     budget: Budget,
     prepare: &dyn Fn(&mut World),
 ) -> Result<RunResult, Box<Aborted>> {
-    strictly(ready, era, seed, record, |runner| {
+    run_strict(ready, era, seed, record, |runner| {
         runner.budget = budget;
         prepare(&mut runner.world);
     })
 }
 
-/// Runs a scenario while somebody looks on, who may end it: then nothing is said of what only the end decides.
+/// Runs a scenario with a callback that observes every event. If the callback stops the run, the end-of-run checks are
+/// skipped.
 ///
 /// # Errors
-/// If the scenario asks for what cannot be at that moment.
+/// If a step is impossible at the moment when it is executed.
 pub fn run_watched<'a>(
     ready: &'a Ready,
     era: &'a Era,
@@ -179,26 +181,26 @@ pub fn run_watched<'a>(
     record: bool,
     onlooker: Onlooker<'a>,
 ) -> Result<RunResult, Box<Aborted>> {
-    strictly(ready, era, seed, record, |runner| runner.onlooker = Some(onlooker))
+    run_strict(ready, era, seed, record, |runner| runner.onlooker = Some(onlooker))
 }
 
-/// What a run comes to that is not held to what the file expects on its way: where an `expect` is not so, or a `run_until`
-/// in vain, it goes on. None if it asks for what cannot be.
+/// Runs a scenario, and continues when an `expect` fails or a `run_until` times out. Returns `None` if a step is
+/// impossible.
 pub fn run_regardless(ready: &Ready, era: &Era, seed: u64) -> Option<RunResult> {
     run_regardless_within(ready, era, seed, Budget::default())
 }
 
-/// The same on a budget: where that is spent, the run has not reached its end.
+/// Like [`run_regardless`], with the given resource limits. A run that reaches a limit ends early.
 pub fn run_regardless_within(ready: &Ready, era: &Era, seed: u64, budget: Budget) -> Option<RunResult> {
     let regardless = |runner: &mut Runner<'_>| {
         (runner.regardless, runner.budget) = (true, budget);
         runner.in_vain = None;
     };
-    strictly(ready, era, seed, false, regardless).ok()
+    run_strict(ready, era, seed, false, regardless).ok()
 }
 
-/// Calls `set` on the runner, then runs the scenario from its beginning. What cannot be breaks it off.
-fn strictly<'a>(
+/// Calls `set` on the runner, then runs the scenario from the start. An impossible step aborts the run.
+fn run_strict<'a>(
     ready: &'a Ready,
     era: &'a Era,
     seed: u64,
@@ -218,9 +220,9 @@ fn strictly<'a>(
     })
 }
 
-/// Runs a plan that nobody has tried yet: a step that cannot be carried out at its moment (a restart of what is up, a
-/// role that nobody holds) is passed over. Beside the result comes the realised plan: the steps that were carried out,
-/// which run as a scenario to the same hash.
+/// Runs a generated plan, skipping steps that are impossible when their turn comes (such as restarting a running node,
+/// or naming a role that no node has). Returns the result and a scenario of the executed steps, which runs to the same
+/// hash.
 pub fn realise<'a>(
     ready: &'a Ready,
     era: &'a Era,
@@ -244,34 +246,34 @@ pub(in crate::scenario) struct Runner<'a> {
     pub traffic: Traffic,
     pub applications: Applications,
     pub message_rules: Vec<(Option<String>, MessageRuleId)>,
-    /// What the operator's last command came to.
-    pub operator_said: Option<Result<(), OperatorError>>,
-    /// The partitions that a tool has listed last, since they move.
+    /// The result of the operator's last command.
+    pub operator_result: Option<Result<(), OperatorError>>,
+    /// The ongoing partition reassignments that an admin tool listed last.
     pub listed: Vec<OngoingReassignment>,
-    /// What the operator has yet to answer.
+    /// The operator commands that have not completed yet.
     pub orders: VecDeque<Order>,
-    /// What has come of the steps, if anybody asks.
+    /// Tracks whether steps have an effect. `None` if that is not checked.
     pub in_vain: Option<InVain>,
-    /// Whether the step that is carried out need not come to anything.
+    /// Whether the current step is allowed to have no effect.
     may_miss: bool,
-    /// Every reason for which the run has not reached what its file is about.
+    /// All reasons why the run did not do what its file describes.
     not_reached: Vec<Unmet>,
     triggers: Triggers,
     quiet: Option<Fingerprint>,
     quiet_since: Time,
     reads_wanted: bool,
-    violations_told: usize,
+    violations_recorded: usize,
     budget: Budget,
     onlooker: Option<Onlooker<'a>>,
-    /// Paths of the steps that were passed over, if such steps are.
-    passed_over: Option<BTreeSet<String>>,
-    /// Whether it goes on where the file expected something else.
+    /// The paths of the steps that were skipped as impossible. `None` if such steps abort the run.
+    skipped: Option<BTreeSet<String>>,
+    /// Whether the run continues after a failed expectation, and reports it.
     regardless: bool,
-    /// Whether a condition that is not met is passed over, too; paths of those that were.
+    /// Whether steps with an unmet condition are skipped too. Their paths are collected in `unmet`.
     forgiving: bool,
     unmet: BTreeSet<String>,
     missed: Vec<Unmet>,
-    /// The step of the scenario that is carried out, and until when it waits.
+    /// The index of the current step. `waits_until` is its deadline, if it waits.
     at_step: usize,
     waits_until: Option<Time>,
     /// Which forks are kept.
@@ -306,7 +308,7 @@ impl<'a> Runner<'a> {
             traffic: Traffic::default(),
             applications: Applications::default(),
             message_rules: Vec::new(),
-            operator_said: None,
+            operator_result: None,
             listed: Vec::new(),
             orders: VecDeque::new(),
             in_vain: (!may_miss(ready.scenario())).then(InVain::default),
@@ -316,10 +318,10 @@ impl<'a> Runner<'a> {
             quiet: any_condition(&ready.scenario().steps, &asks_for_quiet).then(Fingerprint::default),
             quiet_since: Time::ZERO,
             reads_wanted: any_condition(&ready.scenario().steps, &asks_for_reads),
-            violations_told: 0,
+            violations_recorded: 0,
             budget: Budget::default(),
             onlooker: None,
-            passed_over: None,
+            skipped: None,
             regardless: !ready.set.is_empty(),
             forgiving: false,
             unmet: BTreeSet::new(),
@@ -331,7 +333,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// From the start of the first process to the last step. Says why it ended before.
+    /// Starts the cluster and executes all steps. Returns the reason if the run ended early.
     fn whole(&mut self) -> Option<Stop> {
         match self.boot() {
             Ok(()) => self.steps(0).and_then(|()| self.conclude()).err(),
@@ -344,31 +346,31 @@ impl<'a> Runner<'a> {
         let path = Path::default().key("steps");
         for (index, step) in ready.scenario().steps.iter().enumerate().skip(from) {
             self.at_step = index;
-            self.keep_boundary();
+            self.fork_between_steps();
             self.attempt(step, path.index(index), false)?;
         }
         self.at_step = ready.scenario().steps.len();
-        self.keep_boundary();
+        self.fork_between_steps();
         Ok(())
     }
 
-    /// Carries out a step, and asks what comes of it. In a lenient run it is passed over if it cannot be carried out now, in a
-    /// forgiving one also if its condition is not met; one that goes on regardless says so.
+    /// Executes a step and tracks its effect. A lenient run skips an impossible step, and a `forgiving` run also skips
+    /// an unmet condition. A `regardless` run reports the unmet condition and continues.
     fn attempt(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         if let Step::MayMiss(step) = step {
-            return self.attempt_perhaps(step, path, in_trigger);
+            return self.attempt_may_miss(step, path, in_trigger);
         }
         self.may_miss = false;
-        let acts = self.look_before(step, &path);
+        let acts = self.check_before_step(step, &path);
         let at = At::new(step, &path, in_trigger);
         let result = step.act(self, &at);
         self.waits_until = None;
         if acts && result.is_ok() {
-            self.look_after(step, &at);
+            self.track_after_step(step, &at);
         }
-        match (result, &mut self.passed_over) {
-            (Err(Stop::Bad(_)), Some(passed_over)) => {
-                passed_over.insert(path.to_string());
+        match (result, &mut self.skipped) {
+            (Err(Stop::Bad(_)), Some(skipped)) => {
+                skipped.insert(path.to_string());
                 Ok(())
             }
             (Err(Stop::Unmet(unmet)), _) => self.not_met(unmet, &path),
@@ -376,15 +378,15 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Carries out a step of which nothing need come. If it cannot be, the story says so and goes on.
-    fn attempt_perhaps(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
+    /// Executes a step marked `may_miss`. If the step fails, the story reports that and the run continues.
+    fn attempt_may_miss(&mut self, step: &Step, path: Path, in_trigger: bool) -> Result<(), Stop> {
         self.may_miss = true;
         let result = step.act(self, &At::new(step, &path, in_trigger));
         self.may_miss = false;
         self.waits_until = None;
         match (step, self.triggers.waiting.last_mut(), self.orders.back_mut()) {
             (Step::When(_), Some(trigger), _) => trigger.may_miss = true,
-            (step, _, Some(order)) if in_trigger && step.kind() == Kind::Operator => *order = Order::GivenUp,
+            (step, _, Some(order)) if in_trigger && step.kind() == Kind::Operator => *order = Order::Ignored,
             _ => {}
         }
         let why = match result {
@@ -392,33 +394,34 @@ impl<'a> Runner<'a> {
             Err(Stop::Unmet(unmet)) if self.check_budget(&path).is_ok() => unmet.what,
             result => return result,
         };
-        self.world.recorder.say(Voice::Says, &format!("That comes to nothing: {why}."));
-        if let Some(passed_over) = &mut self.passed_over {
-            passed_over.insert(path.to_string());
+        self.world.recorder.say(Voice::Says, &format!("The step has no effect: {why}."));
+        if let Some(skipped) = &mut self.skipped {
+            skipped.insert(path.to_string());
         }
         Ok(())
     }
 
-    /// A condition of a step is not met: that ends the run, unless it goes on all the same and has the means to.
+    /// Handles an unmet condition. It ends the run, unless the run is `regardless` or `forgiving` and has budget left.
     fn not_met(&mut self, unmet: Unmet, path: &Path) -> Result<(), Stop> {
         if !(self.regardless || self.forgiving) || self.check_budget(path).is_err() {
             return Err(Stop::Unmet(unmet));
         }
         if self.regardless {
-            self.world.recorder.say(Voice::Says, &format!("Not as the file has it: {}.", unmet.what));
+            self.world.recorder.say(Voice::Says, &format!("Not as in the file: {}.", unmet.what));
             self.missed.push(unmet);
         }
         self.unmet.insert(path.to_string());
         Ok(())
     }
 
-    /// The scenario without the steps that were passed over and the triggers that never fired.
+    /// Returns the scenario without the skipped steps and the triggers that never fired.
     fn realised(&self) -> Scenario {
-        let mut gone = self.passed_over.clone().unwrap_or_default();
+        let mut gone = self.skipped.clone().unwrap_or_default();
         gone.extend(self.triggers.all().map(|trigger| trigger.path.to_string()));
         let scenario = self.ready.scenario();
         let steps = without(&scenario.steps, &Path::default().key("steps"), &gone);
-        // What is left need not do anything: it was drawn, or is about to be tried without its neighbours.
+        // The remaining steps may have no effect: they were generated, or the shrinker will run them without the steps
+        // around them.
         Scenario { steps, may_miss: true, ..scenario.clone() }
     }
 
@@ -428,22 +431,22 @@ impl<'a> Runner<'a> {
         Box::new(Aborted { problem, era: self.era.clone(), seed, world: self.world })
     }
 
-    /// Whether what cannot be carried out is passed over.
+    /// Returns whether impossible steps are skipped.
     pub fn is_lenient(&self) -> bool {
-        self.passed_over.is_some()
+        self.skipped.is_some()
     }
 
-    /// What conditions are decided by.
+    /// Returns the view of the run against which conditions are evaluated.
     pub fn watch(&self) -> Watch<'_> {
         Watch { world: &self.world, sends: &self.sends, era: self.era, quiet_since: self.quiet_since }
     }
 
-    /// The same for who has waited since `began`.
+    /// Like [`Self::watch`], but a quiet period is counted from `began` at the earliest.
     pub fn watch_since(&self, began: Time) -> Watch<'_> {
         Watch { quiet_since: self.quiet_since.max(began), ..self.watch() }
     }
 
-    /// Lets time pass until `until`, or until `goal` holds. Says whether it does.
+    /// Advances virtual time to `until`, or until `goal` holds. Returns whether `goal` holds.
     pub fn advance(
         &mut self,
         until: Time,
@@ -475,7 +478,7 @@ impl<'a> Runner<'a> {
                     self.world.command(node, command);
                 }
             } else if self.world.now() >= due {
-                self.pull_triggers()?;
+                self.fire_due_triggers()?;
             } else {
                 return Ok(goal(self));
             }
@@ -484,7 +487,7 @@ impl<'a> Runner<'a> {
 
     fn after_event(&mut self) -> Result<(), Stop> {
         let now = self.world.now();
-        let mut operator_said = Vec::new();
+        let mut operator_result = Vec::new();
         for (node, delivery) in self.world.deliveries() {
             if self.reads_wanted {
                 self.sends.on_delivery(*node, delivery);
@@ -507,42 +510,42 @@ impl<'a> Runner<'a> {
                 self.listed.clone_from(moving);
             }
             if let Delivery::Done(outcome) = delivery {
-                operator_said.push(outcome.clone());
+                operator_result.push(outcome.clone());
             }
         }
-        operator_said.iter().for_each(|outcome| self.on_operator(outcome));
-        self.go_on_with_transforms();
+        operator_result.iter().for_each(|outcome| self.on_operator(outcome));
+        self.advance_transforms();
         if self.quiet.as_mut().is_some_and(|before| before.has_changed(&self.world)) {
             self.quiet_since = now;
         }
-        self.tell_violations();
+        self.record_violations();
         if let Some(onlooker) = &mut self.onlooker
             && !onlooker(&self.world)
         {
             return Err(Stop::Enough);
         }
-        self.pull_triggers()?;
-        self.keep_moment();
+        self.fire_due_triggers()?;
+        self.fork_during_wait();
         Ok(())
     }
 
-    /// New violations go into the story.
-    fn tell_violations(&mut self) {
+    /// Adds new violations to the story.
+    fn record_violations(&mut self) {
         let World { checks, recorder, .. } = &mut self.world;
-        for violation in &checks.violations()[self.violations_told..] {
+        for violation in &checks.violations()[self.violations_recorded..] {
             recorder.violated(violation.at, violation.property, &violation.report);
         }
-        self.violations_told = checks.violations().len();
+        self.violations_recorded = checks.violations().len();
     }
 
-    /// Where a step stands in its file.
+    /// Returns the location of a step as `file:line:column`.
     pub fn place(&self, path: &Path) -> String {
         let parsed = &self.ready.parsed;
         let (line, column) = parsed.source.line_and_column(parsed.positions.find(path).start);
         format!("{}:{line}:{column}", parsed.source.name)
     }
 
-    /// A condition that is not met ends the run.
+    /// Builds the [`Stop`] for unmet conditions, with a description of the actual state.
     pub fn unmet(&self, what: String, conditions: &[Condition], path: &Path) -> Stop {
         let mut instead = Vec::new();
         for line in conditions.iter().flat_map(|condition| self.watch().what_is(condition)) {
@@ -550,22 +553,22 @@ impl<'a> Runner<'a> {
                 instead.push(line);
             }
         }
-        // What is recorded says more: why a record is not acknowledged yet.
+        // If the story is recorded, add why each awaited record has not been acknowledged.
         let awaited = conditions.iter().flat_map(|condition| match condition {
             Condition::Acked(values) => values.0.as_slice(),
             _ => &[],
         });
         for value in awaited.filter(|value| matches!(self.watch().told(value), Some(Told::Open))) {
             if let Some(refused) = self.world.recorder.refused(value) {
-                instead.push(format!("{value} was refused last: {refused}"));
+                instead.push(format!("{value} was last rejected with: {refused}"));
             }
         }
         Stop::Unmet(Unmet { what, instead, place: self.place(path) })
     }
 }
 
-/// These steps without those whose path is in `gone`, and without triggers that have nothing left to do.
-/// What is left of one that may come to nothing did not.
+/// Returns `steps` without those whose path is in `gone`, and without triggers that have no steps left. The remaining
+/// steps lose their own `may_miss` flag.
 fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     let mut left = Vec::new();
     for (index, step) in steps.iter().enumerate() {
@@ -585,7 +588,7 @@ fn without(steps: &[Step], path: &Path, gone: &BTreeSet<String>) -> Vec<Step> {
     left
 }
 
-/// Whether any condition of these steps is one that `is` looks for.
+/// Returns whether any condition in `steps`, including those inside triggers, matches `is`.
 fn any_condition(steps: &[Step], is: &dyn Fn(&Condition) -> bool) -> bool {
     steps.iter().any(|step| {
         let within = matches!(step.bare(), Step::When(when) if any_condition(&when.steps, is));
@@ -593,12 +596,12 @@ fn any_condition(steps: &[Step], is: &dyn Fn(&Condition) -> bool) -> bool {
     })
 }
 
-/// The seed of a run: the one asked for, that of the scenario, or 0.
+/// Returns the seed of a run: the requested seed, else the scenario's seed, else 0.
 pub fn seed_of(ready: &Ready, asked: Option<u64>) -> u64 {
     asked.or(ready.scenario().seed).unwrap_or(0)
 }
 
-/// The era to run first: the one asked for, or the first of the verdicts.
+/// Returns the era to run first: the requested era, else the first era of the verdicts.
 pub fn first_era(ready: &Ready) -> &Era {
     ready.asked.as_ref().unwrap_or(&ready.eras[0])
 }

@@ -1,4 +1,4 @@
-//! The end of a run: every record is accounted for, the verdict is drawn.
+//! The end of a run: audits every record and computes the verdict.
 
 use super::{RunResult, Runner, Stop};
 use crate::checkers::audit::{Audit, NeverSent};
@@ -12,7 +12,7 @@ use kafka::messages::produce::Acks;
 use std::collections::BTreeSet;
 
 impl Runner<'_> {
-    /// What was to be sent, and has not come to its producer.
+    /// Returns the records that steps scheduled but that never reached their producer.
     fn never_sent(&self) -> Vec<NeverSent> {
         let ledger = &self.world.checks.ledger;
         let named = self.sends.never_sent(ledger).into_iter();
@@ -22,13 +22,13 @@ impl Runner<'_> {
         named.chain(waits).collect()
     }
 
-    /// Accounts for every record, draws the verdict and closes the world.
+    /// Audits every record, computes the verdict and builds the result of the run.
     pub(super) fn finish(mut self, seed: u64, stopped: Option<Stop>) -> RunResult {
         self.world.kernel.turns_to(Chore::Audit);
         let (unmet, is_cut) = match stopped {
             Some(Stop::Unmet(unmet)) => (Some(unmet), false),
             Some(Stop::Enough) => (None, true),
-            Some(Stop::Bad(_)) => unreachable!("a run that is broken off has no result"),
+            Some(Stop::Bad(_)) => unreachable!("an aborted run has no result"),
             None => (None, false),
         };
         let mut under_way = Vec::new();
@@ -51,7 +51,7 @@ impl Runner<'_> {
         if !is_cut {
             self.world.checks.finish(at, event, &self.world.nodes, &audit);
         }
-        self.tell_violations();
+        self.record_violations();
         self.world.recorder.finish();
         let violations = self.world.checks.violations().to_vec();
         let mut verdict = Verdict::default();
@@ -75,7 +75,7 @@ impl Runner<'_> {
         if nameless_losses > 0 {
             verdict.loses.push(Batches::entry(nameless_losses));
         }
-        // One cause for all, or none that can be named.
+        // The verdict names a cause only if all losses have the same cause.
         if let Some(first) = allowed_by.first()
             && allowed_by.iter().all(|other| other == first)
         {

@@ -1,8 +1,9 @@
-//! From a scenario and an era to a world: nodes, their releases and settings, when each starts.
+//! Builds the specification of a world from a scenario and an era: the nodes, with their releases, settings and start
+//! times.
 //!
-//! Node 0 is ZooKeeper; brokers follow in the order of the file, then an operator, then clients, then the controllers of a quorum,
-//! if there is one. The broker that is to be controller starts first and alone: by the time the others come it holds
-//! `/controller`. A quorum of combined nodes elects it since it is the first whose time-out ends.
+//! Node 0 is ZooKeeper. It is followed by the brokers in file order, the operator, the clients, and any KRaft
+//! controllers. The broker that should become the controller starts first, so that it holds `/controller` before the
+//! others start. In a quorum of combined nodes it wins the election because its timeout expires first.
 
 use crate::disk::Journal;
 use crate::scenario::cluster::{Controllers, JournalWord};
@@ -19,27 +20,27 @@ use kafka::ids::{BrokerId, NodeId};
 use kafka::metadata::features;
 use kafka::time::{Micros, Time};
 
-/// When the controller's broker starts: ZooKeeper is up.
+/// The start time of the broker that should become the controller. ZooKeeper is up by then.
 const CONTROLLER_STARTS: Time = Time(10_000);
 /// When the other brokers start.
 const BROKERS_START: Time = Time(1_000_000);
-/// When the operator and clients start: the brokers are up.
+/// The start time of the operator and the clients. The brokers are up by then.
 const OTHERS_START: Time = Time(2_000_000);
-/// What a step costs, in CPU time.
+/// The CPU time that one step of a process takes.
 const STEP_COST: Micros = Micros(20);
 /// The wall clock when a trial begins: 2020-09-13 12:26:40 UTC.
 const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
-/// A world to be, and where its special nodes are.
+/// The specification of a world, and the node id of its operator.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The world.
+    /// The nodes, network and disks of the world.
     pub spec: WorldSpec,
-    /// The operator.
+    /// The node that runs admin commands.
     pub operator: NodeId,
 }
 
-/// The levels of features that the file gives for formatting the disks of a quorum.
+/// Returns the feature levels with which the scenario formats the storage of a KRaft cluster.
 pub(in crate::scenario) fn formatted_features(scenario: &Scenario) -> features::Levels {
     let level = |(name, Setting(level)): &(String, Setting)| {
         Some((name.as_str().into(), features::parse(name, level)?))
@@ -78,7 +79,7 @@ pub fn plan(ready: &Ready, era: &Era) -> Plan {
         let mut settings = pairs(&client.spec.settings);
         let is_in_group = client.spec.settings.get("group.id").is_some();
         if is_in_group && client.spec.settings.get("client.id").is_none() {
-            // Its id in the group begins with it.
+            // The member id starts with the `client.id`.
             settings.push(("client.id".to_owned(), client.name.clone()));
         }
         let kind = match client.kind {

@@ -1,13 +1,13 @@
-//! When a cluster is quiet: nothing has changed for so long, and nothing is due that must change something.
+//! The `quiet` condition: nothing has changed for a given time, and no failure is waiting to be detected.
 //!
-//! Due is what somebody has yet to notice. A broker that dies is missed when its session ends, up to 18 s later, and until then
-//! nothing moves. So the cluster is not quiet while
+//! A dead broker is detected only when its session expires, up to 18 s later, and nothing changes until then. The
+//! cluster is therefore not quiet while:
 //!
-//! 1. ZooKeeper keeps the session of a broker that is down, stands still, or cannot reach it;
-//! 2. a leader has a follower in its ISR that does not fetch any more, and will have to leave it;
-//! 3. a group counts on a member whose consumer is gone, or deals out its partitions anew.
+//! 1. ZooKeeper still has the session of a broker that is down, paused or disconnected from it;
+//! 2. a leader's ISR contains a follower that has stopped fetching and will be removed;
+//! 3. a group has a member whose consumer is gone, or is rebalancing.
 //!
-//! What groups commit is no change: they do that all the time.
+//! Offset commits do not count as changes, because groups commit all the time.
 
 use super::watch::Watch;
 use crate::kernel::changes::LooksAt;
@@ -21,23 +21,28 @@ use kafka::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use kafka::time::Micros;
 use std::hash::Hasher;
 
-/// A follower asks again after half a second (`replica.fetch.wait.max.ms`): one that has not for so long is silent.
+/// A follower that has not fetched for this many milliseconds has stopped fetching. A healthy follower fetches at least
+/// every 500 ms (`replica.fetch.wait.max.ms`).
 const SILENT: i64 = 1000;
 
-/// All that must stay as it is in a quiet cluster, in a few numbers.
+/// A hash of the state that must not change in a quiet cluster.
 #[derive(Copy, Clone, Default)]
 pub(super) struct Fingerprint {
-    /// The version of the world when it was taken.
+    /// The version of the world when the hash was computed.
     taken_at: Option<u64>,
     hash: u64,
 }
 
 impl Fingerprint {
-    /// Takes it again, unless it cannot be another.
+    /// Returns whether the hash has changed. It is recomputed only if the world's version has changed.
     pub(super) fn has_changed(&mut self, world: &World) -> bool {
         let now = world.version(LooksAt::ALL);
         if self.taken_at.replace(now) == Some(now) {
-            debug_assert_eq!(self.hash, fingerprint(world), "a replica has changed without a mark");
+            debug_assert_eq!(
+                self.hash,
+                fingerprint(world),
+                "a replica changed without being marked as changed"
+            );
             return false;
         }
         let is = fingerprint(world);
@@ -46,41 +51,40 @@ impl Fingerprint {
 }
 
 impl Watch<'_> {
-    /// Whether the cluster has been quiet for so long.
+    /// Returns whether the cluster has been quiet for `span`.
     pub(in crate::scenario) fn is_quiet(&self, span: Micros) -> bool {
         self.world.now() >= self.quiet_since + span && self.due().is_none()
     }
 
-    /// What keeps it from being quiet, in words.
+    /// Describes why the cluster is not quiet.
     pub(in crate::scenario) fn unrest_in_words(&self) -> Vec<String> {
-        let last = format!("the last change was at {} ms, or the wait began then", self.quiet_since.millis());
+        let last =
+            format!("the last change, or the start of the wait, was at {} ms", self.quiet_since.millis());
         std::iter::once(last).chain(self.due()).collect()
     }
 
-    /// What is due, in words.
+    /// Describes a pending change that keeps the cluster from being quiet, if any.
     fn due(&self) -> Option<String> {
         self.missing_broker().or_else(|| self.silent_follower()).or_else(|| self.missing_member())
     }
 
-    /// A broker that is missing, and ZooKeeper has not noticed.
+    /// Describes a broker that has failed but is still registered, if any.
     fn missing_broker(&self) -> Option<String> {
         let (nodes, links) = (&self.world.nodes, &self.world.kernel.network.links);
         nodes.broker_nodes().find_map(|(broker, node)| {
             let zookeeper = NodeId::ZOOKEEPER;
             let is = match nodes.slot(node).status {
                 Status::Down => "is down",
-                Status::Paused => "stands still",
+                Status::Paused => "is paused",
                 Status::Up if links.is_cut(node, zookeeper) || links.is_cut(zookeeper, node) => "is cut off",
                 Status::Up => return None,
             };
             let name = nodes.name(node);
-            Look(self.world)
-                .is_registered(broker)
-                .then(|| format!("{name} {is}, and ZooKeeper still keeps its session"))
+            Look(self.world).is_registered(broker).then(|| format!("{name} {is}, but is still registered"))
         })
     }
 
-    /// A follower that does not fetch, and has to leave the ISR for that.
+    /// Describes a follower that has stopped fetching and will be removed from the ISR, if any.
     fn silent_follower(&self) -> Option<String> {
         let look = Look(self.world);
         self.world.nodes.brokers().find_map(|(node, broker)| {
@@ -103,7 +107,7 @@ impl Watch<'_> {
         })
     }
 
-    /// A member of a group whose consumer is gone, and the coordinator has not noticed.
+    /// Describes a group that is rebalancing, or that still has a member whose consumer is gone, if any.
     fn missing_member(&self) -> Option<String> {
         let look = Look(self.world);
         let lives = |id: &str| {
@@ -122,20 +126,20 @@ impl Watch<'_> {
                     return None;
                 }
                 if !matches!(group.state, GroupState::Empty | GroupState::Stable) {
-                    return Some(format!("group {} deals out its partitions anew", group.name));
+                    return Some(format!("group {} is rebalancing", group.name));
                 }
                 let gone = group.members.iter().find(|member| !lives(&member.id))?;
-                Some(format!("{} is gone, and group {} still counts on it", gone.client, group.name))
+                Some(format!("{} is gone, but is still a member of group {}", gone.client, group.name))
             })
         })
     }
 }
 
 fn silent(look: Look<'_>, follower: BrokerId, of: TopicPartition) -> String {
-    format!("{} does not fetch {of} any more, and is still in the ISR", look.name(follower))
+    format!("{} has stopped fetching {of}, but is still in the ISR", look.name(follower))
 }
 
-/// Everything that `quiet` looks at, as one number: replicas, partitions' states, the controller.
+/// Hashes the state that the `quiet` condition observes: replicas, partition states and the controller.
 fn fingerprint(world: &World) -> u64 {
     let mut hash = xxhash_rust::xxh3::Xxh3::new();
     hash.write_u64(world.nodes.control_plane().partition_states_version());
@@ -154,7 +158,7 @@ fn fingerprint(world: &World) -> u64 {
             for number in [i64::from(node.0), role, i64::from(leader), i64::from(view.leader_epoch.0)] {
                 hash.write_i64(number);
             }
-            // Groups commit every few seconds, also what they have committed before.
+            // Groups commit every few seconds, even if their offsets have not changed.
             if partition.topic != commits {
                 for offset in [view.log.start_offset(), view.log.end_offset(), view.high_watermark] {
                     hash.write_i64(offset.0);

@@ -1,4 +1,4 @@
-//! What a run comes to: its verdict with all that belongs to it, or why it has none.
+//! The result of a run, and the reasons why a run can end early or be aborted.
 
 use super::ONLY_A_WARNING;
 use crate::checkers::Violation;
@@ -12,49 +12,51 @@ use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
 use std::fmt;
 
-/// What a run came to.
+/// The result of a run.
 pub struct RunResult {
-    /// The era.
+    /// The era in which the scenario ran.
     pub era: Era,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
     /// The hash over every event.
     pub hash: u64,
-    /// How many events there were.
+    /// The number of events in the run.
     pub events: u64,
-    /// When it ended.
+    /// The virtual time at which the run ended.
     pub ended: Time,
-    /// What was violated and lost.
+    /// The violated properties and the lost records.
     pub verdict: Verdict,
-    /// How many batches without a name are lost; in the verdict they are counted last.
+    /// The number of lost batches that have no name. The verdict lists this count last.
     pub nameless_losses: u64,
-    /// Every violation.
+    /// All property violations of the run.
     pub violations: Vec<Violation>,
-    /// What became of every record.
+    /// The final state of every record that was sent.
     pub audit: Audit,
-    /// What clients went through, in numbers.
+    /// Statistics of what the clients experienced.
     pub figures: Figures,
-    /// The longest that anybody waited for an acknowledgement, and of which partition.
+    /// The longest time that a producer waited for an acknowledgement, and the partition concerned.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// Why the run has not reached what its file is about, if so: it ended early, or a step came to nothing.
+    /// The first reason why the run did not do what its file describes, if any: it ended early, or a step had no
+    /// effect.
     pub unmet: Option<Unmet>,
-    /// Every such reason: steps that came to nothing are all looked at in the end.
+    /// All reasons why the run did not do what its file describes. Steps without effect are collected at the end of the
+    /// run.
     pub not_reached: Vec<Unmet>,
-    /// Whether all of them are steps that came to nothing: the run itself came to its end.
+    /// Whether the run completed, and `not_reached` contains only steps without effect.
     pub in_vain: bool,
     /// Steps that had no effect in this era and do not fail the run: they have an effect in another era of the verdicts, or the
     /// file gets the violation that it expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
-    /// Conditions that were not met, and after which a run with other settings went on.
+    /// Unmet conditions that did not stop the run, because it used other settings than the file.
     pub missed: Vec<Unmet>,
-    /// Facts that `sees` asks for and that did not occur; known only of a recorded run in the era that is told.
+    /// Notes listed in `sees` that did not occur. Only set for a recorded run in the era of the story.
     pub unseen: Vec<String>,
     /// The world at the end, with its recorder.
     pub world: World,
 }
 
 impl RunResult {
-    /// How much virtual time it took: what the clock of the story shows at the end, its making included, as in `events`.
+    /// Returns the virtual time at the end of the run, in milliseconds. Like `events`, it includes cluster startup.
     pub fn virtual_millis(&self) -> u64 {
         self.ended.millis()
     }
@@ -72,9 +74,9 @@ impl RunResult {
 /// A condition that was not met.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unmet {
-    /// What was awaited or expected.
+    /// A description of the awaited or expected condition.
     pub what: String,
-    /// What is so instead.
+    /// Lines that describe the actual state.
     pub instead: Vec<String>,
     /// The step: `file:line:column`.
     pub place: String,
@@ -83,29 +85,29 @@ pub struct Unmet {
 impl fmt::Display for Unmet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.place, self.what)?;
-        self.instead.iter().try_for_each(|line| write!(f, "\n  it is so: {line}"))
+        self.instead.iter().try_for_each(|line| write!(f, "\n  actual: {line}"))
     }
 }
 
-/// A run that was broken off: its file asked for what cannot be at that moment.
+/// A run that was aborted because a step was impossible at that moment.
 pub struct Aborted {
-    /// What, and where in the file.
+    /// The error and its location in the file.
     pub problem: Problem,
-    /// The era.
+    /// The era in which the scenario ran.
     pub era: Era,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// The world as it was then, with its recorder.
+    /// The world at the time of the abort, with its recorder.
     pub world: World,
 }
 
 impl Aborted {
-    /// As text for a terminal.
+    /// Formats the error for a terminal.
     pub fn render(&self, color: bool) -> String {
         self.in_full().render(color)
     }
 
-    /// The problem, with the era and the moment.
+    /// Returns the problem with the virtual time, era and seed added.
     fn in_full(&self) -> Problem {
         let Aborted { problem, era, seed, world } = self;
         problem.clone().help(format!("at {} ms in era {era}, seed {seed}", world.now().millis()))

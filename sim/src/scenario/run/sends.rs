@@ -1,7 +1,7 @@
-//! What a scenario's applications send, by the values its author gave the records, and what their consumers have read.
+//! Tracks the records that a scenario's applications send and read, by record name (the value given in the file).
 //!
-//! What became of a send stands in the ledger ([`crate::checkers::ledger`]); conditions ask here for a record by its name.
-//! Values of workloads are counted, not kept: none of them is a name.
+//! The outcome of each send is stored in the ledger ([`crate::checkers::ledger`]). Conditions use this module to look
+//! up a record by name. Workload records have no names, and are only counted.
 
 use super::calls::Calls;
 use crate::checkers::audit::NeverSent;
@@ -17,33 +17,33 @@ use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What became of a named record, as its application knows.
+/// The outcome of sending a named record, as the application sees it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// Nothing yet.
+    /// The send has not completed.
     Open,
-    /// It is written.
+    /// The record was acknowledged at this time.
     Acked(Time),
-    /// It failed.
+    /// The send failed at this time, with this error.
     Failed(Time, ClientError),
 }
 
-/// Records with names, as an application has handed them over at once.
+/// Named records that an application passed to its producer in one send.
 #[derive(Clone, Debug)]
 struct Named {
     by: NodeId,
-    /// As the application named it: the producer may be about to choose one.
+    /// The partition that the application specified. It may be unknown, in which case the producer chooses one.
     partition: TopicPartition,
     key: Option<Bytes>,
     values: Vec<String>,
 }
 
-/// What an application sends at once.
+/// The records of one send.
 #[derive(Clone, Debug)]
 pub enum Payload {
     /// Records with names.
     Named(Vec<String>),
-    /// So many nameless ones of this size.
+    /// The count and the value size of unnamed records.
     Filler(u64, u32),
 }
 
@@ -51,26 +51,26 @@ pub enum Payload {
 #[derive(Clone, Default, Debug)]
 pub struct Sends {
     sent: u64,
-    /// What was sent with names; not what has been sent again since.
+    /// The sends of named records. A send is removed when its records are sent again.
     named: BTreeMap<SendId, Named>,
-    /// By which send each record went last.
+    /// The latest send of each named record.
     by_name: BTreeMap<String, SendId>,
     read: BTreeSet<(String, NodeId)>,
-    /// Records that were read, by the names under which their results are counted.
+    /// For each record that was read, the name under which its results are counted: its key, or else its value.
     keys: BTreeMap<(TopicPartition, Offset), String>,
-    /// How often an application has worked on a record.
+    /// The number of times that each application has processed each record.
     done: BTreeMap<(String, NodeId), usize>,
     batches: BTreeMap<String, Vec<String>>,
     filler: u64,
-    /// How many nameless records each producer was given.
+    /// The number of unnamed records passed to each producer.
     fillers: BTreeMap<NodeId, u64>,
-    /// What was asked of transactional producers.
+    /// The calls made on transactional producers.
     pub calls: Calls,
 }
 
 impl Sends {
-    /// The commands by which a producer sends something: all of it in one batch to a partition, or, where the producer is to
-    /// choose one, each record by itself.
+    /// Returns the commands that make a producer send `payload`: one batch if the partition is given, or one send per
+    /// record if the producer chooses the partition.
     pub fn produce(
         &mut self,
         by: NodeId,
@@ -89,7 +89,8 @@ impl Sends {
         }
     }
 
-    /// The same for one turn of a workload: however many records it has, its producer takes them in one step.
+    /// Like [`Self::produce`], for one round of a workload: the producer receives all its unnamed records in one
+    /// command.
     pub fn produce_at_once(
         &mut self,
         by: NodeId,
@@ -112,7 +113,7 @@ impl Sends {
         }
     }
 
-    /// The command by which a producer sends these named records in one batch.
+    /// Returns the command that makes a producer send these named records in one batch.
     fn named(
         &mut self,
         by: NodeId,
@@ -125,7 +126,8 @@ impl Sends {
         self.send(Named { by, partition, key, values: values.to_vec() })
     }
 
-    /// The commands by which an application sends again whatever it has no answer for, oldest first, and what it sends.
+    /// Resends an application's named records that have no result yet, oldest first. Returns their names and the
+    /// commands.
     pub fn again(&mut self, by: NodeId, ledger: &Ledger) -> (Vec<String>, Vec<Command>) {
         let is_open = |send: &SendId| ledger.get(*send).is_none_or(|entry| entry.outcome == Outcome::Open);
         let mine = self.named.iter().filter(|(send, named)| named.by == by && is_open(send));
@@ -154,14 +156,14 @@ impl Sends {
         Command::Produce { send, partition, records }
     }
 
-    /// The command by which a producer sends so many nameless records of this size.
+    /// Returns the command that makes a producer send unnamed records. `load` is their count and value size.
     fn filler(&mut self, partition: TopicPartition, load: (u64, u32), key: Option<&str>) -> Command {
         Command::Produce { send: self.next(), partition, records: self.nameless(load, key) }
     }
 
     fn nameless(&mut self, (count, size): (u64, u32), key: Option<&str>) -> Vec<ProducerRecord> {
         let key = key.map(|key| Bytes::copy_from_slice(key.as_bytes()));
-        // One piece of memory for all of them.
+        // All values share one allocation.
         let size = size as usize;
         let mut values = vec![b'.'; size * count as usize];
         for value in values.chunks_exact_mut(size) {
@@ -186,7 +188,7 @@ impl Sends {
         SendId(self.sent)
     }
 
-    /// Takes what an application was given or told, and what it has worked on.
+    /// Records what an application has polled or processed, and the results of its transactional calls.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
             Delivery::Polled { partition, batches, from, position, .. } => {
@@ -207,7 +209,7 @@ impl Sends {
         }
     }
 
-    /// Nameless records that have not come to their producer, by their number.
+    /// Returns, for each producer, the number of unnamed records that never reached it.
     pub fn fillers_never_sent(&self, ledger: &Ledger) -> Vec<NeverSent> {
         let mut missing = self.fillers.clone();
         for send in ledger.sends().filter(|send| !send.is_named()) {
@@ -219,12 +221,12 @@ impl Sends {
         missing.map(|(producer, records)| NeverSent { name: None, records, producer }).collect()
     }
 
-    /// All records of the batch whose first one is called so, if it has names.
+    /// Returns the names of all records in the batch whose first record is named `first`.
     pub fn batch_of(&self, first: &str) -> Option<&[String]> {
         self.batches.get(first).map(Vec::as_slice)
     }
 
-    /// What is known of a record; none if nobody has sent it.
+    /// Returns the outcome of sending a named record, or `None` if it has not been sent.
     pub fn told(&self, value: &str, ledger: &Ledger) -> Option<Told> {
         let send = self.by_name.get(value)?;
         Some(match ledger.get(*send).map(|entry| &entry.outcome) {
@@ -234,7 +236,8 @@ impl Sends {
         })
     }
 
-    /// What was sent with names and has not come to its producer, and by whom: it was down, or the run was over.
+    /// Returns the producer and name of each named record that never reached its producer, because the producer was
+    /// down or the run ended.
     pub fn never_sent(&self, ledger: &Ledger) -> Vec<(NodeId, &str)> {
         let missing = self.named.iter().filter(|(send, _)| ledger.get(**send).is_none());
         missing.flat_map(|(_, named)| named.values.iter().map(|value| (named.by, value.as_str()))).collect()
@@ -250,12 +253,12 @@ impl Sends {
         self.read.range(of(0)..=of(u16::MAX)).map(|(_, node)| *node)
     }
 
-    /// How often an application has worked on the record of this key.
+    /// Returns how many times an application has processed the record with this key.
     pub fn times_done(&self, key: &str, by: NodeId) -> usize {
         self.done.get(&(key.to_owned(), by)).copied().unwrap_or_default()
     }
 
-    /// What is known of a record, in words.
+    /// Describes the outcome of sending a named record, and which consumers have read it.
     pub fn in_words(&self, value: &str, ledger: &Ledger, nodes: &Nodes, era: &Era) -> String {
         let told = match self.told(value, ledger) {
             None => "not produced yet".to_owned(),

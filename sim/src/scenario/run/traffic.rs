@@ -1,4 +1,4 @@
-//! Steady traffic: records that are sent one after the other while the scenario goes on.
+//! Sends records at regular intervals in the background while the scenario continues.
 
 use super::sends::{Payload, Sends};
 use crate::checkers::audit::NeverSent;
@@ -7,25 +7,25 @@ use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// What one source still has to send.
+/// The records that a traffic source still has to send.
 #[derive(Clone, Debug)]
 pub enum Load {
     /// Records with names, one at a time.
     Named(VecDeque<String>),
-    /// So many sends of so many nameless records of this size.
+    /// Repeated sends of unnamed records.
     Filler {
-        /// Sends left.
+        /// The number of remaining sends.
         left: u64,
-        /// Records in each.
+        /// The number of records in each send.
         records: u64,
-        /// Bytes in each value.
+        /// The size of each value, in bytes.
         size: u32,
-        /// Whether it is traffic in the background, which may go on beyond the end.
+        /// Whether this is background traffic, which need not finish before the run ends.
         steady: bool,
     },
 }
 
-/// One source.
+/// A traffic source: one producer that sends at a fixed interval.
 #[derive(Clone, Debug)]
 struct Source {
     producer: NodeId,
@@ -37,7 +37,7 @@ struct Source {
     load: Load,
 }
 
-/// All sources of a run.
+/// All traffic sources of a run.
 #[derive(Clone, Default, Debug)]
 pub struct Traffic {
     sources: Vec<Source>,
@@ -45,7 +45,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Adds a source that first sends at `from`, to its partitions in turn.
+    /// Adds a source that starts at `from` and sends to its partitions in round-robin order.
     pub fn add(
         &mut self,
         producer: NodeId,
@@ -59,12 +59,12 @@ impl Traffic {
         self.find_next();
     }
 
-    /// When something is sent next.
+    /// Returns the time of the next send, if any.
     pub fn next(&self) -> Option<Time> {
         self.next
     }
 
-    /// What is still to be sent.
+    /// Returns the records that have not been sent yet.
     pub fn left(&self) -> Vec<NeverSent> {
         let of = |source: &Source| -> Vec<NeverSent> {
             let one = |name: Option<&String>, records| NeverSent {
@@ -74,7 +74,7 @@ impl Traffic {
             };
             match &source.load {
                 Load::Named(values) => values.iter().map(|value| one(Some(value), 1)).collect(),
-                // Traffic that goes on when the story ends has lost nothing.
+                // Background traffic that is still running at the end does not count as never sent.
                 Load::Filler { steady: true, .. } => Vec::new(),
                 Load::Filler { left, records, .. } => vec![one(None, left * records)],
             }
@@ -82,7 +82,7 @@ impl Traffic {
         self.sources.iter().flat_map(of).collect()
     }
 
-    /// What is sent at `now`, in the order in which the sources were added.
+    /// Returns the send commands that are due at `now`, in the order in which the sources were added.
     pub fn due(&mut self, now: Time, sends: &mut Sends) -> Vec<(NodeId, Command)> {
         let mut commands = Vec::new();
         for source in self.sources.iter_mut().filter(|source| source.next <= now) {

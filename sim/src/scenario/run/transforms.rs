@@ -1,19 +1,21 @@
-//! Applications that read one topic and write another, exactly once: the transaction that has their results has their offsets, too.
+//! Exactly-once consume-transform-produce applications: one transaction contains both the results and the consumed
+//! offsets.
 //!
-//! An instance is a consumer and the producer beside it. It does what Kafka's own example does:
+//! An instance is one consumer and one producer. It follows Kafka's own example:
 //!
-//! 1. `initTransactions`; then it subscribes, and polls.
-//! 2. `poll` returns records: `beginTransaction`, a result for each, `sendOffsetsToTransaction` with the positions and the group
-//!    metadata of that `poll`, `commitTransaction`, and the next `poll`.
-//!    The work on the records (`processing`) is part of the transaction: each result is sent when its record is done,
-//!    and the offsets after the last one. So slow work can exceed `transaction.timeout.ms` and `max.poll.interval.ms`.
-//!    An application with `threads` keeps polling while they work, and aborts if a partition that they work on is
-//!    revoked.
-//! 3. It repeats an init, commit or abort that has timed out. If a call fails otherwise it aborts, goes back to where `poll` had begun,
-//!    and tries again. If it cannot abort it leaves its group, and ends.
-//! 4. If one of its two clients is restarted, it begins anew with both: a new producer, and the offsets that the group has committed.
+//! 1. It calls `initTransactions`, then subscribes and polls.
+//! 2. When `poll` returns records, it calls `beginTransaction`, sends a result for each record, calls
+//!    `sendOffsetsToTransaction` with the positions and group metadata of that `poll`, calls `commitTransaction`, and
+//!    polls again. Processing (`processing`) happens inside the transaction: each result is sent when its record is
+//!    processed, and the offsets after the last result. Slow processing can therefore exceed `transaction.timeout.ms`
+//!    and `max.poll.interval.ms`. An application with `threads` keeps polling while the threads work, and aborts if a
+//!    partition that they are processing is revoked.
+//! 3. It retries an init, commit or abort that times out. After any other error it aborts, seeks back to the positions
+//!    before the `poll`, and tries again. If the abort fails, it leaves its group and stops.
+//! 4. If either client is restarted, the whole instance starts again, with a new producer and from the group's
+//!    committed offsets.
 //!
-//! The result of `m1` is `m1'`. That of a record without a name is called by partition and offset: `0#17'`.
+//! The result of record `m1` is named `m1'`. The result of an unnamed record is named by partition and offset: `0#17'`.
 
 use super::Runner;
 use super::sends::Payload;
@@ -29,39 +31,40 @@ use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What stands behind the name of a record in that of its result.
+/// The suffix that turns a record's name into the name of its result.
 pub(in crate::scenario) const RESULT: char = '\'';
 
-/// An instance of such an application.
+/// One instance of a consume-transform-produce application.
 #[derive(Clone, Debug)]
 pub struct Transform {
-    /// It reads.
+    /// The consumer that reads the input.
     pub consumer: NodeId,
-    /// It writes.
+    /// The producer that writes the results.
     pub producer: NodeId,
-    /// The topic that is read.
+    /// The input topic.
     pub from: String,
-    /// Where the results go.
+    /// The destination of the results.
     pub to: TopicPartition,
     stage: Stage,
-    /// What the call that it waits for came to.
+    /// The result of the pending transactional call, once it has returned.
     told: Option<Result<(), ClientError>>,
-    /// What `poll` has returned in this event.
+    /// The records that `poll` returned during the current event.
     returned: Poll,
-    /// What it has returned before and is not committed, and as which member. Each is one transaction.
+    /// Earlier polls that are not committed yet, each with the group metadata at that time. Each poll becomes one
+    /// transaction.
     polls: VecDeque<(ConsumerGroupMetadata, Poll)>,
 }
 
-/// What one call of `poll` has returned.
+/// The records returned by one call of `poll`.
 #[derive(Clone, Default, Debug)]
 struct Poll {
     /// The results that have not been sent yet.
     results: Vec<ToSend>,
-    /// Whether one of its partitions has been revoked since.
+    /// Whether one of the poll's partitions has been revoked since.
     is_revoked: bool,
-    /// The positions before it, of partitions that the consumer has had ever since.
+    /// The positions before the poll, for the partitions that the consumer has owned ever since.
     began: BTreeMap<TopicPartition, Offset>,
-    /// The positions after it.
+    /// The positions after the poll.
     ended: BTreeMap<TopicPartition, Offset>,
 }
 
@@ -75,7 +78,7 @@ struct ToSend {
     is_done: bool,
 }
 
-/// What an instance waits for.
+/// The operation that an instance is waiting for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Stage {
     Inits,
@@ -89,7 +92,7 @@ enum Stage {
 }
 
 impl Transform {
-    /// One that has yet to begin.
+    /// Creates an instance that has not started yet.
     pub fn new(consumer: NodeId, producer: NodeId, from: &str, to: TopicPartition) -> Transform {
         Transform {
             consumer,
@@ -103,7 +106,7 @@ impl Transform {
         }
     }
 
-    /// Takes what one of its clients says.
+    /// Handles a result that the instance's consumer or producer delivers to the application.
     pub fn on_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let reads = node == self.consumer && !matches!(self.stage, Stage::Inits | Stage::Ended);
         match delivery {
@@ -127,7 +130,7 @@ impl Transform {
                     result.is_done |= result.of.0 == *partition && (*from..*to).contains(&result.of.1);
                 }
             }
-            // Where it goes on in these, its group says.
+            // After a rebalance, the group's committed offsets decide where to resume in these partitions.
             Delivery::Rebalanced(event) if reads => {
                 for (_, poll) in &mut self.polls {
                     poll.is_revoked |= event.partitions().iter().any(|of| poll.began.contains_key(of));
@@ -141,7 +144,7 @@ impl Transform {
 }
 
 impl Runner<'_> {
-    /// Instances that this client belongs to begin, or begin anew.
+    /// Starts or restarts the instances that use the client `of`.
     pub(in crate::scenario) fn begin_transforms(&mut self, of: NodeId) {
         for index in 0..self.applications.transforms.len() {
             let Transform { consumer, producer, .. } = self.applications.transforms[index];
@@ -152,7 +155,7 @@ impl Runner<'_> {
             if self.is_down(consumer) || self.is_down(producer) {
                 continue;
             }
-            // A producer takes its id once in its life.
+            // A producer can call `initTransactions` only once, so a used producer must be restarted.
             if of != producer && self.sends.calls.last(producer, None).is_some() {
                 self.world.kill(producer);
                 self.world.restart(producer);
@@ -165,7 +168,7 @@ impl Runner<'_> {
         self.world.nodes.slot(node).status == Status::Down
     }
 
-    /// An instance forgets what it was working on, and gives its partitions up.
+    /// Stops an instance: it discards its pending work and unsubscribes.
     fn end_transform(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         (own.stage, own.told, own.polls) = (Stage::Ended, None, VecDeque::new());
@@ -183,8 +186,8 @@ impl Runner<'_> {
         self.world.command(producer, Command::Transaction(command));
     }
 
-    /// After an event: every instance goes on that has been told something.
-    pub(super) fn go_on_with_transforms(&mut self) {
+    /// Advances each instance whose pending call or processing has completed. Called after every event.
+    pub(super) fn advance_transforms(&mut self) {
         for index in 0..self.applications.transforms.len() {
             self.take_poll(index);
             let Transform { consumer, producer, stage, .. } = self.applications.transforms[index];
@@ -206,7 +209,7 @@ impl Runner<'_> {
                 }
                 (Stage::Commits, Some(Ok(()))) => {
                     own.polls.pop_front();
-                    self.poll_on(index);
+                    self.start_next_poll(index);
                 }
                 (Stage::Aborts, Some(Ok(()))) => {
                     // The oldest position of each partition counts.
@@ -215,7 +218,7 @@ impl Runner<'_> {
                     for (partition, offset) in began {
                         self.world.command(consumer, Command::Seek(partition, StartAt::Offset(offset)));
                     }
-                    self.poll_on(index);
+                    self.start_next_poll(index);
                 }
                 (Stage::Inits, Some(Err(ClientError::TimedOut))) => {
                     self.call(index, Stage::Inits, TransactionCommand::Init);
@@ -244,11 +247,11 @@ impl Runner<'_> {
         self.applications.transforms[index].polls.push_back((member, poll));
         if stage == Stage::Polls {
             self.tell(consumer, MemberCommand::Poll(false));
-            self.poll_on(index);
+            self.start_next_poll(index);
         }
     }
 
-    /// Whether the application of a consumer works on records in other threads than the one that polls.
+    /// Returns whether a consumer's application processes records in worker threads.
     fn has_threads(&self, consumer: NodeId) -> bool {
         self.applications.does(consumer).threads > 0
     }
@@ -260,7 +263,7 @@ impl Runner<'_> {
         }
     }
 
-    /// The transaction has begun.
+    /// Starts processing records, after `beginTransaction` has returned.
     fn begin_work(&mut self, index: usize) {
         self.applications.transforms[index].stage = Stage::Works;
         self.send_results(index);
@@ -296,8 +299,8 @@ impl Runner<'_> {
         self.call(index, Stage::SendsOffsets, send_offsets);
     }
 
-    /// On to what `poll` has returned, or to the next one.
-    fn poll_on(&mut self, index: usize) {
+    /// Starts a transaction for the next pending poll, or resumes polling if there is none.
+    fn start_next_poll(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         if own.polls.is_empty() {
             own.stage = Stage::Polls;

@@ -1,7 +1,8 @@
-//! Triggers: steps of a `when`, which wait for a condition while the scenario goes on.
+//! Triggers: the steps of a `when`, which wait for a condition while the scenario continues.
 //!
-//! A condition is asked after every event, unless nothing that it looks at has changed. Most events change nothing: a heartbeat, a
-//! fetch that finds no records; and few of the others change who leads. Debug builds ask all the same, and must get the same answer.
+//! A condition is evaluated after every event, unless the state that it reads is unchanged. Most events, such as
+//! heartbeats and empty fetches, change nothing, and few change a leader. Debug builds always evaluate the condition,
+//! and assert that skipping it would have been correct.
 
 use super::{Runner, Stop};
 use crate::kernel::changes::LooksAt;
@@ -15,35 +16,35 @@ use std::sync::Arc;
 pub(super) struct Trigger {
     pub when: Arc<When>,
     pub path: Path,
-    /// Since when it waits.
+    /// The time at which the trigger started to wait.
     pub since: Time,
-    /// Whether it need not fire.
+    /// Whether the trigger is allowed never to fire.
     pub may_miss: bool,
-    /// When it is forgotten, if its condition has not held by then.
+    /// The time at which the trigger expires if its condition has not held.
     pub until: Time,
     /// When its steps are due, once its condition has held.
     pub due: Option<Time>,
-    /// What its condition looks at, if it is the same as long as the version of that is.
+    /// The state that the condition reads, if the result can change only when the version of that state changes.
     looks_at: Option<LooksAt>,
-    /// In which version it was last found not to hold, if so.
+    /// The state version at which the condition was last found false, if any.
     false_in: Option<u64>,
 }
 
 /// All triggers that have not fired.
 #[derive(Clone, Default)]
 pub(super) struct Triggers {
-    /// Those that still may, in the order of their steps.
+    /// The triggers that can still fire, in the order of their steps.
     pub waiting: Vec<Trigger>,
-    /// Those whose time is over.
+    /// The triggers that expired without firing.
     forgotten: Vec<Trigger>,
-    /// When the first steps are due.
+    /// The earliest time at which a trigger's steps are due.
     next_due: Option<Time>,
-    /// Nothing comes of any of them as long as the whole world is in this version, before this moment.
+    /// A world version and a time: no trigger can fire before that time while the world stays at that version.
     rest: Option<(u64, Time)>,
 }
 
 impl Triggers {
-    /// Oldest first.
+    /// Returns the waiting and the expired triggers, oldest first.
     pub fn all(&self) -> impl Iterator<Item = &Trigger> {
         let mut all: Vec<&Trigger> = self.forgotten.iter().chain(&self.waiting).collect();
         all.sort_by_key(|trigger| trigger.since);
@@ -59,8 +60,9 @@ impl Triggers {
         self.next_due = self.waiting.iter().filter_map(|trigger| trigger.due).min();
     }
 
-    /// Until when none of them needs a look unless the world changes; `None` if one needs it after every event.
-    fn rest_until(&self) -> Option<Time> {
+    /// Returns the time until which no trigger needs checking unless the world changes, or `None` if one must be
+    /// checked after every event.
+    fn idle_until(&self) -> Option<Time> {
         self.waiting.iter().try_fold(Time::NEVER, |others, trigger| {
             Some(others.min(trigger.due.or(trigger.false_in.map(|_| trigger.until))?))
         })
@@ -68,7 +70,7 @@ impl Triggers {
 }
 
 impl Runner<'_> {
-    /// From now on the trigger waits.
+    /// Registers a trigger, which starts to wait for its condition.
     pub fn arm(&mut self, when: &When, path: Path) {
         let since = self.world.now();
         self.triggers.rest = None;
@@ -84,38 +86,41 @@ impl Runner<'_> {
         });
     }
 
-    /// Carries out what waits for a condition that holds now, or for a moment that has come.
+    /// Fires the triggers whose condition holds or whose delay has elapsed.
     #[inline]
-    pub(super) fn pull_triggers(&mut self) -> Result<(), Stop> {
+    pub(super) fn fire_due_triggers(&mut self) -> Result<(), Stop> {
         let rests =
             |(version, until)| version == self.world.version(LooksAt::ALL) && self.world.now() < until;
         if self.triggers.waiting.is_empty() || self.triggers.rest.is_some_and(rests) {
-            let waits = |trigger: &Trigger| trigger.due.is_some() || !self.has_come(trigger);
-            debug_assert!(self.triggers.waiting.iter().all(waits), "a condition has come to hold unnoticed");
+            let waits = |trigger: &Trigger| trigger.due.is_some() || !self.condition_holds(trigger);
+            debug_assert!(
+                self.triggers.waiting.iter().all(waits),
+                "a trigger's condition became true without a version change"
+            );
             return Ok(());
         }
         self.triggers.rest = None;
-        let fired = self.look_at_triggers();
+        let fired = self.check_triggers();
         self.triggers.find_next_due();
-        // What one has done, another may have waited for.
+        // A trigger that fired may have made another trigger's condition true.
         if !fired? {
             self.triggers.rest =
-                self.triggers.rest_until().map(|until| (self.world.version(LooksAt::ALL), until));
+                self.triggers.idle_until().map(|until| (self.world.version(LooksAt::ALL), until));
         }
         Ok(())
     }
 
-    fn has_come(&self, trigger: &Trigger) -> bool {
+    fn condition_holds(&self, trigger: &Trigger) -> bool {
         self.watch_since(trigger.since).holds(&trigger.when.condition)
     }
 
-    /// Says whether any has fired.
-    fn look_at_triggers(&mut self) -> Result<bool, Stop> {
+    /// Checks every waiting trigger. Returns whether any fired.
+    fn check_triggers(&mut self) -> Result<bool, Stop> {
         let now = self.world.now();
         let mut fired = false;
         let mut index = 0;
         while let Some(trigger) = self.triggers.waiting.get(index) {
-            let holds = || self.has_come(trigger);
+            let holds = || self.condition_holds(trigger);
             let version = trigger.looks_at.map(|looks_at| self.world.version(looks_at));
             let due = match trigger.due {
                 Some(due) => Some(due),
@@ -124,7 +129,11 @@ impl Runner<'_> {
                     continue;
                 }
                 None if version.is_some() && trigger.false_in == version => {
-                    debug_assert!(!holds(), "`{}` has come to hold unnoticed", trigger.when.condition);
+                    debug_assert!(
+                        !holds(),
+                        "`{}` became true without a version change",
+                        trigger.when.condition
+                    );
                     None
                 }
                 None => holds().then(|| now + trigger.when.after.map_or(Micros::ZERO, |span| span.0)),

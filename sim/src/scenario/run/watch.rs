@@ -1,4 +1,4 @@
-//! What conditions are decided by. How each is decided stands with it, in `condition/`.
+//! The state against which conditions are evaluated. Each condition's logic is in `condition/`.
 
 use super::sends::{Sends, Told};
 use crate::metrics::Value;
@@ -10,26 +10,26 @@ use kafka::era::Era;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::Time;
 
-/// All that conditions are decided by.
+/// A read-only view of a run, against which conditions are evaluated.
 #[derive(Copy, Clone)]
 pub struct Watch<'a> {
-    /// The world.
+    /// The simulated world.
     pub world: &'a World,
-    /// What applications sent and were told.
+    /// The records that applications sent and read, and their results.
     pub sends: &'a Sends,
     /// The era of the run.
     pub era: &'a Era,
-    /// Since when nothing has changed; for who began to wait for quiet later, since then.
+    /// The start of the current quiet period: the last change, or the start of the wait if that is later.
     pub quiet_since: Time,
 }
 
 impl Watch<'_> {
-    /// A view on the world.
+    /// Returns a read-only view of the world.
     pub(in crate::scenario) fn look(&self) -> Look<'_> {
         Look(self.world)
     }
 
-    /// The id of the broker, or controller, that plays a role now.
+    /// Returns the id of the broker or controller that currently has `role`.
     pub(in crate::scenario) fn broker(&self, role: &Role) -> Option<BrokerId> {
         self.look().broker_id(self.look().find(role).ok()?)
     }
@@ -40,29 +40,29 @@ impl Watch<'_> {
         condition.holds(self)
     }
 
-    /// What is so, of all that a condition speaks of.
+    /// Describes the actual state of everything that a condition refers to.
     pub fn what_is(&self, condition: &Condition) -> Vec<String> {
         condition.what_is(self)
     }
 
-    /// What is known of a record; none if nobody has sent it.
+    /// Returns the outcome of sending a named record, or `None` if it has not been sent.
     pub fn told(&self, value: &str) -> Option<Told> {
         self.sends.told(value, &self.world.checks.ledger)
     }
 
-    /// The longest wait for an acknowledgement from a partition, in words.
+    /// Describes the longest wait for an acknowledgement from a partition.
     pub fn longest_wait_in_words(&self, partition: TopicPartition) -> String {
         let longest = self.world.checks.ledger.longest_wait(partition, self.world.now());
         format!("{partition}: the longest wait for an acknowledgement is {} ms", longest.millis())
     }
 
-    /// A metric, if whoever has it runs.
+    /// Returns the value of a metric, if its node is running.
     pub(in crate::scenario) fn metric(&self, is: &MetricIs) -> Option<Value> {
         let node = self.look().find(&is.at).ok()?;
         self.world.metrics.of(&self.world.nodes, node, &is.name)
     }
 
-    /// A metric, in words.
+    /// Describes the current value of a metric.
     pub fn metric_in_words(&self, is: &MetricIs) -> String {
         match self.metric(is) {
             Some(value) => format!("{}: {} is {}", is.at, is.name, value.in_words(&is.name)),
@@ -71,17 +71,17 @@ impl Watch<'_> {
     }
 }
 
-/// Whether a condition asks for quiet somewhere.
+/// Returns whether a condition contains a `quiet` condition.
 pub fn asks_for_quiet(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Quiet(_)))
 }
 
-/// Whether a condition asks what was read, or what came of a call.
+/// Returns whether a condition refers to records that were read or processed, or to the result of a call.
 pub fn asks_for_reads(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Read(_) | Condition::Results(_) | Condition::Told(_)))
 }
 
-/// Whether a condition asks for a call that came in the wrong state.
+/// Returns whether a condition expects an `IllegalStateException`.
 pub fn asks_for_illegal_state(condition: &Condition) -> bool {
     asks(
         condition,
@@ -89,12 +89,12 @@ pub fn asks_for_illegal_state(condition: &Condition) -> bool {
     )
 }
 
-/// Whether a condition asks for a metric.
+/// Returns whether a condition refers to a metric.
 pub fn asks_for_metrics(condition: &Condition) -> bool {
     asks(condition, |one| matches!(one, Condition::Metric(_)))
 }
 
-/// Whether a condition, or one that it is made of, is such a one.
+/// Returns whether a condition, or any condition nested in it, matches `is`.
 fn asks(condition: &Condition, is: fn(&Condition) -> bool) -> bool {
     match condition {
         Condition::All(all) | Condition::Any(all) => all.iter().any(|one| asks(one, is)),

@@ -1,9 +1,10 @@
-//! What came out, held against the verdict that the file demands: both directions, nothing more and nothing less.
+//! Compares the result of a run with the verdict that its file expects. Missing and unexpected outcomes both count as
+//! differences.
 
 use crate::scenario::file::{Batches, DeclaredLoss, Verdict};
 use crate::scenario::run::RunResult;
 
-/// What differs, a line each; empty if nothing does.
+/// Returns one line for each difference from what the file expects. Empty if the run is as expected.
 pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     let mut lines = Vec::new();
     for unmet in &result.not_reached {
@@ -13,12 +14,13 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
         verdicts(expected, result, &mut lines);
     }
     for fact in &result.unseen {
-        lines.push(format!("`sees` asks for {fact}, which did not occur"));
+        lines.push(format!("`sees` expects {fact}, which did not occur"));
     }
     lines
 }
 
-/// Whether a verdict is what was demanded: the order of losses says nothing, and `batches` is any number of them.
+/// Returns whether a verdict matches the expected one. The order of losses is ignored, and `batches` matches any
+/// positive number of unnamed batches.
 pub fn fits(expected: &Verdict, is: &Verdict) -> bool {
     is.violates == expected.violates && is.by == expected.by && same_losses(expected, is)
 }
@@ -31,12 +33,12 @@ fn same_losses(expected: &Verdict, is: &Verdict) -> bool {
         })
 }
 
-/// How many batches without a name a run has lost.
+/// Returns the number of unnamed batches that a run lost.
 fn lost_batches(is: &Verdict) -> u64 {
     let counted = is.loses.iter().find_map(|entry| Batches::parse(entry));
     counted.map_or(0, |batches| match batches {
         Batches::Count(count) => count,
-        Batches::Some => unreachable!("a run counts them"),
+        Batches::Some => unreachable!("the verdict of a run has an exact count"),
     })
 }
 
@@ -48,14 +50,14 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     let unforeseen: Vec<&String> =
         is.violates.iter().filter(|property| !expected.violates.contains(property)).collect();
     if result.unmet.is_some() && unforeseen.is_empty() {
-        // A run that ended early has not come to all that was demanded; that says nothing new.
+        // A run that ended early cannot show all expected violations, so their absence is not reported.
         return;
     }
-    lines.push(format!("demanded  {expected}"));
-    lines.push(format!("came out  {is}"));
+    lines.push(format!("expected  {expected}"));
+    lines.push(format!("actual    {is}"));
     for property in unforeseen {
         let first = result.violations.iter().find(|violation| violation.property == property);
-        let first = first.expect("what a verdict names has been found");
+        let first = first.expect("every property in the verdict has a violation");
         lines.push(format!("  {property} is violated at {} ms:", first.at.millis()));
         lines.extend(first.report.iter().map(|line| format!("    {line}")));
     }
@@ -63,14 +65,14 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
         return;
     }
     for property in expected.violates.iter().filter(|property| !is.violates.contains(property)) {
-        lines.push(format!("  {property} was to be violated, and holds"));
+        lines.push(format!("  {property} was expected to be violated, but holds"));
     }
     let mut sorted = (expected.violates.clone(), is.violates.clone());
     sorted.0.sort();
     sorted.1.sort();
     if sorted.0 == sorted.1 && expected.violates != is.violates {
         lines.push(
-            "  the properties are the same, their order is not: it is that of the first violations"
+            "  the same properties are violated in a different order: list them in the order of their first violation"
                 .to_owned(),
         );
     }
@@ -78,7 +80,7 @@ fn verdicts(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     if expected.by != is.by && same_losses(expected, is) {
         let name = |by: Option<DeclaredLoss>| by.map_or("nothing", |by| by.name());
         lines.push(format!(
-            "  the loss was to be allowed by {}, and {} allows it",
+            "  the loss was expected to be allowed by {}, but is allowed by {}",
             name(expected.by),
             name(is.by)
         ));
@@ -89,9 +91,9 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
     let is = &result.verdict;
     let named = |entry: &&String| Batches::parse(entry).is_none();
     for record in expected.loses.iter().filter(named).filter(|record| !is.loses.contains(record)) {
-        lines.push(format!("  {record} was to be lost, and is not"));
+        lines.push(format!("  {record} was expected to be lost, but is not"));
     }
-    // Those without a name are counted, by what allows them.
+    // Unnamed records are counted, grouped by the setting that allows their loss.
     let mut nameless: Vec<(Option<&str>, u64)> = Vec::new();
     for (record, declared) in result.audit.lost() {
         if !record.is_named {
@@ -114,7 +116,7 @@ fn losses(expected: &Verdict, result: &RunResult, lines: &mut Vec<String>) {
         lines.push(format!("  {} without a name {lost}{by}", Batches::entry(*count)));
     }
     if nameless.is_empty() {
-        lines.push("  batches without a name were to be lost, and none is".to_owned());
+        lines.push("  batches without a name were expected to be lost, but none is".to_owned());
     }
 }
 

@@ -1,9 +1,9 @@
-//! The course: every scenario in reading order, as a page of what each teaches (`docs/course.md`).
+//! Generates the course page (`docs/course.md`): every scenario in reading order, with its lesson.
 //!
-//! The page is made from what the files say, which every test run proves.
+//! The page is built from the scenario files, which every test run verifies.
 //!
-//! Chapters and the order within them stand here. A scenario that is not named comes last in its chapter, by name; a
-//! chapter that is not named comes last.
+//! This file defines the chapters and the order within them. Unlisted scenarios come last in their chapter, sorted by
+//! name, and unlisted chapters come last.
 
 use crate::scenario::validate::Ready;
 use crate::trace::layout::{PAGE, wrapped};
@@ -21,7 +21,7 @@ struct Chapter {
 const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "replication",
-        about: "how records travel, when they are committed, and who counts as in sync",
+        about: "how records are replicated, when they are committed, and which replicas are in sync",
         order: &[
             "high-watermark-and-leo",
             "isr-shrink-expand",
@@ -36,7 +36,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "failover",
-        about: "what the controller does when brokers come and go",
+        about: "what the controller does when brokers fail and restart",
         order: &[
             "broker-killed",
             "controller-killed",
@@ -54,7 +54,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "quorum",
-        about: "clusters without ZooKeeper: how controllers elect each other, and how brokers learn of changes",
+        about: "KRaft clusters: how controllers elect a leader, and how brokers learn of metadata changes",
         order: &[
             "failover-then-and-now",
             "quick-is-not-quicker",
@@ -92,7 +92,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "truncation",
-        about: "where a follower cuts its log before it follows a new leader",
+        about: "where a follower truncates its log before it follows a new leader",
         order: &[
             "high-watermark",
             "high-watermark-two-brokers",
@@ -116,7 +116,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "isr",
-        about: "who is in sync, and who says so",
+        about: "how replicas join and leave the ISR",
         order: &[
             "admitted-below-epoch-start",
             "stale-isr-reply",
@@ -131,12 +131,12 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "election",
-        about: "who may lead, and what it costs when nobody should",
+        about: "which replicas may become the leader, and what an unclean election loses",
         order: &["isr-of-one", "unclean", "unclean-diverges", "last-replica-standing"],
     },
     Chapter {
         name: "durability",
-        about: "what an acknowledgement is worth when machines fail",
+        about: "whether acknowledged records survive when machines fail",
         order: &[
             "acks",
             "page-cache",
@@ -190,7 +190,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "groups",
-        about: "consumers that share their work: who reads what, how far they are, and who knows that",
+        about: "consumer groups: partition assignment, rebalances and committed offsets",
         order: &[
             "join",
             "idle-member",
@@ -223,7 +223,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "transactions",
-        about: "all or nothing, in several partitions: who decides, who is told when, and who is kept out",
+        about: "atomic writes to several partitions: commits, aborts, markers and fencing",
         order: &[
             "commit-and-abort",
             "never-happened",
@@ -238,7 +238,7 @@ const CHAPTERS: &[Chapter] = &[
             "failed-and-committed",
             "one-result-each",
             "nobody-rewinds",
-            // The ladder of zombies: each shows what the one before still allows.
+            // Zombie fencing: each scenario shows a failure that the protection in the previous one still allows.
             "zombie",
             "who-are-you",
             "cannot-go-on",
@@ -250,7 +250,7 @@ const CHAPTERS: &[Chapter] = &[
             "another-place",
             "yesterdays-decision",
             "second-marker",
-            // What went wrong besides.
+            // Other transaction bugs.
             "lost-in-the-restart",
             "fence-that-fades",
             "away-and-back",
@@ -296,7 +296,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "fixes",
-        about: "what clients and brokers did before a release mended it, and what an upgrade changes",
+        about: "client and broker bugs that a release fixed, and what an upgrade changes",
         order: &[
             "topic-made-later",
             "topic-deleted-under-its-group",
@@ -382,7 +382,7 @@ const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "regressions",
-        about: "what random runs have shown, and what once looked like a flaw of Kafka",
+        about: "failures found by random runs, and suspected Kafka bugs",
         order: &[
             "deleted-and-back",
             "last-words",
@@ -396,18 +396,19 @@ const CHAPTERS: &[Chapter] = &[
     },
 ];
 
-/// What a chapter does not tell, and why.
-const NOT_TOLD: &[(&str, &str)] = &[(
+/// For each chapter, a paragraph on the known Kafka bugs that have no scenario, and why.
+const NOT_COVERED: &[(&str, &str)] = &[(
     "transactions",
     "\
-Two flaws of Kafka have no story here, since a node does one thing at a time. Up to 2.4 a leader looked at its high watermark
-twice for one answer, and a record of an open transaction could slip through between the two looks (KAFKA-9807). From 2.0 to
-3.9.0 a thread that hangs in the coordinator of a group could decide about offsets by the transaction before theirs: committed in
-memory, aborted in the log (KAFKA-17507).
+Two Kafka bugs have no story here, because a simulated node is single-threaded. Up to 2.4, a leader read its high
+watermark twice for one response, and could return a record of an open transaction if the value changed in between
+(KAFKA-9807). From 2.0 to 3.9.0, a stalled thread in the group coordinator could complete offsets with the outcome of
+the previous transaction: committed in memory, but aborted in the log (KAFKA-17507).
 ",
 )];
 
-/// What to read first: what happens to everybody, what commits a record, and what an acknowledgement is worth.
+/// The stories to read first: a broker failure, how a record is committed, what an acknowledgement guarantees, and a
+/// rebalance loop.
 pub const FIRST: &[&str] = &[
     "failover/broker-killed",
     "replication/high-watermark-and-leo",
@@ -416,7 +417,7 @@ pub const FIRST: &[&str] = &[
     "groups/kick-out-loop",
 ];
 
-/// A way in: what people ask about their own cluster, and the scenarios that answer it.
+/// Common questions about a cluster, each with the scenarios that answer it.
 const QUESTIONS: &[(&str, &[&str])] = &[
     ("What can we lose with `acks=1`?", &["durability/acks", "replication/stale-leader"]),
     ("What does `min.insync.replicas` protect?", &["replication/min-isr", "election/isr-of-one"]),
@@ -470,12 +471,12 @@ pub fn chapter_of(story: &str) -> &str {
     story.split_once('/').map_or("", |(chapter, _)| chapter)
 }
 
-/// What a chapter is about; nothing if it is not known.
+/// Returns the description of a chapter, or an empty string for an unknown chapter.
 pub fn about(chapter: &str) -> &'static str {
     CHAPTERS.iter().find(|known| known.name == chapter).map_or("", |known| known.about)
 }
 
-/// Where a scenario stands in the course: chapter and place, for sorting.
+/// Returns the sort key of a scenario in the course: the chapter, the position in the chapter, and the path.
 pub fn place(path: &str) -> (usize, usize, String) {
     let (chapter, name) = path.split_once('/').unwrap_or(("", path));
     let known = CHAPTERS.iter().position(|known| known.name == chapter);
@@ -484,7 +485,7 @@ pub fn place(path: &str) -> (usize, usize, String) {
     (known.unwrap_or(CHAPTERS.len()), among.unwrap_or(order.len()), path.to_owned())
 }
 
-/// A scenario below the directory: `truncation/high-watermark`.
+/// Returns a scenario's path relative to `directory`, without the extension: `truncation/high-watermark`.
 pub(super) fn path_of(ready: &Ready, directory: &str) -> String {
     let name = ready.parsed.source.name.as_str();
     let directory = directory.trim_end_matches('/');
@@ -492,7 +493,7 @@ pub(super) fn path_of(ready: &Ready, directory: &str) -> String {
     below.trim_end_matches(".json").to_owned()
 }
 
-/// The page of the course.
+/// Returns the course page as Markdown.
 pub fn page(all: &[Ready], directory: &str) -> String {
     let mut sorted: Vec<(String, &Ready)> =
         all.iter().map(|ready| (path_of(ready, directory), ready)).collect();
@@ -504,7 +505,7 @@ pub fn page(all: &[Ready], directory: &str) -> String {
         let title = found.map_or("", |(_, ready)| ready.scenario().title.as_str());
         text += &format!("1. {}: {title}\n", link(first, first, directory));
     }
-    text += "\n## Begin with a question\n\n| question | scenarios |\n|---|---|\n";
+    text += "\n## Start with a question\n\n| question | scenarios |\n|---|---|\n";
     for (question, paths) in QUESTIONS {
         let links: Vec<String> = paths.iter().map(|path| link(path, path, directory)).collect();
         text += &format!("| {question} | {} |\n", links.join(", "));
@@ -515,11 +516,11 @@ pub fn page(all: &[Ready], directory: &str) -> String {
         let name = path.strip_prefix(own).unwrap_or(path).trim_start_matches('/');
         if own != chapter {
             text += &match (own, about(own)) {
-                ("", _) => "\n## To measure\n\n".to_owned(),
+                ("", _) => "\n## Benchmarks\n\n".to_owned(),
                 (own, "") => format!("\n## {own}\n\n"),
                 (own, about) => format!("\n## {own}: {about}\n\n"),
             };
-            if let Some((_, why)) = NOT_TOLD.iter().find(|(name, _)| *name == own) {
+            if let Some((_, why)) = NOT_COVERED.iter().find(|(name, _)| *name == own) {
                 text += &format!("{why}\n");
             }
             chapter = own;
@@ -533,7 +534,7 @@ pub(super) fn link(name: &str, path: &str, directory: &str) -> String {
     format!("[`{name}`](../{directory}/{path}.json)")
 }
 
-/// One scenario of the page: its title, and what it teaches.
+/// Returns a scenario's entry on the course page: its link, title and lesson.
 fn entry(name: &str, path: &str, ready: &Ready, directory: &str) -> String {
     let scenario = ready.scenario();
     let mut text = format!("{}: *{}*.", link(name, path, directory), scenario.title.trim_end_matches('.'));
@@ -546,12 +547,12 @@ fn entry(name: &str, path: &str, ready: &Ready, directory: &str) -> String {
 const INTRODUCTION: &str = "\
 # The course
 
-A scenario is one JSON file: a cluster, what happens to it, and the verdict that each release of Kafka must come to. Run one
-by its name, and read it as a story: `trial run durability/acks`. Most stories ask a question (`?`) before their turn, and
-answer it later (`!`): stop there and think. `trial course` prints this list.
+A scenario is one JSON file: a cluster, what happens to it, and the expected verdict for each Kafka release. Run a
+scenario by name to read it as a story: `trial run durability/acks`. Most stories ask a question (`?`) before the key
+event and answer it later (`!`): try to answer it yourself first. `trial course` prints this list.
 
 - [How to read a story](stories.md)
-- [What a file can say](scenarios.md), to write your own
+- [The scenario file format](scenarios.md), to write your own
 - [What breaks where](matrix.md): every scenario in every release
 ";
 

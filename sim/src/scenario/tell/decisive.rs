@@ -1,22 +1,23 @@
-//! Which rule makes the difference between two eras: found by running one of them with a rule of the other.
+//! Finds the rules that cause two eras to end differently, by running one era with rules of the other.
 //!
-//! 1. A difference that hangs on the seed is chance, and no rule is to blame: both eras are run from other seeds first
-//!    (`steady`). Where one of them comes to several verdicts, the difference counts only if it is there from several
-//!    seeds, and the other way round from none.
-//! 2. Candidates are the rules in which the two differ. Each with which one era comes to what the other came to decides,
-//!    and it alone, if it does so from other seeds, too (`blamed`).
-//! 3. If no rule alone decides, several together may: of all candidates those are left out, one after the other, that
-//!    are not needed for the same end.
+//! 1. A difference that depends on the seed is chance, and is not attributed to a rule. Both eras are therefore first
+//!    run with other seeds (`is_stable`). If an era's verdict varies, the difference counts only if several seeds show
+//!    it, and no seeds show both eras with each other's verdict.
+//! 2. The candidates are the rules whose values differ between the eras. A rule is deciding if swapping it alone gives
+//!    one era the other's verdict, also with other seeds (`decides_with_seeds`).
+//! 3. If no single rule decides, a combination may. Candidates are removed one at a time as long as the verdict stays
+//!    the same.
 //!
-//! A verdict is the same if the same is violated and lost, however many batches; only if no candidate comes to that, it is
-//! enough if the same is violated. Such a run is not held to what the file expects on its way, since that speaks of the
-//! release.
+//! Two verdicts match if they have the same violations and losses, whatever the number of unnamed batches. If no
+//! candidate matches, equal violations are enough. These runs ignore failed `expect` steps, which describe the
+//! unmodified release.
 //!
-//! All this is many runs. A table of eras takes as many as it needs ([`differences`]). A story, which nobody asked for it,
-//! spends no more events on it than its own run and those of the other verdicts have ([`neighbours`]); what it cannot find
-//! out for that it leaves open, and says who does.
+//! The search takes many runs. A table of eras uses as many as it needs ([`differences`]). A story spends no more
+//! events on the search than on the runs for its verdicts ([`neighbours`]). If that is not enough, the story names the
+//! command that finds the answer.
 //!
-//! What a rule *did* in a run is told by its notes ([`kafka::note::Decided`]); it need not be what makes the difference.
+//! A run's notes report which rules were applied ([`kafka::note::Decided`]). Those need not be the rules that cause the
+//! difference.
 
 mod runs;
 
@@ -30,29 +31,29 @@ use kafka::rules::{Rules, quorum};
 use runs::{Runs, Spent};
 use std::collections::BTreeSet;
 
-/// An era and what came out there.
+/// An era and its verdict.
 pub type Came<'a> = (&'a Era, &'a Verdict);
 
-/// What makes the difference between two eras.
+/// The cause of the difference between the verdicts of two eras.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Deciding {
-    /// The rules, in their order; none if the difference is in no rule.
+    /// The deciding rules, in the order of the rule list. Empty if no rule causes the difference.
     pub rules: Vec<&'static str>,
-    /// Whether it takes all of them; else each is enough.
+    /// Whether all the rules are needed together. If false, each rule is enough alone.
     pub together: bool,
-    /// What is known of the difference.
+    /// Whether the difference is stable across seeds, is chance, or was not investigated.
     pub known: Known,
 }
 
-/// What is known of a difference.
+/// What is known about a difference between two eras.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Known {
-    /// It is there from several seeds.
+    /// Several seeds show the difference.
     #[default]
     Steady,
-    /// It hangs on the seed: either era may come to either.
+    /// The difference depends on the seed: either era can end with either verdict.
     Chance,
-    /// To find out would take longer than the run did.
+    /// The cause is unknown, because finding it would take longer than the run itself.
     Open,
 }
 
@@ -61,7 +62,7 @@ impl Deciding {
         Deciding { known, ..Deciding::default() }
     }
 
-    /// `truncation`, `one or other`, `one and other together`.
+    /// Formats the rules with `of`, and joins them: `a`, `a or b`, or `a and b together`.
     pub fn in_words(&self, of: impl Fn(&'static str) -> String) -> String {
         let words: Vec<String> = self.rules.iter().map(|rule| of(rule)).collect();
         match self.together {
@@ -70,7 +71,7 @@ impl Deciding {
         }
     }
 
-    /// Why an era comes out otherwise than the one that a story is about.
+    /// Returns the line of a story's heading that explains why `era` ends differently from the era of the story.
     pub fn of_neighbour(&self, ready: &Ready, era: &Era) -> String {
         let file = &ready.parsed.source.name;
         let of = |rule: &'static str| {
@@ -83,19 +84,21 @@ impl Deciding {
             Known::Chance => {
                 format!("{era} ends differently by chance: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`")
             }
-            Known::Open => format!("{era} is written otherwise: `trial eras {file}` finds out why"),
+            Known::Open => {
+                format!("{era} has a different expected verdict: `trial eras {file}` finds out why")
+            }
         }
     }
 
-    /// The same as a sentence below a table of eras.
+    /// Returns the sentence below a table of eras that explains the difference between two eras.
     pub fn between_eras(&self, ready: &Ready, earlier: &Era, later: &Era) -> String {
         let file = &ready.parsed.source.name;
         let what = match self.known {
             Known::Chance => format!(
-                "the difference is chance, and no rule makes it: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
+                "the difference depends on the seed, not on a rule: see `trial run {file} --seeds 0..{SEEDS_TO_SEE}`."
             ),
             _ if self.rules.is_empty() => {
-                "it takes more than rules; messages or settings changed, too.".to_owned()
+                "rules alone do not explain the difference; messages or settings also changed.".to_owned()
             }
             _ => format!("{} makes the difference.", self.in_words(str::to_owned)),
         };
@@ -103,27 +106,27 @@ impl Deciding {
     }
 }
 
-/// From so many seeds a reader sees what hangs on them.
+/// The number of seeds suggested to the user for seeing that a result depends on the seed.
 const SEEDS_TO_SEE: u64 = 50;
 
-/// From so many other seeds a difference must be the same.
-const SEVERAL: u64 = 3;
-/// From so many seeds two eras are run if one of them does not come to the same from all.
-const MANY: u64 = 32;
-/// From so many of those the difference must be there, and the other way round from none: where both are as likely, that is
-/// so once in 32 times.
-const ENOUGH: usize = 6;
+/// The number of additional seeds that must show the same difference.
+const CONFIRMING_SEEDS: u64 = 3;
+/// The number of seeds with which two eras are run if the verdict of one varies with the seed.
+const SAMPLED_SEEDS: u64 = 32;
+/// The number of those seeds that must show the difference, with no seed showing the reverse. If both directions are
+/// equally likely, this happens by chance once in 32 times.
+const MIN_DIFFERING_SEEDS: usize = 6;
 
-/// What is looked for first: the rules that the file names as what to read.
+/// Returns the entries of the file's `read` list. Rules named there are tried first.
 fn read_of(ready: &Ready) -> BTreeSet<String> {
     ready.scenario().read.iter().map(|read| what_is_read(read)).collect()
 }
 
-/// What makes the difference between two eras that came to different verdicts, the earlier first.
+/// Finds the cause of the difference between two eras with different verdicts.
 fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Deciding, Spent> {
-    let seeds = match steady(runs, earlier)? && steady(runs, later)? {
-        // Where nothing hangs on moments, a few more seeds tell whether a rule does more than move them.
-        true => (1..=SEVERAL).collect(),
+    let seeds = match is_stable(runs, earlier)? && is_stable(runs, later)? {
+        // If both verdicts are stable, a few more seeds show whether a rule does more than shift the timing.
+        true => (1..=CONFIRMING_SEEDS).collect(),
         false => match from_many_seeds(runs, earlier, later)? {
             Some(seeds) => seeds,
             None => return Ok(Deciding::only(Known::Chance)),
@@ -131,12 +134,12 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
     };
     let candidates = differing(runs.ready, earlier.0, later.0);
     for (from, to) in [(earlier, later), (later, earlier)] {
-        let rules = alone(runs, from, to, &candidates, &seeds)?;
+        let rules = rules_deciding_alone(runs, from, to, &candidates, &seeds)?;
         if !rules.is_empty() {
             return Ok(Deciding { rules, ..Deciding::default() });
         }
     }
-    for same in measures(earlier.1, later.1) {
+    for same in comparisons(earlier.1, later.1) {
         let is_later = |taken: &[usize]| {
             let came = runs.with(earlier.0, later.0, taken, 0)?;
             Ok(came.is_some_and(|is| same(&is, later.1)))
@@ -150,7 +153,8 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
     Ok(Deciding::default())
 }
 
-/// The rules in which two eras differ, by their places; those of a quorum only where both have one.
+/// Returns the indexes of the rules whose values differ between two eras. KRaft rules count only if both eras use
+/// KRaft.
 fn differing(ready: &Ready, one: &Era, other: &Era) -> Vec<usize> {
     let has_quorum = [one, other].into_iter().all(|era| eras::has_quorum(ready.scenario(), era));
     let (one, other) = (one.rules.values(), other.rules.values());
@@ -159,9 +163,9 @@ fn differing(ready: &Ready, one: &Era, other: &Era) -> Vec<usize> {
     (0..one.len()).filter(|index| one[*index] != other[*index]).filter(is_asked).collect()
 }
 
-/// Whether an era comes to this from other seeds, too.
-fn steady(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
-    for more in 1..=SEVERAL {
+/// Returns whether an era ends with the same verdict with other seeds.
+fn is_stable(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
+    for more in 1..=CONFIRMING_SEEDS {
         if runs.plain(came.0, more)?.is_none_or(|is| !alike(&is, came.1)) {
             return Ok(false);
         }
@@ -169,11 +173,11 @@ fn steady(runs: &Runs<'_>, came: Came<'_>) -> Result<bool, Spent> {
     Ok(true)
 }
 
-/// Two eras of which one comes to several verdicts: some of the seeds from which they differ as from the first. None if that is
-/// chance: too few of them, or each era may come to what the other came to.
+/// Compares two eras of which one has a varying verdict. Returns some seeds that show the same difference as the first
+/// seed, or `None` if the difference is chance: too few seeds show it, or each era can end with the other's verdict.
 fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result<Option<Vec<u64>>, Spent> {
     let (mut seeds, mut earlier_may, mut later_may) = (Vec::new(), false, false);
-    for more in 1..MANY {
+    for more in 1..SAMPLED_SEEDS {
         let (Some(one), Some(other)) = (runs.plain(earlier.0, more)?, runs.plain(later.0, more)?) else {
             continue;
         };
@@ -186,13 +190,13 @@ fn from_many_seeds(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Resul
             seeds.push(more);
         }
     }
-    let is_there = seeds.len() + 1 >= ENOUGH;
-    seeds.truncate(SEVERAL as usize);
+    let is_there = seeds.len() + 1 >= MIN_DIFFERING_SEEDS;
+    seeds.truncate(CONFIRMING_SEEDS as usize);
     Ok(is_there.then_some(seeds))
 }
 
-/// The rules of `to` with which `from`, each alone, comes to what `to` came to, from these seeds, too.
-fn alone(
+/// Returns the rules of `to` that, each alone, give `from` the verdict of `to`, also with the given seeds.
+fn rules_deciding_alone(
     runs: &Runs<'_>,
     from: Came<'_>,
     to: Came<'_>,
@@ -200,11 +204,11 @@ fn alone(
     seeds: &[u64],
 ) -> Result<Vec<&'static str>, Spent> {
     let mut came = Vec::new();
-    changing(runs, from, to.0, candidates, &mut came)?;
-    for same in measures(from.1, to.1) {
+    collect_effective_rules(runs, from, to.0, candidates, &mut came)?;
+    for same in comparisons(from.1, to.1) {
         let mut rules = Vec::new();
         for (index, is) in &came {
-            if same(is, to.1) && blamed(runs, from.0, to, *index, seeds, same)? {
+            if same(is, to.1) && decides_with_seeds(runs, from.0, to, *index, seeds, same)? {
                 rules.push(from.0.rules.values()[*index].0);
             }
         }
@@ -215,9 +219,9 @@ fn alone(
     Ok(Vec::new())
 }
 
-/// Whether an era with this rule of another comes to what that came to from these seeds, too. Else it was the moments that the
-/// rule moved.
-fn blamed(
+/// Returns whether `from`, with one rule of `to`, ends with the verdict of `to` for all the given seeds. If not, the
+/// rule only shifted the timing.
+fn decides_with_seeds(
     runs: &Runs<'_>,
     from: &Era,
     to: Came<'_>,
@@ -233,9 +237,9 @@ fn blamed(
     Ok(true)
 }
 
-/// The candidates that change anything alone, and what comes out then. Many are tried at once: where all of them change
-/// nothing, none does.
-fn changing(
+/// Collects the candidates that change the verdict alone, each with the resulting verdict. Bisects: if a set of
+/// candidates changes nothing, none of them is tried alone.
+fn collect_effective_rules(
     runs: &Runs<'_>,
     from: Came<'_>,
     of: &Era,
@@ -252,14 +256,14 @@ fn changing(
         ([_], None) => {}
         _ => {
             let (some, others) = candidates.split_at(candidates.len() / 2);
-            changing(runs, from, of, some, found)?;
-            changing(runs, from, of, others, found)?;
+            collect_effective_rules(runs, from, of, some, found)?;
+            collect_effective_rules(runs, from, of, others, found)?;
         }
     }
     Ok(())
 }
 
-/// Of several that do something together those that are needed for it: the others are left out, the last first.
+/// Returns the elements needed for `do_it` to return true. The others are removed one at a time, last first.
 fn smallest_subset<T: Clone, E>(
     mut all: Vec<T>,
     do_it: impl Fn(&[T]) -> Result<bool, E>,
@@ -276,14 +280,14 @@ fn smallest_subset<T: Clone, E>(
 
 type Same = fn(&Verdict, &Verdict) -> bool;
 
-/// Ways to tell that two verdicts are the same, the strictest first; each can tell these two apart.
-fn measures(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
+/// Returns the verdict comparisons that distinguish these two verdicts, strictest first.
+fn comparisons(one: &Verdict, other: &Verdict) -> impl Iterator<Item = Same> + use<> {
     let differ: Vec<Same> =
         [alike as Same, violations as Same].into_iter().filter(|same| !same(one, other)).collect();
     differ.into_iter()
 }
 
-/// The same is violated, and the same lost: of batches without a name any number.
+/// Returns whether two verdicts have the same violations and losses, ignoring the number of unnamed batches.
 fn alike(one: &Verdict, other: &Verdict) -> bool {
     fn lost(verdict: &Verdict) -> BTreeSet<&str> {
         let name = |loss: &'_ String| Batches::parse(loss).is_some();
@@ -297,8 +301,8 @@ fn violations(one: &Verdict, other: &Verdict) -> bool {
     sorted(one) == sorted(other)
 }
 
-/// Of neighbours among these eras, in order of releases, that came to different verdicts: which two, by their places, and
-/// what makes the difference. A run that was not reached is no neighbour of anybody.
+/// Finds adjacent eras, in release order, with different verdicts. Returns their indexes in `results` and the cause of
+/// each difference. Runs that were "not reached" are skipped.
 pub fn differences(ready: &Ready, results: &[RunResult]) -> Vec<(usize, usize, Deciding)> {
     let mut order: Vec<usize> = (0..results.len()).filter(|index| results[*index].unmet.is_none()).collect();
     order.sort_by_key(|index| results[*index].era.release);
@@ -331,10 +335,12 @@ pub fn needed<T: Clone>(all: Vec<T>, do_it: impl Fn(&[T]) -> bool) -> Vec<T> {
     needed
 }
 
-/// What is always spent for a story, in events, however short its run: a fraction of a second.
-const PETTY: u64 = 50_000;
+/// The number of events that a story may always spend on the search, however short its run. It takes a fraction of a
+/// second.
+const MIN_SEARCH_EVENTS: u64 = 50_000;
 
-/// An era beside another, as the file has their verdicts: its neighbour, and what makes the difference.
+/// Returns the eras of the file's verdicts that are adjacent to this run's era and end differently, each with the
+/// cause.
 pub fn neighbours(ready: &Ready, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
@@ -346,10 +352,14 @@ pub fn neighbours(ready: &Ready, result: &RunResult) -> Vec<(Era, Deciding)> {
     all.sort_by_key(|era| era.release);
     let place = all.iter().position(|era| era.release == result.era.release).expect("it is among them");
     let beside = place.checked_sub(1).into_iter().chain([place + 1]).filter_map(|place| all.get(place));
-    // So many runs the same call makes to check the verdicts.
+    // The number of runs that the same command makes to check the verdicts.
     let calls = if ready.asked.is_some() { 1 } else { ready.eras.len() as u64 };
-    let runs =
-        Runs::new(ready, result.seed, Some(PETTY.max(calls * result.events)), std::slice::from_ref(result));
+    let runs = Runs::new(
+        ready,
+        result.seed,
+        Some(MIN_SEARCH_EVENTS.max(calls * result.events)),
+        std::slice::from_ref(result),
+    );
     let is: Came<'_> = (&result.era, &result.verdict);
     let mut found = Vec::new();
     for era in beside {
@@ -357,24 +367,25 @@ pub fn neighbours(ready: &Ready, result: &RunResult) -> Vec<(Era, Deciding)> {
         if alike(written, is.1) {
             continue;
         }
-        let deciding = beside_it(&runs, is, (era, written)).unwrap_or(Some(Deciding::only(Known::Open)));
+        let deciding =
+            explain_neighbour(&runs, is, (era, written)).unwrap_or(Some(Deciding::only(Known::Open)));
         found.extend(deciding.map(|deciding| ((*era).clone(), deciding)));
     }
     found
 }
 
-/// What makes the difference between what a story is about and another era that is written otherwise; nothing if there is no
-/// difference, or none by rules. What costs least comes first.
-fn beside_it(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<Deciding>, Spent> {
+/// Finds the cause of the difference between the story's era and an era with a different expected verdict. Returns
+/// `None` if there is no difference, or no rule causes it. The cheapest checks come first.
+fn explain_neighbour(runs: &Runs<'_>, is: Came<'_>, written: Came<'_>) -> Result<Option<Deciding>, Spent> {
     if runs.plain(is.0, 1)?.is_none_or(|other| !alike(&other, is.1)) {
         return Ok(Some(Deciding::only(Known::Chance)));
     }
-    // What the file is about, by its own words, need not be looked for.
+    // Try the rules named in the file's `read` list before searching.
     let (read, values) = (read_of(runs.ready), is.0.rules.values());
     for index in
         differing(runs.ready, is.0, written.0).into_iter().filter(|index| read.contains(values[*index].0))
     {
-        if blamed(runs, is.0, written, index, &[0, 1], alike)? {
+        if decides_with_seeds(runs, is.0, written, index, &[0, 1], alike)? {
             return Ok(Some(Deciding { rules: vec![values[index].0], ..Deciding::default() }));
         }
     }
@@ -394,7 +405,7 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    /// The leader dies three milliseconds after a send: whether a follower has the record by then hangs on the seed.
+    /// The leader dies three milliseconds after a send. Whether a follower has the record by then depends on the seed.
     const RACE: &str = r#"{
       "title": "A race",
       "cluster": {

@@ -1,10 +1,11 @@
-//! Finds stories of the course by a question in plain words.
+//! Searches the stories of the course for a question in plain words.
 //!
-//! 1. Words are made comparable: small letters, no endings, none that every question has. A setting is a word, and so is a
-//!    setting with its value: `acks=1`.
-//! 2. A story has words by where they stand: what people call its topic (`CALLED`), its name and title, its lesson, its
-//!    settings, and what is said in it.
-//! 3. A word counts the more, the fewer stories have it. A story that only mentions a word in passing is no answer.
+//! 1. Words are normalised: converted to lower case, stripped of endings, and dropped if they are stop words. A setting
+//!    counts as a word, and so does a setting with its value: `acks=1`.
+//! 2. A story's words are weighted by their source: search keywords (`KEYWORDS`), name and title, lesson, settings, and
+//!    other text.
+//! 3. Rare words count more. A story that has a word only in its other text does not match.
+//! 4. A KIP or KAFKA number in the question must match exactly.
 
 use crate::builtin;
 use crate::scenario::course::{FIRST, chapter_of, place};
@@ -12,8 +13,8 @@ use crate::scenario::problem::near;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What people ask about, and the stories that answer, the best first.
-const CALLED: &[(&str, &[&str])] = &[
+/// Search keywords, each with the stories that they should find, best first.
+const KEYWORDS: &[(&str, &[&str])] = &[
     ("begin beginner first start here introduction", FIRST),
     (
         "rolling restart upgrade deploy bounce brokers one after another maintenance",
@@ -47,6 +48,15 @@ const CALLED: &[(&str, &[&str])] = &[
         ],
     ),
     ("exactly once idempotent idempotence", &["producer/idempotent-retry", "consumer/dedup-by-key"]),
+    (
+        "consume-transform-produce",
+        &[
+            "transactions/one-result-each",
+            "transactions/two-results",
+            "transactions/nobody-rewinds",
+            "transactions/exactly-twice",
+        ],
+    ),
     (
         "rebalance rebalancing loop constantly keeps CommitFailedException max.poll.interval.ms too slow processing",
         &["groups/kick-out-loop", "groups/rebalance-storm", "groups/cooperative-livelock", "groups/eager"],
@@ -119,54 +129,55 @@ const CALLED: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// Words that say nothing of what a question is about.
-const EVERYWHERE: &str = " a after all am an and any are as at be been but by can cannot could did do does for from get gets go \
+/// Words that the search ignores.
+const STOP_WORDS: &str = " a after all am an and any are as at be been but by can cannot could did do does for from get gets go \
     had happen happens has have how i if in into is it its kafka me message messages my no not of on one or our should so some that the their \
     them then there they this time to us use was we what when where which who why will with would you your ";
 
-/// How much a word counts by where it stands.
+/// The weight of a word in a story's name, title or `read` list. The next three weights are for its lesson, settings
+/// and other text.
 const TITLE: f64 = 3.0;
 const LESSON: f64 = 2.0;
 const SETTING: f64 = 1.5;
-const SAID: f64 = 0.5;
-/// Of a topic that the story is the best for; a little less for the next.
+const OTHER_TEXT: f64 = 0.5;
+/// The weight of a keyword for the first story listed with it. Each later story gets slightly less.
 const TOPIC: f64 = 5.0;
-/// What answers less than this part of what the best does is left out.
-const WORTH: f64 = 0.45;
-/// At most so many are found.
-const MOST: usize = 7;
+/// Stories that score less than this fraction of the best score are omitted.
+const MIN_RELATIVE_SCORE: f64 = 0.45;
+/// The maximum number of search results.
+const MAX_RESULTS: usize = 7;
 
 /// A story of the course.
 #[derive(Clone, Debug)]
 pub struct Story {
-    /// What it is called: `truncation/high-watermark`.
+    /// The name of the story, such as `truncation/high-watermark`.
     pub name: &'static str,
-    /// What it shows.
+    /// The title of the story.
     pub title: String,
-    /// What it teaches; empty if it is not for that.
+    /// The lesson of the story, or an empty string if it has none.
     pub lesson: String,
-    /// KIPs, issues and files to read beside it.
+    /// Related KIPs, issues and files.
     pub read: Vec<String>,
     words: BTreeMap<String, f64>,
 }
 
 impl Story {
-    /// Every story that the binary carries, in reading order.
+    /// Returns all built-in stories, in reading order.
     ///
     /// # Panics
-    /// If one is no JSON: a test reads them all.
+    /// If a built-in scenario is not valid JSON. A test reads them all.
     pub fn all() -> Vec<Story> {
         let mut all: Vec<Story> = builtin::scenarios().map(Story::of).collect();
         all.sort_by_cached_key(|story| place(story.name));
         all
     }
 
-    /// Its chapter; empty if it has none.
+    /// Returns the story's chapter, or an empty string if it has none.
     pub fn chapter(&self) -> &'static str {
         chapter_of(self.name)
     }
 
-    /// The story for programs.
+    /// Returns the story's description as JSON.
     pub fn json(&self) -> Value {
         let Story { name, title, lesson, read, .. } = self;
         let file = format!("{}/{name}.json", builtin::SCENARIOS);
@@ -188,53 +199,57 @@ impl Story {
             read: read.map(str::to_owned).collect(),
             words: BTreeMap::new(),
         };
-        for (topic, stories) in CALLED {
+        for (topic, stories) in KEYWORDS {
             if let Some(place) = stories.iter().position(|known| *known == name) {
-                story.take(topic, TOPIC - place as f64 / 2.0);
+                story.index(topic, TOPIC - place as f64 / 2.0);
             }
         }
-        story.take(&format!("{name} {} {}", story.title, story.read.join(" ")), TITLE);
-        story.take(&story.lesson.clone(), LESSON);
-        story.take_value("", &value);
+        story.index(&format!("{name} {} {}", story.title, story.read.join(" ")), TITLE);
+        story.index(&story.lesson.clone(), LESSON);
+        story.index_value("", &value);
         story
     }
 
-    fn take(&mut self, text: &str, worth: f64) {
+    fn index(&mut self, text: &str, worth: f64) {
         for word in words(text) {
             let known = self.words.entry(word).or_insert(worth);
             *known = known.max(worth);
         }
     }
 
-    /// Settings with their values, and all texts.
-    fn take_value(&mut self, key: &str, value: &Value) {
+    /// Indexes the settings, with their values, and all text in a JSON value.
+    fn index_value(&mut self, key: &str, value: &Value) {
         match value {
-            Value::Object(entries) => entries.iter().for_each(|(key, value)| self.take_value(key, value)),
-            Value::Array(all) => all.iter().for_each(|value| self.take_value(key, value)),
-            Value::String(text) if text.contains(' ') => self.take(text, SAID),
+            Value::Object(entries) => entries.iter().for_each(|(key, value)| self.index_value(key, value)),
+            Value::Array(all) => all.iter().for_each(|value| self.index_value(key, value)),
+            Value::String(text) if text.contains(' ') => self.index(text, OTHER_TEXT),
             value => {
                 let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-                self.take(&format!("{key}={value}"), SETTING);
+                self.index(&format!("{key}={value}"), SETTING);
             }
         }
     }
 }
 
-/// What a story names to be read: an issue or a rule. Earlier files name a rule by its source file (`src/rules/truncation.rs`).
+/// Normalises an entry of a story's `read` list to an issue or a rule name. Older files name a rule by its source file
+/// (`src/rules/truncation.rs`).
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
     file.map_or(read.to_owned(), |path| path.rsplit('/').next().unwrap_or(path).replace('_', "-"))
 }
 
-/// The stories that answer a question, the best first; none if it is about something else.
+/// Returns the stories that match a question, best first. If the question has KIP or KAFKA numbers, only stories that
+/// mention one of them match.
 pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
     let known: BTreeSet<&str> = all.iter().flat_map(|story| story.words.keys().map(String::as_str)).collect();
-    // Who mistypes a word means the nearest.
+    // Replace an unknown word with the nearest known word, to tolerate typos.
     let meant = |word: String| match known.contains(word.as_str()) {
         true => Some(word),
         false => near(&word, known.iter().copied().filter(|_| word.len() > 4)).map(str::to_owned),
     };
-    let asked: BTreeSet<String> = words(question).into_iter().filter_map(meant).collect();
+    let numbers = issue_numbers(question);
+    let asked: BTreeSet<String> =
+        words(question).into_iter().chain(numbers.iter().cloned()).filter_map(meant).collect();
     let rare = |word: &String| {
         let having = all.iter().filter(|story| story.words.contains_key(word)).count();
         (all.len() as f64 / having as f64).ln() + 0.1
@@ -244,21 +259,47 @@ pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
     for story in all {
         let worth = |(word, rare): &(String, f64)| story.words.get(word).map(|worth| (*worth, worth * rare));
         let own: Vec<(f64, f64)> = asked.iter().filter_map(worth).collect();
-        if own.iter().any(|(worth, _)| *worth > SAID) {
+        let is_match = match numbers.is_empty() {
+            true => own.iter().any(|(worth, _)| *worth > OTHER_TEXT),
+            false => numbers.iter().any(|number| story.words.contains_key(number)),
+        };
+        if is_match {
             found.push((own.iter().map(|(_, counts)| counts).sum(), story));
         }
     }
     found.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     let best = found.first().map_or(0.0, |(best, _)| *best);
-    found.into_iter().take_while(|(own, _)| *own >= best * WORTH).take(MOST).map(|(_, story)| story).collect()
+    found
+        .into_iter()
+        .take_while(|(own, _)| *own >= best * MIN_RELATIVE_SCORE)
+        .take(MAX_RESULTS)
+        .map(|(_, story)| story)
+        .collect()
 }
 
-/// The words of a text as they are compared. A name with dots or a value is one, and its parts are, too.
+/// Returns the KIP and KAFKA numbers in a question, in the form in which stories are indexed: `kip-101`, `kafka-13141`.
+fn issue_numbers(question: &str) -> Vec<String> {
+    let question = question.to_lowercase();
+    let parts: Vec<&str> =
+        question.split(|c: char| !c.is_alphanumeric()).filter(|part| !part.is_empty()).collect();
+    let mut numbers = Vec::new();
+    for pair in parts.windows(2) {
+        let (prefix, digits) = (pair[0], pair[1]);
+        // "Kafka 4.1" is a release, not an issue.
+        let is_issue = prefix == "kip" || (prefix == "kafka" && digits.len() > 2);
+        if is_issue && digits.bytes().all(|byte| byte.is_ascii_digit()) {
+            numbers.push(format!("{prefix}-{digits}"));
+        }
+    }
+    numbers
+}
+
+/// Splits a text into normalised words. A name with dots or a value yields both the whole name and its parts.
 fn words(text: &str) -> Vec<String> {
     let inside = |c: char| matches!(c, '=' | '.' | '-' | '_');
     let says_something = |word: &str| {
         let is_number = word.bytes().all(|byte| byte.is_ascii_digit());
-        !is_number && !EVERYWHERE.contains(&format!(" {word} "))
+        !is_number && !STOP_WORDS.contains(&format!(" {word} "))
     };
     let mut found = Vec::new();
     for word in text.split(|c: char| !c.is_alphanumeric() && !inside(c)) {
@@ -271,7 +312,7 @@ fn words(text: &str) -> Vec<String> {
     found
 }
 
-/// A word without its ending: `restarted` and `restarts` are `restart`.
+/// Strips a word's ending: `restarted` and `restarts` become `restart`.
 fn root(word: &str) -> String {
     if let Some(root) = word.strip_suffix("ies").filter(|root| root.len() > 2) {
         return format!("{root}y");
@@ -312,7 +353,7 @@ mod tests {
         ] {
             let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
             assert!(found.iter().take(2).any(|name| *name == wanted), "{question}: {found:?}");
-            assert!(found.len() <= MOST);
+            assert!(found.len() <= MAX_RESULTS);
         }
         for question in ["kubernetes", "", "???", "what is it", "the weather in Prague"] {
             let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
@@ -321,9 +362,32 @@ mod tests {
     }
 
     #[test]
-    fn topics_name_stories_that_there_are() {
+    fn kip_and_issue_numbers_must_match_exactly() {
+        let all = Story::all();
+        for question in ["KIP-848", "kip 848", "what is KIP-848?", "KAFKA-13149"] {
+            let found: Vec<&str> = find(&all, question).iter().map(|story| story.name).collect();
+            assert!(found.is_empty(), "{question}: {found:?}");
+        }
+        for question in ["KIP-101", "kip 101"] {
+            let found = find(&all, question);
+            assert!(!found.is_empty(), "{question}");
+            assert!(found.iter().all(|story| story.words.contains_key("kip-101")), "{question}");
+        }
+        assert!(issue_numbers("Kafka 4.1").is_empty());
+    }
+
+    #[test]
+    fn consume_transform_produce_finds_transactions() {
+        let all = Story::all();
+        let found = find(&all, "consume transform produce");
+        let chapters: Vec<&str> = found.iter().take(3).map(|story| story.chapter()).collect();
+        assert_eq!(chapters, ["transactions"; 3]);
+    }
+
+    #[test]
+    fn keywords_name_existing_stories() {
         let all: Vec<&str> = builtin::scenarios().map(|(name, _)| name).collect();
-        let named = CALLED.iter().flat_map(|(_, stories)| *stories);
+        let named = KEYWORDS.iter().flat_map(|(_, stories)| *stories);
         assert_eq!(named.filter(|name| !all.contains(name)).collect::<Vec<_>>(), Vec::<&&str>::new());
     }
 }

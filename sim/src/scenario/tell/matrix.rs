@@ -1,7 +1,7 @@
-//! Scenarios by releases: what breaks where, as `trial eras DIR` prints it and as a page (`docs/matrix.md`).
+//! The matrix of verdicts by scenario and release, as `trial eras DIR` prints it and as a page (`docs/matrix.md`).
 //!
-//! A scenario has a row for each verdict, with all neighbouring releases that came to it. Only releases that were run, or that a
-//! file has a verdict for, count as neighbours: what stands between them was not run.
+//! A scenario has one row for each range of adjacent releases with the same verdict. Only releases that were run, or
+//! that have a verdict in the file, are considered. Other releases inside a range were not run.
 
 use crate::scenario::course::{about, chapter_of, link, path_of, place};
 use crate::scenario::file::Verdict;
@@ -9,17 +9,17 @@ use crate::scenario::validate::Ready;
 use crate::trace::layout::table;
 use kafka::era::Release;
 
-/// What came out in one release.
+/// The outcome of a scenario in one release.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Cell {
-    /// A run came to this.
+    /// The run ended with this verdict.
     Came(Verdict),
     /// A run did not reach its end.
     NotReached,
 }
 
 impl Cell {
-    /// In words.
+    /// Returns the outcome as text.
     pub(super) fn text(&self) -> String {
         match self {
             Cell::Came(verdict) => verdict.to_string(),
@@ -28,10 +28,10 @@ impl Cell {
     }
 }
 
-/// A scenario: its path below the directory, and what came out in each release.
+/// A scenario's path relative to the directory, and its outcome in each release.
 pub type Row = (String, Vec<(Release, Cell)>);
 
-/// The rows that the files demand, in reading order.
+/// Returns the rows of the verdicts that the files expect, in reading order.
 pub fn demanded(all: &[Ready], directory: &str) -> Vec<Row> {
     let cells = all.iter().map(|ready| {
         let cells = ready.eras.iter().zip(&ready.scenario().verdicts.0);
@@ -40,11 +40,11 @@ pub fn demanded(all: &[Ready], directory: &str) -> Vec<Row> {
     rows(all, directory, cells)
 }
 
-/// Behind the name of a scenario in which a rule is decided otherwise than its eras do.
+/// The suffix that marks the name of a scenario that overrides a rule.
 pub(super) const OVERRIDDEN: &str = "*";
-const OVERRIDES: &str = "* with a rule that the release does not have";
+const OVERRIDES: &str = "* overrides a rule of the release";
 
-/// The rows of these scenarios, in reading order: for each its cells.
+/// Pairs each scenario with its cells, and returns the rows in reading order.
 pub fn rows(
     all: &[Ready],
     directory: &str,
@@ -60,11 +60,11 @@ pub fn rows(
     rows.into_iter().map(marked).collect()
 }
 
-/// Neighbouring releases with the same outcome, the oldest first: `2.0 – 2.7`, and what came out.
+/// Groups adjacent releases with the same outcome, oldest first. Returns each range (`2.0 – 2.7`) and its outcome.
 fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
     let mut cells: Vec<&(Release, Cell)> = cells.iter().collect();
     cells.sort_by_key(|(release, _)| *release);
-    // A line stands for its only release.
+    // Omit the patch number if only one release of that release line is listed.
     let name = |release: Release| {
         let alike = cells.iter().filter(|(other, _)| other.line() == release.line());
         if alike.count() == 1 { release.line() } else { release.to_string() }
@@ -82,7 +82,7 @@ fn ranges(cells: &[(Release, Cell)]) -> Vec<(String, String)> {
         .collect()
 }
 
-/// Scenarios by releases, as a table.
+/// Formats the matrix as a text table.
 pub fn matrix(rows: &[Row]) -> String {
     let mut lines = vec![["scenario", "releases", "verdict"].map(str::to_owned).to_vec()];
     let mut chapter = "";
@@ -104,7 +104,7 @@ pub fn matrix(rows: &[Row]) -> String {
     text
 }
 
-/// The page of the matrix.
+/// Returns the matrix page as Markdown.
 pub fn matrix_page(all: &[Ready], directory: &str) -> String {
     let mut text = INTRODUCTION.to_owned();
     let mut chapter = None;
@@ -112,7 +112,7 @@ pub fn matrix_page(all: &[Ready], directory: &str) -> String {
         let own = chapter_of(&path);
         if chapter.as_deref() != Some(own) {
             text += &match (own, about(own)) {
-                ("", _) => "\n## To measure\n".to_owned(),
+                ("", _) => "\n## Benchmarks\n".to_owned(),
                 (own, "") => format!("\n## {own}\n"),
                 (own, about) => format!("\n## {own}: {about}\n"),
             };
@@ -136,11 +136,12 @@ pub fn matrix_page(all: &[Ready], directory: &str) -> String {
 const INTRODUCTION: &str = "\
 # What breaks where
 
-Each scenario of [the course](course.md) has a line for each verdict, with the releases that come to it. `2.0 – 2.7` is a range:
-the scenario was run in some releases of it, its first and its last among them, and all came to the same verdict. Its file has
-the list. [Properties](properties.md) explains what is violated. A name with \\* has a rule that the release does not have.
+Each scenario of [the course](course.md) has one row for each verdict, with the releases that end with that verdict.
+`2.0 – 2.7` is a range: the scenario was run in some of its releases, including the first and the last, and all had the
+same verdict. The scenario's file lists those releases. [Properties](properties.md) explains the violated properties.
+A scenario marked with \\* overrides a rule of the release.
 
-`trial eras scenarios` draws this table from the runs themselves.
+`trial eras scenarios` runs the scenarios and prints this table.
 ";
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The matrix of scenarios by releases for programs, and for the site: a letter for each property that is violated anywhere.
+//! The matrix of verdicts as JSON, for scripts and the web site. Each violated property is abbreviated to a letter.
 
 use super::matrix::{Cell, OVERRIDDEN, Row};
 use crate::checkers::PROPERTIES;
@@ -6,7 +6,8 @@ use kafka::era::Release;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The releases, what the letters mean, and of each scenario its cells, by the places of their releases.
+/// Returns the matrix as JSON: the releases, the legend of letters, and each scenario's cells, which refer to releases
+/// by index.
 pub fn matrix_json(rows: &[Row]) -> Value {
     let letters = letters(rows);
     let cells = rows.iter().flat_map(|(_, cells)| cells);
@@ -26,7 +27,7 @@ pub fn matrix_json(rows: &[Row]) -> Value {
     })
 }
 
-/// The letters of the properties that are violated anywhere, in the order of [`PROPERTIES`].
+/// Assigns a letter to each property that any scenario violates, in the order of [`PROPERTIES`].
 fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
     let is_violated = |name: &str| {
         let cells = rows.iter().flat_map(|(_, cells)| cells);
@@ -39,7 +40,7 @@ fn letters(rows: &[Row]) -> BTreeMap<&'static str, char> {
     names.zip(('A'..='Z').chain('a'..='z')).collect()
 }
 
-/// A cell: the first two properties by their letters, or one and that there are more.
+/// Abbreviates a cell: the letters of up to two violated properties, or the first letter and `+` if there are more.
 fn sign(cell: &Cell, letters: &BTreeMap<&str, char>) -> String {
     let Cell::Came(verdict) = cell else { return "?".to_owned() };
     let violated: Vec<char> =

@@ -1,4 +1,5 @@
-//! What came of a scenario: verdicts compared, runs in words and tables, runs beside others, and the pages of all scenarios.
+//! Reporting on scenario runs: verdict comparison, stories and tables, comparisons between runs, and generated
+//! documentation pages.
 
 pub mod compare;
 pub mod course;
@@ -9,6 +10,7 @@ pub mod matrix_data;
 pub mod range;
 pub mod reference;
 pub mod report;
+mod setup;
 #[cfg(test)]
 mod summary_tests;
 pub mod sweep;

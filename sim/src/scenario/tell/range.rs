@@ -1,22 +1,22 @@
-//! One figure over many seeds: the least, the median and the most, and which seeds gave the ends.
+//! The minimum, median and maximum of one statistic over many seeds, and the seeds of the extremes.
 
-/// What runs from many seeds came to, by one figure.
+/// The distribution of one statistic over runs with many seeds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Range {
-    /// The least.
+    /// The minimum value.
     pub least: u64,
-    /// As many are less as are more.
+    /// The median value.
     pub median: u64,
-    /// The most.
+    /// The maximum value.
     pub most: u64,
-    /// The first seed that gave the least.
+    /// The lowest seed that gave the minimum.
     pub seed_of_least: u64,
-    /// The first seed that gave the most.
+    /// The lowest seed that gave the maximum.
     pub seed_of_most: u64,
 }
 
 impl Range {
-    /// Of runs, each with its seed, in their order; nothing of no runs.
+    /// Computes the range of `(seed, value)` pairs. Returns `None` if there are none.
     pub fn of(runs: impl IntoIterator<Item = (u64, u64)>) -> Option<Range> {
         let mut runs: Vec<(u64, u64)> = runs.into_iter().map(|(seed, figure)| (figure, seed)).collect();
         runs.sort_unstable();

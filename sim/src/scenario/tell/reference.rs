@@ -1,7 +1,7 @@
-//! What a scenario file may say, for a terminal: verbs and conditions, and settings with their defaults.
+//! The terminal reference for scenario files: verbs, conditions, and settings with their defaults.
 //!
-//! Nothing is written down twice: verbs, their arguments and what they mean are those of the schema, examples come from the
-//! stories, settings and defaults from Kafka's own definitions.
+//! The text is generated. Verbs and their arguments come from the schema, examples from the built-in scenarios, and
+//! settings and defaults from Kafka's configuration definitions.
 
 use crate::builtin;
 use crate::scenario::eras::with_zookeeper;
@@ -12,60 +12,64 @@ use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Longer examples show less.
+/// The maximum length of an example. Longer examples are omitted.
 const LONGEST_EXAMPLE: usize = 100;
 
-const STEPS: &str = "Steps: what happens, one verb each, as in { \"kill\": \"broker-1\" }. Time passes in `run_for` and \
-    `run_until`. A node is `broker-1`, `producer-1`, `consumer-1`, `zookeeper`, or the role it plays at that moment: `controller`, \
-    `leader of orders-0`, `follower of orders-0`, `other follower of orders-0`. A span of time is `500ms`, `10s`, `2m`. \
-    `\"may_miss\": true` beside a verb: the step may come to nothing.";
-const CONDITIONS: &str = "Conditions: what `run_until` waits for, `expect` demands and `when` reacts to. What is left out of one may \
-    be anything.";
-const SETTINGS: &str = "Settings, by Kafka's names. `trial run FILE --set NAME=VALUE` sets one without a change of the file. Kafka \
-    has more: a file may name them, and nothing here depends on them.";
+const STEPS: &str = "Steps: each step has one verb, as in { \"kill\": \"broker-1\" }. Time passes in `run_for` and \
+     `run_until`. A node is `broker-1`, `producer-1`, `consumer-1`, `zookeeper`, or its role at that \
+     moment: `controller`, `leader of orders-0`, `follower of orders-0`, `other follower of orders-0`. A \
+     duration is `500ms`, `10s` or `2m`. `\"may_miss\": true` next to a verb allows the step to have no \
+     effect.";
+const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` checks them, and `when` reacts to them. An \
+     omitted field matches any value.";
+const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides one without editing \
+     the file. A file may also name other Kafka settings, but they have no effect on the simulation.";
 
-/// What stands beside a condition, of which the schema says nothing.
-const BESIDE: [(&str, &str, &str); 4] = [
+/// Keys that can appear next to a condition and that the schema does not describe: verb, key and description.
+const CONDITION_OPTIONS: [(&str, &str, &str); 4] = [
     (
         "run_until",
         "within",
-        "How long to wait at most. If the condition does not hold by then, the run has failed.",
+        "The maximum time to wait. If the condition does not hold by then, the run fails.",
     ),
-    ("when", "do", "The steps to carry out."),
-    ("when", "within", "How long to wait at most; after that the condition is ignored."),
+    ("when", "do", "The steps to execute."),
+    ("when", "within", "The maximum time to wait. After that, the condition is ignored."),
     ("when", "after", "How long to wait once the condition holds."),
 ];
 
-/// Keys of which the schema says nothing.
-const UNSAID: [(&str, &str); 2] = [
-    ("partitions", "How many partitions, placed as Kafka places them; `num.partitions` if left out."),
-    ("replication-factor", "How many replicas of each; `default.replication.factor` if left out."),
+/// Descriptions of keys that have none in the schema.
+const UNDESCRIBED_KEYS: [(&str, &str); 2] = [
+    ("partitions", "The number of partitions, assigned as Kafka assigns them. Default: `num.partitions`."),
+    (
+        "replication-factor",
+        "The number of replicas of each partition. Default: `default.replication.factor`.",
+    ),
 ];
 
-/// What a topic has beside Kafka's settings.
+/// The keys of a topic that are not Kafka settings, with their defaults.
 const OF_TOPICS: [(&str, &str); 3] = [
     ("partitions", "1"),
     ("replication-factor", "1"),
     (
         "assignment",
-        "as Kafka places them; or broker ids for each partition, preferred leader first: [[0, 1, 2]]",
+        "chosen as Kafka does; or a list of broker ids for each partition, preferred leader first: [[0, 1, 2]]",
     ),
 ];
 
-/// What the application on top of a consumer does.
+/// The keys that describe a consumer's application, with their defaults.
 const OF_APPLICATIONS: [(&str, &str); 9] = [
-    ("assign", "no partitions; a consumer without a group reads these from the beginning of the story on"),
-    ("from", "as auto.offset.reset says; or earliest, latest, an offset"),
-    ("subscribe", "no topics; a consumer with a group.id reads these"),
-    ("assignor", "Kafka's, by partition.assignment.strategy; or one of its own"),
-    ("processing", "no time; how long it works on each record"),
-    ("commits", "never, so that enable.auto.commit does it; or before-work, after-work, after-work-async"),
-    ("threads", "0: the thread that polls does the work"),
-    ("pauses", "false: it does not pause the partitions that its threads work on"),
-    ("once_per_key", "false: it keeps no table of what is done"),
+    ("assign", "none; the partitions that a consumer without a group reads from the start of the story"),
+    ("from", "follows auto.offset.reset; or earliest, latest, an offset"),
+    ("subscribe", "none; the topics that a consumer with a group.id subscribes to"),
+    ("assignor", "follows partition.assignment.strategy; or a custom assignor"),
+    ("processing", "0; the time that the application takes to process each record"),
+    ("commits", "never (left to enable.auto.commit); or before-work, after-work, after-work-async"),
+    ("threads", "0: the polling thread processes the records"),
+    ("pauses", "false: partitions are not paused while worker threads process their records"),
+    ("once_per_key", "false: the application does not deduplicate records by key"),
 ];
 
-/// One entry of the reference: a name, what it means, and what else belongs to it.
+/// One entry of the reference: a name, its description, its keys and an example.
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
@@ -74,23 +78,23 @@ struct Entry {
     example: Option<String>,
 }
 
-/// A part of the reference: its head and its entries.
+/// A section of the reference: its heading and its entries.
 struct Part {
     head: String,
     entries: Vec<Entry>,
 }
 
-/// All verbs and conditions, or those whose names have `wanted` in them; nothing if there are none.
+/// Returns the reference for the verbs and conditions whose names contain `wanted`, or `None` if none matches.
 pub fn verbs(wanted: &str) -> Option<String> {
     text(forms(&[(STEPS, "Step"), (CONDITIONS, "Condition")]), wanted)
 }
 
-/// All conditions, or those whose names have `wanted` in them; nothing if there are none.
+/// Returns the reference for the conditions whose names contain `wanted`, or `None` if none matches.
 pub fn conditions(wanted: &str) -> Option<String> {
     text(forms(&[(CONDITIONS, "Condition")]), wanted)
 }
 
-/// A part for each of these kinds, with all that the schema knows of it.
+/// Builds one section from the schema for each pair of heading and schema definition.
 fn forms(kinds: &[(&str, &str)]) -> Vec<Part> {
     let schema = strict_schema();
     let examples = examples();
@@ -102,7 +106,7 @@ fn forms(kinds: &[(&str, &str)]) -> Vec<Part> {
     kinds.iter().map(part).collect()
 }
 
-/// All settings on which something depends, or those whose names have `wanted` in them; nothing if there are none.
+/// Returns the reference for the simulated settings whose names contain `wanted`, or `None` if none matches.
 pub fn settings(wanted: &str) -> Option<String> {
     let schema = strict_schema();
     let plain = |name: &str, about: &str| Entry {
@@ -130,22 +134,28 @@ pub fn settings(wanted: &str) -> Option<String> {
         ),
         part("Producers (`clients`: `producer-1`):", of_kafka(ConfigKind::Producer).collect()),
         part(
-            "Consumers (`clients`: `consumer-1`; of all: `consumers`):",
+            "Consumers (`clients`: `consumer-1`; for all consumers: `consumers`):",
             of_kafka(ConfigKind::Consumer).collect(),
         ),
-        part("The application on top of a consumer, in the same place:", ours(&OF_APPLICATIONS)),
-        part("Brokers (of all: `settings`; of one: `brokers`):", of_kafka(ConfigKind::Broker).collect()),
-        part("Machines: the network between them (`network`):", machines("Network")),
-        part("Machines: their disks (`disks`):", machines("Disks")),
+        part(
+            "A consumer's application (in the same entry as the consumer's settings):",
+            ours(&OF_APPLICATIONS),
+        ),
+        part(
+            "Brokers (for all brokers: `settings`; for one broker: `brokers`):",
+            of_kafka(ConfigKind::Broker).collect(),
+        ),
+        part("The network (`network`):", machines("Network")),
+        part("Disks (`disks`):", machines("Disks")),
     ];
     text(parts, wanted)
 }
 
-/// A verb or condition of the schema.
+/// Builds the entry for one verb or condition of the schema.
 fn entry(schema: &Value, kind: &str, form: &Value, examples: &BTreeMap<String, String>) -> Entry {
     let name = form["required"][0].as_str().expect("a form requires its name").to_owned();
     let mut parts = parts_of(schema, &form["properties"][&name]);
-    let beside = BESIDE.iter().filter(|(of, ..)| *of == name);
+    let beside = CONDITION_OPTIONS.iter().filter(|(of, ..)| *of == name);
     parts.extend(beside.map(|(_, key, about)| ((*key).to_owned(), (*about).to_owned())));
     let example = examples.get(&format!("{kind} {name}")).cloned();
     Entry { about: about(form), name, parts, example }
@@ -155,21 +165,23 @@ fn about(value: &Value) -> String {
     value["description"].as_str().unwrap_or_default().replace('\n', " ")
 }
 
-/// What a reference in the schema leads to.
-fn followed<'a>(schema: &'a Value, value: &'a Value) -> &'a Value {
+/// Resolves a `$ref` in the schema. Returns other values unchanged.
+fn resolve_ref<'a>(schema: &'a Value, value: &'a Value) -> &'a Value {
     let name = value["$ref"].as_str().and_then(|path| path.strip_prefix("#/$defs/"));
     name.map_or(value, |name| &schema["$defs"][name])
 }
 
-/// The keys of an object, wherever it stands among what a value may be, and what each means.
+/// Returns the keys of an object schema with their descriptions. For `anyOf`, uses the first alternative that has keys.
 fn parts_of(schema: &Value, value: &Value) -> Vec<(String, String)> {
-    let value = followed(schema, value);
+    let value = resolve_ref(schema, value);
     if let Some(keys) = value["properties"].as_object() {
         let said = |key: &str, value: &Value| match about(value) {
-            none if none.is_empty() => {
-                UNSAID.iter().find(|(known, _)| *known == key).map_or("", |(_, about)| about).to_owned()
-            }
-            about => about + &words_of(schema, value),
+            none if none.is_empty() => UNDESCRIBED_KEYS
+                .iter()
+                .find(|(known, _)| *known == key)
+                .map_or("", |(_, about)| about)
+                .to_owned(),
+            about => about + &allowed_values(schema, value),
         };
         return keys.iter().map(|(key, value)| (key.clone(), said(key, value))).collect();
     }
@@ -177,23 +189,23 @@ fn parts_of(schema: &Value, value: &Value) -> Vec<(String, String)> {
     forms.map(|form| parts_of(schema, form)).find(|parts| !parts.is_empty()).unwrap_or_default()
 }
 
-/// The words that a value may be, if it is one of several.
-fn words_of(schema: &Value, value: &Value) -> String {
-    let forms = followed(schema, value)["oneOf"].as_array().into_iter().flatten();
+/// Returns a sentence that lists the allowed values of an enumeration, or an empty string for other types.
+fn allowed_values(schema: &Value, value: &Value) -> String {
+    let forms = resolve_ref(schema, value)["oneOf"].as_array().into_iter().flatten();
     let words: Vec<&str> = forms.filter_map(|form| form["const"].as_str()).collect();
     if words.is_empty() { String::new() } else { format!(" One of {}.", words.join(", ")) }
 }
 
-/// A default, and what it was in earlier releases.
+/// Describes a setting's default, and its defaults in earlier releases.
 fn default_of(known: &Definition) -> String {
     let written = |value: DefaultValue| match value {
-        DefaultValue::Value("") | DefaultValue::Null => "nothing".to_owned(),
+        DefaultValue::Value("") | DefaultValue::Null => "none".to_owned(),
         DefaultValue::Value(value) => value.replace(['[', ']', '\''], "").replace(',', ", "),
-        DefaultValue::Required => "it must be given".to_owned(),
+        DefaultValue::Required => "required".to_owned(),
     };
     let mut runs: Vec<(String, String)> = Vec::new();
     for release in with_zookeeper().rev() {
-        let value = known.default_in(release).map_or("not there".to_owned(), written);
+        let value = known.default_in(release).map_or("not available".to_owned(), written);
         if runs.last().is_none_or(|(last, _)| *last != value) {
             runs.push((value, release.line()));
         }
@@ -204,7 +216,8 @@ fn default_of(known: &Definition) -> String {
     format!("{}{}", newest.0, earlier.concat())
 }
 
-/// For every verb (`Step kill`) and condition (`Condition acked`) the shortest that stands in a story.
+/// Returns the shortest example in the built-in scenarios for every verb (`Step kill`) and condition (`Condition
+/// acked`).
 fn examples() -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     for (_, text) in builtin::scenarios() {
@@ -230,7 +243,7 @@ fn conditions_in(value: &Value, found: &mut BTreeMap<String, String>) {
     let own = value.as_object();
     let all = value.as_array().into_iter().flatten();
     all.for_each(|one| conditions_in(one, found));
-    let beside = |name: &str| BESIDE.iter().any(|(_, key, _)| *key == name);
+    let beside = |name: &str| CONDITION_OPTIONS.iter().any(|(_, key, _)| *key == name);
     for (name, argument) in own.into_iter().flatten().filter(|(name, _)| !beside(name)) {
         keep("Condition", name, argument, found);
         match name.as_str() {
@@ -253,7 +266,7 @@ fn keep(kind: &str, name: &str, argument: &Value, found: &mut BTreeMap<String, S
     }
 }
 
-/// Each part under its head; with something `wanted` only entries of that name, and no heads without any.
+/// Formats the sections. If `wanted` is not empty, only matching entries and their headings are included.
 fn text(parts: Vec<Part>, wanted: &str) -> Option<String> {
     let is_wanted = |entry: &Entry| entry.name.contains(wanted);
     if !parts.iter().any(|part| part.entries.iter().any(is_wanted)) {

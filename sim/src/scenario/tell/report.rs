@@ -1,5 +1,6 @@
-//! A run in words: its story, its line in the table of eras, its object for programs.
+//! Formats the result of a run: as a story, as a row in the table of eras, and as JSON.
 
+use super::setup;
 use crate::checkers::client_side::{anomalies, duplicates_and_disorder};
 use crate::scenario::compare::{differences, fits};
 use crate::scenario::decisive::{differences as differences_of_eras, neighbours};
@@ -14,15 +15,15 @@ use kafka::era::Era;
 use kafka::rules::Rules;
 use serde_json::{Value, json};
 
-/// What is said of a run with other settings that went on where the file expected something else.
-pub const ELSEWHERE: &str = "not as the file has it";
+/// The label of a run with overridden settings that continued after an expectation of the file failed.
+pub const ELSEWHERE: &str = "not as in the file";
 
-/// As wide are the columns of rules in a table of eras, at most: the rest of the page is for what came out.
+/// The maximum total width of the rule columns in a table of eras. The rest of the page is for the outcome.
 const ROOM_FOR_RULES: usize = 72;
 
 /// The story of a recorded run, with its verdict.
 pub fn story(ready: &Ready, result: &RunResult, zoom: Zoom, color: bool) -> String {
-    // First what clients went through, then whose fault it was.
+    // The effect on clients comes first, then the verdict.
     let mut verdict = vec![format!("clients: {}", result.figures.in_words())];
     verdict.extend(noticed_by_clients(result));
     let mut judged = format!("verdict: {}", judged(result));
@@ -35,19 +36,20 @@ pub fn story(ready: &Ready, result: &RunResult, zoom: Zoom, color: bool) -> Stri
     }
     verdict.push(judged);
     verdict.extend(reasons);
-    // What it teaches is true of what the file expects, and not of a run that was changed, or did not get there.
+    // The lesson applies only to the run that the file describes, not to one with overridden settings or one that ended
+    // early.
     let is_as_told = result.unmet.is_none() && ready.set.is_empty();
     let lesson = ready.scenario().lesson.as_deref().filter(|_| is_as_told);
     let ending = Some(Ending { audit: &result.audit, longest_wait: None, verdict: &verdict, lesson });
     let otherwise = neighbours(ready, result).into_iter();
     let otherwise = otherwise.map(|(era, deciding)| deciding.of_neighbour(ready, &era));
-    telling(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
+    render_story(ready, &result.era, &result.world, ending, otherwise.collect(), zoom, color)
 }
 
-/// So many of a kind are named.
+/// The maximum number of records named for each kind of anomaly.
 const MOST_NAMED: usize = 6;
 
-/// What clients alone have noticed in what they were given, and why the verdict may be something else.
+/// Describes the anomalies that clients could observe, and why the verdict may not count them as violations.
 fn noticed_by_clients(result: &RunResult) -> Option<String> {
     let anomalies = anomalies(&result.world.checks);
     let told = anomalies.iter().map(|anomaly| {
@@ -62,17 +64,17 @@ fn noticed_by_clients(result: &RunResult) -> Option<String> {
     (!told.is_empty()).then(|| format!("clients noticed: {}", told.join("; ")))
 }
 
-/// The story of a recorded run that was broken off, up to there.
+/// Returns the story of a recorded run up to the point where it was aborted.
 pub fn story_so_far(ready: &Ready, aborted: &Aborted, zoom: Zoom, color: bool) -> String {
-    telling(ready, &aborted.era, &aborted.world, None, Vec::new(), zoom, color)
+    render_story(ready, &aborted.era, &aborted.world, None, Vec::new(), zoom, color)
 }
 
-/// The story of a recorded run that somebody has ended, up to there: it has no verdict.
+/// Returns the story of a recorded run that an observer stopped early. It has no verdict.
 pub fn story_until(ready: &Ready, result: &RunResult, zoom: Zoom, color: bool) -> String {
-    telling(ready, &result.era, &result.world, None, Vec::new(), zoom, color)
+    render_story(ready, &result.era, &result.world, None, Vec::new(), zoom, color)
 }
 
-fn telling(
+fn render_story(
     ready: &Ready,
     era: &Era,
     world: &World,
@@ -83,8 +85,10 @@ fn telling(
 ) -> String {
     let scenario = ready.scenario();
     let own = Rules::of(era.release).values();
-    // Only what is decided otherwise than the release would is part of the scenario's heading.
+    // The heading lists only the rules that override those of the release.
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
+    // These lines are printed in the heading, so the reader sees the set-up before any question.
+    let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
     tell(&Telling {
         title: &scenario.title,
         about: &scenario.about,
@@ -100,17 +104,17 @@ fn telling(
     })
 }
 
-/// What a run came to: what is lost, what clients did not get, what is violated, and whether its end was reached.
+/// Summarises a run: the losses, the effect on clients, the violations, and whether it reached its end.
 pub fn in_full(result: &RunResult) -> String {
-    summed_up(result, [result.figures.damage(), result.figures.left_over()].concat())
+    summarise(result, [result.figures.damage(), result.figures.left_over()].concat())
 }
 
 /// The verdict of a run, and whether its end was reached.
 pub fn judged(result: &RunResult) -> String {
-    summed_up(result, Vec::new())
+    summarise(result, Vec::new())
 }
 
-/// The verdict of a run as many seeds are compared by it: without what and how much is lost.
+/// Returns the verdict of a run without the names and counts of lost records, for grouping the runs of many seeds.
 pub fn judged_alike(result: &RunResult) -> String {
     let lost = (!result.verdict.loses.is_empty()).then(|| match causes(result) {
         Some(causes) => format!("loses records by {causes}"),
@@ -119,8 +123,8 @@ pub fn judged_alike(result: &RunResult) -> String {
     with_violations(result, lost.into_iter().collect())
 }
 
-/// First the damage, then whose fault it was.
-fn summed_up(result: &RunResult, damage: Vec<String>) -> String {
+/// Lists the losses and the effect on clients first, then the violations.
+fn summarise(result: &RunResult, damage: Vec<String>) -> String {
     with_violations(result, losses(result).into_iter().chain(damage).collect())
 }
 
@@ -134,7 +138,7 @@ fn with_violations(result: &RunResult, mut parts: Vec<String>) -> String {
     parts.join("; ")
 }
 
-/// What is lost, and what allows it, also where that is not the same for all.
+/// Describes the lost records and the settings that allow the losses, even if these differ between records.
 fn losses(result: &RunResult) -> Option<String> {
     let lost = result.verdict.losses()?;
     match causes(result) {
@@ -143,7 +147,7 @@ fn losses(result: &RunResult) -> Option<String> {
     }
 }
 
-/// What allows the losses; none if nothing allows one of them.
+/// Returns the settings that allow the losses, or `None` if any loss is not allowed.
 fn causes(result: &RunResult) -> Option<String> {
     let mut causes: Vec<Option<&str>> = result.audit.lost().map(|(_, declared)| declared).collect();
     causes.sort_unstable();
@@ -151,7 +155,7 @@ fn causes(result: &RunResult) -> Option<String> {
     causes.into_iter().collect::<Option<Vec<&str>>>().map(|causes| causes.join(" and "))
 }
 
-/// The numbers that runs are compared by: what clients went through, and what they have noticed.
+/// Returns the statistics by which runs are compared: the effect on clients, and the anomalies that they observed.
 pub fn compared_by(result: &RunResult) -> Vec<(&'static str, u64)> {
     let (duplicates, disorder) = duplicates_and_disorder(&result.world.checks);
     let mut numbers = result.figures.numbers();
@@ -159,18 +163,19 @@ pub fn compared_by(result: &RunResult) -> Vec<(&'static str, u64)> {
     numbers
 }
 
-/// Where a run went on though the file expected something else, or ended for that reason: it has not tested what the file is about.
+/// Returns the file's expectations that a run did not meet, whether it continued or ended. Such a run has not tested
+/// what the file describes.
 pub fn left_the_file(result: &RunResult) -> impl Iterator<Item = &Unmet> {
     result.missed.iter().chain(&result.not_reached)
 }
 
-/// The same in words, a line each.
+/// Formats the results of [`left_the_file`] as lines of text.
 pub fn left_the_file_in_words(result: &RunResult) -> Vec<String> {
     let told: Vec<String> = left_the_file(result).map(Unmet::to_string).collect();
     told.iter().flat_map(|unmet| unmet.lines()).map(str::to_owned).collect()
 }
 
-/// Whether a promise is broken: a violation, or a loss that nobody declared.
+/// Returns whether a run has a violation, has a loss that no setting allows, or did not do what its file describes.
 pub fn is_broken(result: &RunResult) -> bool {
     let undeclared = result.audit.lost().any(|(_, declared)| declared.is_none());
     !result.verdict.violates.is_empty() || undeclared || result.unmet.is_some()
@@ -192,9 +197,11 @@ fn kept(result: &RunResult) -> String {
     kept.join(" ")
 }
 
-/// The table of eras: a line for neighbours with the same outcome, the rules that differ between them and decide, the verdict, what is kept. First stand
-/// the rules that make a difference of verdicts, then those that decided something. Rules for which there is no room are
-/// named below, and which rule makes which difference.
+/// Formats the table of eras. Adjacent eras with the same outcome share a row, which shows the rule values, the records
+/// that are kept and the verdict.
+///
+/// Rules that cause a difference between verdicts come first, then other rules that were applied. The text below the
+/// table lists the rules that did not fit, and which rule causes which difference.
 pub fn era_table(ready: &Ready, results: &[RunResult]) -> String {
     let deciding = if ready.set.is_empty() { differences_of_eras(ready, results) } else { Vec::new() };
     let decided = |rule: &str| {
@@ -235,7 +242,8 @@ pub fn era_table(ready: &Ready, results: &[RunResult]) -> String {
     let mut below = Vec::new();
     if !more.is_empty() {
         more.reverse();
-        below.push(format!("These rules decided and differ, too: {}.", more.join(", ")));
+        below
+            .push(format!("These rules were also applied and differ between the eras: {}.", more.join(", ")));
     }
     below.extend(deciding.iter().map(|(earlier, later, deciding)| {
         deciding.between_eras(ready, &results[*earlier].era, &results[*later].era)
@@ -285,16 +293,16 @@ fn rows_of_eras(ready: &Ready, results: &[RunResult], columns: &[usize]) -> Stri
         }
         runs.push((&result.era, row));
     }
-    rows.extend(neighbours_together(runs));
+    rows.extend(merge_adjacent_rows(runs));
     let (keeps, verdict) =
         (columns.len() + 1, place + usize::from(any_duplicates) + usize::from(any_disorder));
     table(&rows, &[verdict, keeps, verdict + 1])
 }
 
-/// Neighbouring releases of which the same is told share a row: `2.0.1 – 2.4.1`.
-fn neighbours_together(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
+/// Merges the rows of adjacent releases with the same contents: `2.0.1 – 2.4.1`.
+fn merge_adjacent_rows(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     runs.sort_by_key(|(era, _)| era.release);
-    // One whose clients are of another release stands by itself.
+    // An era whose clients run a different release keeps its own row.
     let is_whole = |era: &Era| era.to_string() == era.release.to_string();
     let alike =
         runs.chunk_by(|(era, row), (next, other)| row[1..] == other[1..] && is_whole(era) && is_whole(next));
@@ -308,7 +316,7 @@ fn neighbours_together(mut runs: Vec<(&Era, Vec<String>)>) -> Vec<Vec<String>> {
     alike.map(together).collect()
 }
 
-/// The eras that came to the same, a row each: eras, verdict, and a last cell (whether it is as written).
+/// Groups eras with the same outcome into rows of three cells: the eras, the verdict, and whether it is as written.
 pub fn by_verdict(runs: &[(String, String, String)]) -> Vec<Vec<String>> {
     let mut rows: Vec<Vec<String>> = Vec::new();
     for (era, verdict, last) in runs {
@@ -324,7 +332,7 @@ fn in_json(unmet: &Unmet) -> Value {
     json!({ "what": unmet.what, "instead": unmet.instead, "place": unmet.place })
 }
 
-/// A run with its story, for programs.
+/// Returns a run and its story as JSON.
 pub fn json_with_story(ready: &Ready, result: &RunResult, expected: Option<&Verdict>, zoom: Zoom) -> Value {
     let mut object = json(ready, result, expected);
     let entries = result.world.recorder.entries();
@@ -332,7 +340,7 @@ pub fn json_with_story(ready: &Ready, result: &RunResult, expected: Option<&Verd
     object
 }
 
-/// A run for programs.
+/// Returns a run as JSON.
 pub fn json(ready: &Ready, result: &RunResult, expected: Option<&Verdict>) -> Value {
     let source = &ready.parsed.source;
     let verdict = |verdict: &Verdict| {
@@ -369,7 +377,7 @@ pub fn json(ready: &Ready, result: &RunResult, expected: Option<&Verdict>) -> Va
         "nameless_losses": result.nameless_losses,
         "expected": expected.map(verdict),
         "differences": differences(expected, result),
-        // Whether the run is as its file says; null where the file says nothing of such a run.
+        // Whether the run matches the file's verdict. Null if the file has no verdict for this run.
         "as_expected": expected.map(|expected| differences(Some(expected), result).is_empty()),
         "as_the_file_expects": left_the_file(result).next().is_none(),
         "missed": left_the_file(result).map(Unmet::to_string).collect::<Vec<_>>(),

@@ -1,4 +1,4 @@
-//! What is summed up of a run hides nothing: not a loss, not an outage, nor that the file was about something else.
+//! Tests that run summaries report every loss, every outage and every unmet expectation.
 
 use crate::scenario::parse::parse;
 use crate::scenario::report;
@@ -70,7 +70,7 @@ fn what_may_still_arrive_is_neither_written_nor_lost() {
 }
 
 #[test]
-fn a_run_that_leaves_its_file_says_so() {
+fn json_reports_unmet_expectations() {
     let steps = r#"{ "kill": "broker-1" }, { "run_for": "30s" }, { "produce": { "to": "orders-0", "value": "m1" } },
         { "run_until": { "acked": "m1", "within": "5s" } }"#;
     let cluster = format!(r#"{THREE}, "clients": {{ "producer-1": {{ "acks": "all" }} }}"#);
@@ -86,8 +86,8 @@ fn a_run_that_leaves_its_file_says_so() {
     let [as_expected, as_the_file, missed] = told(steps, &[("min.insync.replicas", "3")]);
     assert_eq!((as_expected, as_the_file), (json!(null), json!(false)));
     assert!(missed[0].as_str().unwrap().contains("m1 acked"), "{missed}");
-    let in_vain = r#"{ "run_for": "1s" }, { "expect": { "not": { "alive": "broker-0" } } }"#;
-    let [as_expected, as_the_file, _] = told(in_vain, &[]);
+    let failing_expect = r#"{ "run_for": "1s" }, { "expect": { "not": { "alive": "broker-0" } } }"#;
+    let [as_expected, as_the_file, _] = told(failing_expect, &[]);
     assert_eq!((as_expected, as_the_file), (json!(false), json!(false)));
 }
 
@@ -141,7 +141,7 @@ fn a_disk_that_is_out_of_order_keeps_what_it_has() {
 }
 
 #[test]
-fn an_outage_is_told_by_its_longest_time_and_by_all_of_it() {
+fn an_outage_reports_its_longest_and_total_time() {
     let down =
         r#"{ "kill": "broker-0" }, { "run_for": "30s" }, { "restart": "broker-0" }, { "run_for": "10s" }"#;
     let cluster =
@@ -153,7 +153,7 @@ fn an_outage_is_told_by_its_longest_time_and_by_all_of_it() {
     assert_eq!(twice.leaderless().millis(), 30022, "tables have the longest");
 }
 
-/// The table of a sweep, a row each after the heads, with the cells that stand under these heads.
+/// Runs a sweep and returns, for each row, the cells under the given column headings.
 fn sweep(cluster: &str, steps: &str, setting: &str, values: &[&str], heads: &[&str]) -> Vec<Vec<String>> {
     let rows = values.iter().map(|value| {
         let ready = ready(cluster, steps, "", &[(setting, value)]);
@@ -168,19 +168,19 @@ fn sweep(cluster: &str, steps: &str, setting: &str, values: &[&str], heads: &[&s
 }
 
 #[test]
-fn a_partition_that_nobody_reads_stands_in_the_table() {
+fn the_table_shows_time_without_a_reader() {
     let cluster = r#""brokers": 1, "topics": { "orders": { "partitions": 2 } },
         "consumers": { "group.id": "g", "auto.offset.reset": "earliest", "subscribe": "orders" },
         "clients": { "consumer-1": {}, "consumer-2": {} }"#;
     let steps = r#"{ "run_for": "15s" }, { "kill": "consumer-1" }, { "run_for": "60s" }"#;
     let table = sweep(cluster, steps, "session.timeout.ms", &["6000", "45000"], &["longest no reader"]);
-    // The session began with the last heartbeat, up to 3 s before.
+    // The session timeout runs from the last heartbeat, up to 3 s before the kill.
     let seconds = |row: &Vec<String>| row[0].parse::<f64>().unwrap() as u32 / 1000;
     assert!((3..8).contains(&seconds(&table[0])) && (42..47).contains(&seconds(&table[1])), "{table:?}");
 }
 
 #[test]
-fn what_a_consumer_is_refused_stands_in_the_table() {
+fn the_table_shows_poll_exceptions() {
     let cluster = r#""brokers": 1, "topics": { "orders": {} },
         "clients": { "consumer-1": { "group.id": "g", "subscribe": "orders" } }"#;
     let steps = r#"{ "produce": { "to": "orders-0", "value": "m1" } }, { "run_for": "15s" }"#;
@@ -205,8 +205,8 @@ fn what_fails_counts_with_the_time_that_it_waited() {
 }
 
 #[test]
-fn duplicates_stand_in_the_table() {
-    // The answer is lost: who sends again writes again, unless the broker knows his numbers.
+fn the_table_shows_duplicates() {
+    // The response is lost, so the producer's retry writes a duplicate unless idempotence is enabled.
     let cluster = r#""brokers": 1, "topics": { "orders": {} }, "clients": {
         "producer-1": { "request.timeout.ms": 1000, "max.in.flight.requests.per.connection": 1 },
         "consumer-1": { "assign": "orders-0", "from": "earliest" } }"#;
@@ -229,7 +229,7 @@ fn each_unread_record_is_counted_whatever_its_partition() {
 }
 
 #[test]
-fn what_is_lost_is_not_waited_for() {
+fn anomalies_caused_by_a_loss_are_explained() {
     let cluster = format!(r#"{THREE}, "clients": {{ "consumer-1": {{}} }}"#);
     let link = r#"{ "from": "broker-0", "to": ["zookeeper", "broker-1", "broker-2"] }"#;
     let steps = format!(
@@ -264,7 +264,7 @@ fn a_value_from_many_seeds_has_its_median_its_worst_and_the_seed_of_that() {
     let number = |key: &str| wait[key].as_u64().unwrap_or_else(|| panic!("no {key} in {wait}"));
     assert!(number("least") <= number("median") && number("median") <= number("most"), "{wait}");
     assert!(number("least") < number("most"), "{wait}");
-    // The seed that is named gives just that.
+    // Running the reported seed reproduces the maximum.
     let seed = number("seed_of_most");
     let again = run(&ready(THREE, steps, "", &[("min.insync.replicas", "1")]), seed);
     assert_eq!(again.figures.leaderless().0, number("most"));
@@ -277,7 +277,7 @@ fn a_value_from_many_seeds_has_its_median_its_worst_and_the_seed_of_that() {
 }
 
 #[test]
-fn what_has_no_room_in_a_table_stands_below_it() {
+fn columns_that_do_not_fit_are_listed_below_the_table() {
     let steps = r#"{ "kill": "broker-1" }, { "run_for": "30s" }, { "produce": { "to": "orders-0", "values": ["m1", "m2"] } },
         { "run_for": "20s" }"#;
     let rows = ["1", "3"].map(|value| {

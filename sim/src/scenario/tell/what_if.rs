@@ -1,7 +1,7 @@
-//! What if? Changes that a scenario names, each run beside it: one table says what still breaks then.
+//! Runs the variations listed in a scenario's `what_if`, and prints one table of what fails in each.
 //!
-//! A change is another release, other settings, rules that are decided otherwise, or several of these at once. Like every run
-//! with other settings ([`crate::scenario::given`]) it is not held to what the file expects on its way.
+//! A variation changes the release, settings or rules, or several of these. Like every run with overridden settings
+//! ([`crate::scenario::given`]), it continues after a failed expectation.
 
 use crate::checkers::client_side::anomalies;
 use crate::figures::Figures;
@@ -18,29 +18,29 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
-/// One change.
+/// One variation of the scenario.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct WhatIf {
-    /// What is done otherwise, in words: a row of the table.
+    /// A description of the variation, which labels its row in the table.
     pub say: String,
-    /// Another release than the first of the verdicts.
+    /// The release to run, instead of the first release of the verdicts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub era: Option<String>,
     /// Settings, as `--set` takes them: `max.poll.records`, `consumer-1.threads`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub set: Table<Setting>,
-    /// Rules that are decided otherwise: rule to value.
+    /// Rule overrides, as a map from rule name to value.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub rules: Table<String>,
 }
 
 objects!(WhatIf);
 
-/// The scenario with a change, ready to run in the era that it is run in.
+/// Applies a variation to a scenario, and validates the result for the variation's era.
 ///
 /// # Errors
-/// Why it cannot be.
+/// If the variation names an invalid release, setting or rule.
 pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<Ready, Problem> {
     let first = parsed.scenario.verdicts.names().next().expect("a scenario has verdicts");
     let era = eras::read(change.era.as_deref().unwrap_or(first))?;
@@ -50,21 +50,21 @@ pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<Ready, Problem> {
     validate_with(Parsed { scenario, ..parsed.clone() }, Some(&era), &change.rules.0, &given)
 }
 
-/// What a run came to: what it violates and loses, what its clients did not get, and what they noticed.
-struct Came {
+/// The outcome of one run: its verdict, its undelivered records, and the anomalies that clients observed.
+struct Outcome {
     verdict: Verdict,
     damage: [u64; 4],
     noticed: String,
 }
 
-/// Heads of what clients did not get: told where any run has some.
+/// The column headings for undelivered records. A column is shown if any run has a non-zero value.
 const DAMAGE: [&str; 4] = ["failed", "unanswered", "never sent", "still under way"];
 
-impl Came {
-    fn of(result: &RunResult) -> Came {
+impl Outcome {
+    fn of(result: &RunResult) -> Outcome {
         let kinds = anomalies(&result.world.checks).into_iter().map(|anomaly| anomaly.kind.name());
         let Figures { unanswered, never_sent, under_way, .. } = result.figures;
-        Came {
+        Outcome {
             verdict: result.verdict.clone(),
             damage: [result.figures.failed(), unanswered, never_sent, under_way],
             noticed: kinds.collect::<Vec<_>>().join(", "),
@@ -72,17 +72,18 @@ impl Came {
     }
 }
 
-/// What the changes of a scenario come to, a row each; first how it is. Nothing if it names none.
+/// Formats the table of variations, starting with the unchanged scenario. Returns an empty string if there are no
+/// variations.
 pub fn text(ready: &Ready, seed: u64, as_it_is: &RunResult) -> String {
     let changes = &ready.scenario().what_if;
     if changes.is_empty() {
         return String::new();
     }
-    let mut rows = vec![("as it is".to_owned(), as_it_is.era.to_string(), Some(Came::of(as_it_is)))];
+    let mut rows = vec![("unchanged".to_owned(), as_it_is.era.to_string(), Some(Outcome::of(as_it_is)))];
     rows.extend(changes.iter().map(|change| {
-        let ready = changed(&ready.parsed, change).expect("it is checked when it is read");
-        let era = ready.asked.as_ref().expect("it is run in one");
-        (change.say.clone(), era.to_string(), run_regardless(&ready, era, seed).as_ref().map(Came::of))
+        let ready = changed(&ready.parsed, change).expect("validation has checked every variation");
+        let era = ready.asked.as_ref().expect("a variation always has an era");
+        (change.say.clone(), era.to_string(), run_regardless(&ready, era, seed).as_ref().map(Outcome::of))
     }));
     let all = || rows.iter().filter_map(|(.., came)| came.as_ref());
     let mut properties: Vec<&str> = Vec::new();
@@ -94,7 +95,7 @@ pub fn text(ready: &Ready, seed: u64, as_it_is: &RunResult) -> String {
     let loses = all().any(|came| !came.verdict.loses.is_empty());
     let damage: Vec<usize> =
         (0..DAMAGE.len()).filter(|column| all().any(|came| came.damage[*column] > 0)).collect();
-    // Where all clients notice the same, that makes no difference.
+    // Omit the column if clients observe the same anomalies in every run.
     let notices = all().any(|came| came.noticed != rows[0].2.as_ref().map_or("", |came| &came.noticed));
     let heads = ["what if", "era"].into_iter().chain(properties.iter().copied());
     let heads = heads.chain(loses.then_some("loses")).chain(damage.iter().map(|column| DAMAGE[*column]));
@@ -105,8 +106,8 @@ pub fn text(ready: &Ready, seed: u64, as_it_is: &RunResult) -> String {
     for (say, era, came) in &rows {
         let mut row = vec![say.clone(), era.clone()];
         match came {
-            None => row.push("broken off".to_owned()),
-            Some(Came { verdict, damage: own, noticed }) => {
+            None => row.push("run aborted".to_owned()),
+            Some(Outcome { verdict, damage: own, noticed }) => {
                 let breaks = |property: &&str| verdict.violates.iter().any(|known| known == property);
                 let cell = |property| if breaks(property) { "BREAKS" } else { "holds" };
                 row.extend(properties.iter().map(|property| cell(property).to_owned()));

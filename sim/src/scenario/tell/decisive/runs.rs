@@ -1,4 +1,4 @@
-//! The runs by which eras are compared: each is made once, and all of them on one budget.
+//! The runs used to compare eras. Results are cached, and all runs share one event budget.
 
 use crate::scenario::file::Verdict;
 use crate::scenario::run::{Budget, RunResult, run_regardless_within};
@@ -6,26 +6,26 @@ use crate::scenario::validate::Ready;
 use kafka::era::Era;
 use std::cell::{Cell, RefCell};
 
-/// There is nothing left to spend.
+/// The event budget is exhausted.
 pub struct Spent;
 
 /// Runs of one scenario.
 pub struct Runs<'a> {
-    /// The scenario.
+    /// The validated scenario.
     pub ready: &'a Ready,
     seed: u64,
-    /// Events that a run takes.
+    /// The number of events in a typical run: the maximum of the known runs.
     usual: u64,
-    /// Events that may still be spent; as many as it takes, if nobody says.
+    /// The remaining event budget, or `None` if there is no limit.
     left: Cell<Option<u64>>,
     known: RefCell<Vec<(Era, u64, Option<Verdict>)>>,
 }
 
-/// A run may take so many times the events that others take, and so many more.
+/// The event limit of one run, as a multiple of the typical run plus a constant.
 const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl<'a> Runs<'a> {
-    /// Runs like these, which are known, and all from one seed.
+    /// Creates the cache with the `known` results, which all used `seed`. `most` is the event budget.
     pub fn new(ready: &'a Ready, seed: u64, most: Option<u64>, known: &[RunResult]) -> Runs<'a> {
         let usual = known.iter().map(|result| result.events).max().unwrap_or(0);
         let known = known.iter().filter(|result| result.unmet.is_none());
@@ -33,7 +33,7 @@ impl<'a> Runs<'a> {
         Runs { ready, seed, usual, left: Cell::new(most), known: RefCell::new(known.collect()) }
     }
 
-    /// What an era comes to from the seed that is so many further on.
+    /// Returns the verdict of an era with the base seed plus `more`.
     pub fn plain(&self, era: &Era, more: u64) -> Result<Option<Verdict>, Spent> {
         let seed = self.seed.wrapping_add(more);
         let is_it = |(known, from, _): &&(Era, u64, Option<Verdict>)| known == era && *from == seed;
@@ -45,12 +45,12 @@ impl<'a> Runs<'a> {
         Ok(verdict)
     }
 
-    /// What an era comes to with some of another's rules, by their places.
+    /// Returns the verdict of `era` with some rule values of `other`. `taken` lists the indexes of those rules.
     pub fn with(&self, era: &Era, other: &Era, taken: &[usize], more: u64) -> Result<Option<Verdict>, Spent> {
         let (values, mut era) = (other.rules.values(), era.clone());
         for index in taken {
             let (rule, value) = values[*index];
-            era.rules.set(rule, value).expect("eras have values that there are");
+            era.rules.set(rule, value).expect("the value comes from another era, so it is valid");
         }
         self.plain(&era, more)
     }
@@ -58,7 +58,7 @@ impl<'a> Runs<'a> {
     fn run(&self, era: &Era, seed: u64) -> Result<Option<Verdict>, Spent> {
         let events = match self.left.get() {
             Some(left) if left < self.usual => return Err(Spent),
-            // What another seed makes a little longer is not thrown away half done.
+            // Allow a quarter more, so that a run that is slightly longer with another seed can finish.
             Some(left) => left.max(self.usual + self.usual / 4),
             None => self.usual * PATIENCE.0 + PATIENCE.1,
         };

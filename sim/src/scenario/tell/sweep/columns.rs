@@ -1,51 +1,51 @@
-//! The columns of a sweep: what each says of a run, and when it is told.
+//! The columns of a sweep table: the statistic in each, and when it is shown.
 
-use super::Came;
+use super::Measured;
 use crate::figures::kinds;
 use crate::metrics::Value;
 use kafka::time::Micros;
 use serde_json::Value as Json;
 
-/// When a column is told.
+/// When a column is shown.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Told {
-    /// What clients did not get: always, if there is room.
+pub(super) enum Visibility {
+    /// Shown whenever there is room. Used for the main effects on clients.
     Always,
-    /// Where it differs between the rows.
-    WhereItDiffers,
-    /// Where any row has some.
-    WhereAnyHasSome,
+    /// Shown if the value differs between rows.
+    IfDifferent,
+    /// Shown if any row has a non-zero value.
+    IfNonZero,
 }
 
-/// What is counted or measured.
+/// The unit of a column.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Unit {
-    /// Whole things.
+    /// A whole number.
     Count,
-    /// Microseconds, told in milliseconds.
+    /// Microseconds, displayed as milliseconds.
     Time,
-    /// Thousandths.
+    /// A rate or ratio, stored in thousandths.
     Rate,
 }
 
-/// A column: one figure of a run.
+/// A column of a sweep table: one statistic of a run.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Column {
     pub head: &'static str,
-    /// Its name for programs.
+    /// The column's key in JSON output.
     pub key: &'static str,
-    pub told: Told,
-    /// The least is the worst, not the most.
+    pub visibility: Visibility,
+    /// Whether higher values are better, so that the minimum is the worst value.
     pub is_gain: bool,
     unit: Unit,
-    /// What the head does not say; nothing if it says all.
+    /// The explanation printed below the table. Empty if the heading needs none.
     pub means: &'static str,
-    /// The figure; none if there was nothing to measure.
-    pub value: fn(&Came) -> Option<u64>,
+    /// Extracts the statistic from a run. Returns `None` if there was nothing to measure.
+    pub value: fn(&Measured) -> Option<u64>,
 }
 
 impl Column {
-    /// A figure as people read it.
+    /// Formats a value for the table.
     pub fn text(&self, value: Option<u64>) -> String {
         let Some(value) = value else { return "-".to_owned() };
         match self.unit {
@@ -55,7 +55,7 @@ impl Column {
         }
     }
 
-    /// A figure for programs.
+    /// Formats a value as JSON.
     pub fn json(&self, value: Option<u64>) -> Json {
         match (self.unit, value) {
             (_, None) => Json::Null,
@@ -64,8 +64,8 @@ impl Column {
         }
     }
 
-    /// What stands in the row of one run.
-    pub fn cell(&self, came: &Came) -> String {
+    /// Returns this column's cell for one run.
+    pub fn cell(&self, came: &Measured) -> String {
         match self.key {
             POLLS if !came.figures.failed_polls.is_empty() => kinds(&came.figures.failed_polls),
             _ => self.text((self.value)(came)),
@@ -76,16 +76,16 @@ impl Column {
 /// The key of the column that names exceptions.
 const POLLS: &str = "polls_failed";
 
-const fn damage(head: &'static str, key: &'static str, value: fn(&Came) -> Option<u64>) -> Column {
-    Column { head, key, told: Told::Always, is_gain: false, unit: Unit::Count, means: "", value }
+const fn damage(head: &'static str, key: &'static str, value: fn(&Measured) -> Option<u64>) -> Column {
+    Column { head, key, visibility: Visibility::Always, is_gain: false, unit: Unit::Count, means: "", value }
 }
 
-const fn detail(head: &'static str, key: &'static str, value: fn(&Came) -> Option<u64>) -> Column {
-    Column { told: Told::WhereItDiffers, ..damage(head, key, value) }
+const fn detail(head: &'static str, key: &'static str, value: fn(&Measured) -> Option<u64>) -> Column {
+    Column { visibility: Visibility::IfDifferent, ..damage(head, key, value) }
 }
 
-const fn trouble(head: &'static str, key: &'static str, value: fn(&Came) -> Option<u64>) -> Column {
-    Column { told: Told::WhereAnyHasSome, ..damage(head, key, value) }
+const fn trouble(head: &'static str, key: &'static str, value: fn(&Measured) -> Option<u64>) -> Column {
+    Column { visibility: Visibility::IfNonZero, ..damage(head, key, value) }
 }
 
 impl Column {
@@ -113,30 +113,30 @@ pub(super) const COLUMNS: [Column; 23] = [
     damage("unanswered", "records_unanswered", |came| {
         Some(came.figures.unanswered + came.figures.never_sent)
     })
-    .means("records without an answer when the run ended"),
+    .means("records neither acknowledged nor failed when the run ended"),
     damage("longest wait", "longest_wait_us", |came| Some(came.figures.waited().0))
         .time()
         .means("until a record was written or failed"),
     damage("longest no leader", "longest_leaderless_us", |came| Some(came.figures.leaderless().0))
         .time()
-        .means("of any partition, without a break"),
+        .means("the longest continuous time for any partition"),
     damage("written", "records_that_count", |came| Some(came.figures.committed()))
         .gain()
-        .means("records, without those of aborted and open transactions"),
+        .means("records, excluding those in aborted and open transactions"),
     trouble("aborted", "records_aborted", |came| Some(came.figures.aborted)),
     trouble("open", "records_in_open_transactions", |came| Some(came.figures.open))
-        .means("records in transactions that have no end"),
+        .means("records in transactions that are still open"),
     trouble("calls threw", "transaction_calls_failed", |came| Some(came.figures.failed_calls.values().sum()))
-        .means("calls about transactions"),
-    detail("written/s", "written_per_second", |came| Some(a_second(came.figures.committed(), came.lasted)))
+        .means("transactional calls that threw an exception"),
+    detail("written/s", "written_per_second", |came| Some(per_second(came.figures.committed(), came.lasted)))
         .rate()
         .gain()
-        .means("over the whole story, however long it has waited"),
+        .means("averaged over the whole story, including waits"),
     detail("longest below min ISR", "longest_below_min_isr_us", |came| Some(came.figures.below_min_isr().0))
         .time()
         .means("a partition had fewer in-sync replicas than min.insync.replicas"),
     detail("mean wait", "mean_wait_us", |came| came.figures.mean_wait.map(|wait| wait.0)).time(),
-    detail("per batch", "records_per_batch", |came| in_a_batch(came.story.batches))
+    detail("per batch", "records_per_batch", |came| records_per_batch(came.story.batches))
         .rate()
         .gain()
         .means("records in a batch"),
@@ -144,8 +144,8 @@ pub(super) const COLUMNS: [Column; 23] = [
         let records = came.story.batches.1;
         (came.story.bytes + records / 2).checked_div(records)
     })
-    .means("of a record on its way, with its share of the batch's header"),
-    detail("read/s", "read_per_second", |came| Some(a_second(came.story.read, came.lasted))).rate().gain(),
+    .means("sent per record, including its share of the batch header"),
+    detail("read/s", "read_per_second", |came| Some(per_second(came.story.read, came.lasted))).rate().gain(),
     detail("resent", "records_sent_again", |came| Some(came.story.retried))
         .means("records that a producer sent again"),
     detail("time-outs", "connections_timed_out", |came| Some(came.story.timed_out))
@@ -153,27 +153,27 @@ pub(super) const COLUMNS: [Column; 23] = [
     trouble("duplicates", "duplicates", |came| Some(came.noticed.0)),
     trouble("out of order", "records_out_of_order", |came| Some(came.noticed.1)),
     trouble("not read", "records_not_read", |came| Some(came.figures.not_read()))
-        .means("records that were written, and that no consumer got"),
+        .means("records that were written but that no consumer received"),
     trouble("read again", "records_read_more_than_once", |came| Some(came.figures.read_again)),
     trouble("longest no reader", "longest_unread_us", |came| Some(came.figures.unread().0))
         .time()
-        .means("a partition had no consumer of its group"),
+        .means("no consumer of the group was reading a partition"),
     trouble("poll threw", POLLS, |came| Some(came.figures.failed_polls.values().sum())),
 ];
 
-/// How many records a batch had, in thousandths, to a tenth.
-fn in_a_batch((batches, records): (u64, u64)) -> Option<u64> {
+/// Returns the mean number of records per batch, in thousandths, rounded to a tenth.
+fn records_per_batch((batches, records): (u64, u64)) -> Option<u64> {
     (records * 10 + batches / 2).checked_div(batches).map(|tenths| tenths * 100)
 }
 
-/// So many in this time, a second: in thousandths, to a tenth, or to a hundredth if they are few.
-fn a_second(count: u64, lasted: Micros) -> u64 {
+/// Returns a rate per second, in thousandths, rounded to a tenth (to a hundredth below 10 per second).
+fn per_second(count: u64, lasted: Micros) -> u64 {
     let thousandths = (count * 1_000_000_000).checked_div(lasted.0).unwrap_or(0);
     let step = if thousandths < 10_000 { 10 } else { 100 };
     (thousandths + step / 2) / step * step
 }
 
-/// Milliseconds, to a tenth.
+/// Formats a duration in milliseconds, rounded to a tenth.
 fn millis(span: Micros) -> String {
     Value(Some((span.0 + 50) / 100 * 100)).to_string()
 }
@@ -183,10 +183,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_told_to_a_tenth() {
-        assert_eq!(a_second(100, Micros(3_000_000)), 33_300);
-        assert_eq!((a_second(0, Micros(0)), a_second(20, Micros(10_000_000))), (0, 2000));
-        assert_eq!(in_a_batch((3, 10)), Some(3300));
+    fn numbers_are_rounded_to_a_tenth() {
+        assert_eq!(per_second(100, Micros(3_000_000)), 33_300);
+        assert_eq!((per_second(0, Micros(0)), per_second(20, Micros(10_000_000))), (0, 2000));
+        assert_eq!(records_per_batch((3, 10)), Some(3300));
         assert_eq!(
             (millis(Micros(1049)), millis(Micros(1050)), millis(Micros(2000))),
             ("1".into(), "1.1".into(), "2".into())

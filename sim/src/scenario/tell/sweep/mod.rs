@@ -1,15 +1,15 @@
-//! What if? One scenario with every value of a setting, or of several: a row for each.
+//! Sweeps: runs one scenario with every value of one or more settings, and prints a row for each combination.
 //!
-//! The values take the place of what the file says ([`crate::scenario::given`]), so its verdicts are not about these runs, and
-//! a run goes on where the file expected something else: that is told in the last column, and below the table.
+//! The values override the file's settings ([`crate::scenario::given`]), so the file's verdicts do not apply. A run
+//! continues after a failed expectation, which is reported in the `as expected` column and below the table.
 //!
-//! What clients did not get stands first, for a setting that writes nothing is no safe one ([`crate::figures`]): records that
-//! are lost, failed, or have no answer; the longest wait for an answer, whatever it was; how long a partition had no leader.
-//! Of the numbers behind those only the ones that differ have a column. Troubles that not every run has (duplicates, partitions
-//! that nobody of a group read) have one where any run has some.
+//! The effects on clients come first, because a setting with which nothing is written is not safe ([`crate::figures`]):
+//! lost, failed and unanswered records, the longest wait for a send to complete, and the time without a leader. Other
+//! statistics get a column only if they differ between rows. Occasional problems (duplicates, partitions that a group
+//! did not read) get a column if any run has them.
 //!
-//! From many seeds a value has three lines: the median, the most and the least of every figure ([`Spread`]). Rates are over the
-//! whole story, in virtual time. A record that nobody has an answer for counts as not written.
+//! With many seeds, each value has three rows: the median, maximum and minimum of every statistic ([`Spread`]). Rates
+//! are averaged over the whole story, in virtual time. A record whose send has not completed counts as not written.
 
 mod columns;
 mod sheet;
@@ -31,7 +31,7 @@ use serde_json::{Value as Json, json};
 use sheet::Line;
 use std::collections::BTreeSet;
 
-/// More runs than this are a mistake.
+/// The maximum number of combinations in a sweep. More are assumed to be a mistake.
 const MOST_RUNS: usize = 1000;
 
 /// A setting and its values, in order.
@@ -45,11 +45,11 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     let mut seen = BTreeSet::new();
     if let Some((name, _)) = axes.iter().find(|(name, _)| !seen.insert(name)) {
         let problem = Problem::new(format!("`--set {name}` is given twice"));
-        return Err(problem.help(format!("all its values in one: --set {name}=1,2,3")));
+        return Err(problem.help(format!("list all its values in one option: --set {name}=1,2,3")));
     }
     let runs = axes.iter().fold(1usize, |runs, (_, values)| runs.saturating_mul(values.len()));
     if runs > MOST_RUNS {
-        return Err(Problem::new(format!("these are {runs} runs; expected at most {MOST_RUNS}")));
+        return Err(Problem::new(format!("the sweep has {runs} runs; expected at most {MOST_RUNS}")));
     }
     let mut points = vec![Vec::new()];
     for (name, values) in axes {
@@ -62,45 +62,45 @@ pub fn grid(axes: &[Axis]) -> Result<Vec<Vec<Given>>, Problem> {
     Ok(points)
 }
 
-/// What became of all records of a run, and how long clients had to do without.
+/// The values that a sweep chart shows for one run: the outcome of all records, and the longest waits.
 pub struct Bars {
-    /// Written, and still there.
+    /// The number of records that were written and not lost.
     pub kept: u64,
-    /// Written, and gone.
+    /// The number of records that were written and then lost.
     pub lost: u64,
-    /// Given up.
+    /// The number of records whose send failed.
     pub failed: u64,
-    /// Without an answer, or never sent.
+    /// The number of records whose send never completed, or that were never sent.
     pub unanswered: u64,
-    /// The longest that a partition had no leader.
+    /// The longest time that a partition had no leader.
     pub leaderless: Micros,
-    /// The longest wait for an answer to a send.
+    /// The longest wait for a send to complete.
     pub waited: Micros,
 }
 
-/// What one run came to.
+/// One row of a sweep: the settings and the outcome of one run.
 pub struct Row {
     given: Vec<Given>,
     verdict: String,
-    /// Nothing of a run that was broken off.
-    came: Option<Came>,
+    /// `None` if the run was aborted.
+    came: Option<Measured>,
 }
 
-/// What a run that reached its end came to.
-struct Came {
+/// The measurements of a run that was not aborted.
+struct Measured {
     story: Story,
     lasted: Micros,
     figures: Figures,
-    /// Duplicates, and records out of order.
+    /// The number of duplicates, and the number of records out of order.
     noticed: (u64, u64),
     missed: Vec<Unmet>,
     json: Json,
 }
 
-impl Came {
-    fn of(result: &RunResult, json: Json) -> Came {
+impl Measured {
+    fn of(result: &RunResult, json: Json) -> Measured {
         let story = result.world.metrics.story.clone();
-        Came {
+        Measured {
             lasted: result.ended.since(story.began),
             figures: result.figures.clone(),
             missed: left_the_file(result).cloned().collect(),
@@ -112,7 +112,7 @@ impl Came {
 }
 
 impl Row {
-    /// Of a run that was measured.
+    /// Builds the row for a run with metrics enabled.
     pub fn new(
         given: Vec<Given>,
         run: Result<RunResult, Box<Aborted>>,
@@ -121,18 +121,18 @@ impl Row {
         let result = match run {
             Ok(result) => result,
             Err(aborted) => {
-                return Row { given, verdict: format!("broken off: {}", aborted.problem.what), came: None };
+                return Row { given, verdict: format!("run aborted: {}", aborted.problem.what), came: None };
             }
         };
-        Row { given, verdict: judged(&result), came: Some(Came::of(&result, json(&result))) }
+        Row { given, verdict: judged(&result), came: Some(Measured::of(&result, json(&result))) }
     }
 
-    /// The run for programs.
+    /// Returns the row as JSON.
     pub fn json(&self) -> Json {
         let set: serde_json::Map<String, Json> =
             self.given.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
         let Some(came) = &self.came else { return json!({ "set": set, "broken_off": self.verdict }) };
-        let Came { story, lasted, figures, missed, json, .. } = came;
+        let Measured { story, lasted, figures, missed, json, .. } = came;
         let mut object = json!({
             "set": set,
             "story_ms": lasted.millis(),
@@ -157,9 +157,9 @@ impl Row {
         object
     }
 
-    /// What is drawn of it; nothing of a run that was broken off.
+    /// Returns the values for the chart, or `None` if the run was aborted.
     pub fn bars(&self) -> Option<Bars> {
-        self.came.as_ref().map(|Came { figures, .. }| Bars {
+        self.came.as_ref().map(|Measured { figures, .. }| Bars {
             kept: figures.written.saturating_sub(figures.lost),
             lost: figures.lost,
             failed: figures.failed(),
@@ -175,13 +175,13 @@ impl Row {
         given.join(" ")
     }
 
-    /// What it came to, in words.
+    /// Returns the verdict of the run as text.
     pub fn verdict(&self) -> &str {
         &self.verdict
     }
 
     fn line(&self) -> Line {
-        let cells = |came: &Came| COLUMNS.iter().map(|column| column.cell(came)).collect();
+        let cells = |came: &Measured| COLUMNS.iter().map(|column| column.cell(came)).collect();
         let expected = match self.came.as_ref().map(|came| came.missed.len()) {
             None => "",
             Some(0) => "yes",
@@ -197,7 +197,7 @@ impl Row {
     }
 }
 
-/// The table, and below it what its columns mean, and where a run left what the file expects.
+/// Formats the table, followed by an explanation of its columns and the expectations that runs did not meet.
 pub fn text(rows: &[Row]) -> String {
     let names = rows.first().map_or(Vec::new(), |row| names(&row.given));
     let text = sheet::text(&names, &rows.iter().map(Row::line).collect::<Vec<_>>());
@@ -208,9 +208,10 @@ pub fn text(rows: &[Row]) -> String {
     text + &left(missed)
 }
 
-/// Where runs left what the file expects: their settings, how many of them and from which seed, and the places.
+/// Lists the expectations that runs did not meet. Each item has the settings, a suffix with the run count and seed, and
+/// the unmet conditions.
 fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> String {
-    // Values that leave the file at the same places are told together.
+    // Settings with the same unmet expectations are listed together.
     let mut left: Vec<(Vec<String>, String)> = Vec::new();
     for (given, of, missed) in runs {
         let given: Vec<String> = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -225,7 +226,7 @@ fn left<'a>(runs: impl Iterator<Item = (&'a [Given], String, &'a [Unmet])>) -> S
     }
     let mut text = String::new();
     for (with, missed) in left {
-        let heading = format!("Not as the file has it with {}:", with.join(", nor with "));
+        let heading = format!("Not as in the file with {}:", with.join(", nor with "));
         text += &format!("\n{}\n{missed}", wrapped(&heading, PAGE).join("\n"));
     }
     text

@@ -1,37 +1,37 @@
-//! The table of a sweep: which columns it has, so that it fits the page, and what is said below it.
+//! Lays out a sweep table: chooses the columns that fit the page, and writes the notes below the table.
 
-use super::columns::{COLUMNS, Column, Told};
+use super::columns::{COLUMNS, Column, Visibility};
 use crate::trace::layout::{PAGE, page, table, wrapped};
 
 /// A line of the table.
 pub(super) struct Line {
-    /// The values of the settings; nothing where the line before has said them.
+    /// The values of the settings. The strings are empty if the previous line already shows them.
     pub given: Vec<String>,
-    /// What the line says of several runs: the median of each figure, or the most.
+    /// For a line that summarises several runs, the statistic that it shows, such as `median`.
     pub label: Option<&'static str>,
-    /// A cell for every column of [`COLUMNS`]; nothing of a run that was broken off.
+    /// One cell for each column of [`COLUMNS`], or `None` if the run was aborted.
     pub cells: Option<Vec<String>>,
     /// Whether every `expect` of the file was true.
     pub expected: String,
-    /// What broke.
+    /// The verdict, as text.
     pub verdict: String,
 }
 
-/// The last column keeps at least this.
+/// The minimum width reserved for the verdict column.
 const VERDICT: usize = 24;
 const EXPECTED: &str = "as expected";
 const NO_TROUBLE: &str = "0";
 
-/// Which columns are told, and which are not.
+/// The selection of columns to show.
 struct Choice<'a> {
     names: &'a [String],
     lines: &'a [Line],
-    told: Vec<usize>,
-    /// Every row has the same, so it is said below the table.
+    shown: Vec<usize>,
+    /// The columns with the same value in every row. They are listed below the table.
     same: Vec<usize>,
-    /// There is no room for them.
+    /// The columns omitted for lack of room.
     left_out: Vec<usize>,
-    /// Every row is as expected, or none is, and there is no room to say so in each.
+    /// The common value of the `as expected` column, if that column was moved below the table for lack of room.
     all_expected: Option<String>,
 }
 
@@ -41,13 +41,13 @@ impl Choice<'_> {
         self.lines.iter().filter_map(move |line| Some((line.label, line.cells.as_ref()?[column].as_str())))
     }
 
-    /// Whether a column says the same of every row.
+    /// Returns whether a column has the same value in every row.
     fn is_same(&self, column: usize) -> bool {
         let first = |label| self.cells(column).find(|(of, _)| *of == label).map(|(_, cell)| cell);
         self.cells(column).all(|(label, cell)| first(label) == Some(cell))
     }
 
-    /// Whether a column says nothing of any row.
+    /// Returns whether a column is zero or unmeasured in every row.
     fn is_empty(&self, column: usize) -> bool {
         self.cells(column).all(|(_, cell)| cell == NO_TROUBLE || cell == "-")
     }
@@ -56,7 +56,7 @@ impl Choice<'_> {
         let is_labelled = self.lines.iter().any(|line| line.label.is_some());
         let mut head = self.names.to_vec();
         head.extend(is_labelled.then(String::new));
-        head.extend(self.told.iter().map(|column| COLUMNS[*column].head.to_owned()));
+        head.extend(self.shown.iter().map(|column| COLUMNS[*column].head.to_owned()));
         let says_expected = self.all_expected.is_none();
         head.extend(says_expected.then(|| EXPECTED.to_owned()));
         head.push("verdict".to_owned());
@@ -65,7 +65,7 @@ impl Choice<'_> {
             row.extend(is_labelled.then(|| line.label.unwrap_or_default().to_owned()));
             let cell =
                 |column: &usize| line.cells.as_ref().map_or(String::new(), |cells| cells[*column].clone());
-            row.extend(self.told.iter().map(cell));
+            row.extend(self.shown.iter().map(cell));
             row.extend(says_expected.then(|| line.expected.clone()));
             row.push(line.verdict.clone());
             row
@@ -73,14 +73,14 @@ impl Choice<'_> {
         std::iter::once(head).chain(self.lines.iter().map(row)).collect()
     }
 
-    /// What all rows say of what the file expects, if that is the same.
+    /// Returns the value of the `as expected` column if it is the same in every row.
     fn expected(&self) -> Option<String> {
         let mut all = self.lines.iter().map(|line| &line.expected).filter(|expected| !expected.is_empty());
         let first = all.next()?;
         all.all(|other| other == first).then(|| first.clone())
     }
 
-    /// How wide the table is at least.
+    /// Returns the minimum width of the table.
     fn width(&self) -> usize {
         let rows = self.rows();
         let last = rows[0].len() - 1;
@@ -88,27 +88,27 @@ impl Choice<'_> {
         (0..last).map(|column| widest(column) + 2).sum::<usize>() + widest(last).min(VERDICT)
     }
 
-    /// Leaves out columns until the table fits: first those that say nothing, then details that are the same in every row, then other
-    /// details. What clients did not get goes last.
+    /// Removes columns until the table fits: first empty columns, then details that are the same in every row, then
+    /// other details. The main effects on clients are removed last.
     fn fit(&mut self) {
         while self.width() > page() {
-            let last = |is: &dyn Fn(usize) -> bool| self.told.iter().rposition(|column| is(*column));
+            let last = |is: &dyn Fn(usize) -> bool| self.shown.iter().rposition(|column| is(*column));
             let empty = last(&|column| self.is_same(column) && self.is_empty(column));
-            let is_damage = |column: usize| COLUMNS[column].told == Told::Always;
-            let detail = || last(&|column| COLUMNS[column].told == Told::WhereItDiffers);
+            let is_damage = |column: usize| COLUMNS[column].visibility == Visibility::Always;
+            let detail = || last(&|column| COLUMNS[column].visibility == Visibility::IfDifferent);
             let place = empty.or_else(|| last(&|column| self.is_same(column) && !is_damage(column)));
             let place =
                 place.or_else(|| detail().is_none().then(|| last(&|column| self.is_same(column))).flatten());
             match (place, place.is_none().then(detail).flatten()) {
                 (Some(place), _) => {
-                    let column = self.told.remove(place);
+                    let column = self.shown.remove(place);
                     self.same.push(column);
                 }
                 (None, _) if self.all_expected.is_none() && self.expected().is_some() => {
                     self.all_expected = self.expected();
                 }
                 (None, Some(place)) => {
-                    let column = self.told.remove(place);
+                    let column = self.shown.remove(place);
                     self.left_out.push(column);
                 }
                 (None, None) => return,
@@ -116,7 +116,7 @@ impl Choice<'_> {
         }
     }
 
-    /// What is said of columns below the table.
+    /// Returns the notes about columns that are printed below the table.
     fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         let heads = |columns: &[usize]| {
@@ -134,31 +134,40 @@ impl Choice<'_> {
             notes.push(format!("The same in every row: {}.", of_all.join(", ")));
         }
         let explained = |column: &&Column| !column.means.is_empty();
-        let told = self.told.iter().map(|column| &COLUMNS[*column]).filter(explained);
+        let shown = self.shown.iter().map(|column| &COLUMNS[*column]).filter(explained);
         let mut means: Vec<String> =
-            told.map(|column| format!("{}: {}", column.head, column.means)).collect();
+            shown.map(|column| format!("{}: {}", column.head, column.means)).collect();
         means.push(format!("{EXPECTED}: every `expect` of the file was true"));
         notes.push(format!("Times are in ms. {}.", means.join("; ")));
         if !self.left_out.is_empty() {
             let mut left_out = self.left_out.clone();
             left_out.sort_unstable();
-            notes.push(format!("No room for: {}. `--format json` has them.", heads(&left_out)));
+            notes.push(format!(
+                "Omitted for lack of room: {}. `--format json` includes them.",
+                heads(&left_out)
+            ));
         }
         notes
     }
 }
 
-/// The table, and what its columns mean.
+/// Formats the table and the explanation of its columns.
 pub(super) fn text(names: &[String], lines: &[Line]) -> String {
-    let mut choice =
-        Choice { names, lines, told: Vec::new(), same: Vec::new(), left_out: Vec::new(), all_expected: None };
+    let mut choice = Choice {
+        names,
+        lines,
+        shown: Vec::new(),
+        same: Vec::new(),
+        left_out: Vec::new(),
+        all_expected: None,
+    };
     for (place, column) in COLUMNS.iter().enumerate() {
-        match column.told {
-            Told::Always => choice.told.push(place),
-            Told::WhereItDiffers if choice.is_same(place) => choice.same.push(place),
-            Told::WhereItDiffers => choice.told.push(place),
-            Told::WhereAnyHasSome if choice.is_empty(place) => {}
-            Told::WhereAnyHasSome => choice.told.push(place),
+        match column.visibility {
+            Visibility::Always => choice.shown.push(place),
+            Visibility::IfDifferent if choice.is_same(place) => choice.same.push(place),
+            Visibility::IfDifferent => choice.shown.push(place),
+            Visibility::IfNonZero if choice.is_empty(place) => {}
+            Visibility::IfNonZero => choice.shown.push(place),
         }
     }
     choice.fit();

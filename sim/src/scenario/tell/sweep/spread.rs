@@ -1,64 +1,65 @@
-//! A sweep from many seeds: for each value the median, the most and the least of every figure, and the seed that gave the worst.
+//! A sweep over many seeds: for each value, the median, maximum and minimum of every statistic, and the seed of the
+//! worst value.
 
 use super::columns::{COLUMNS, Column};
 use super::sheet::{self, Line};
-use super::{Came, left, names};
+use super::{Measured, left, names};
 use crate::scenario::given::Given;
 use crate::scenario::range::Range;
 use crate::scenario::report::judged_alike;
 use crate::scenario::run::{Aborted, RunResult, Unmet};
 use serde_json::{Value as Json, json};
 
-/// What one seed came to.
+/// The outcome of the run with one seed.
 pub struct Sample {
     seed: u64,
-    /// A figure for every column; nothing of a run that was broken off.
+    /// One value for each column, or `None` if the run was aborted.
     figures: Option<Vec<Option<u64>>>,
     verdict: String,
     missed: Vec<Unmet>,
 }
 
 impl Sample {
-    /// Of a run that was measured.
+    /// Builds the sample for a run with metrics enabled.
     pub fn new(seed: u64, run: Result<RunResult, Box<Aborted>>) -> Sample {
         match run {
             Ok(result) => {
-                let came = Came::of(&result, Json::Null);
+                let came = Measured::of(&result, Json::Null);
                 let figures = COLUMNS.iter().map(|column| (column.value)(&came)).collect();
                 Sample { seed, figures: Some(figures), verdict: judged_alike(&result), missed: came.missed }
             }
             Err(aborted) => {
-                let verdict = format!("broken off: {}", aborted.problem.what);
+                let verdict = format!("run aborted: {}", aborted.problem.what);
                 Sample { seed, figures: None, verdict, missed: Vec::new() }
             }
         }
     }
 }
 
-/// Runs that came to the same verdict.
+/// A group of runs with the same verdict.
 struct Kind<'a> {
     verdict: &'a str,
     runs: usize,
     first: u64,
 }
 
-/// A figure, and the seed that is named behind it.
-type Told = (u64, Option<u64>);
+/// A value, and the seed that is printed after it in brackets, if any.
+type ValueWithSeed = (u64, Option<u64>);
 
-/// What one value came to, from all seeds.
+/// The outcomes of one combination of settings over all seeds.
 pub struct Spread {
     given: Vec<Given>,
     samples: Vec<Sample>,
 }
 
 impl Spread {
-    /// Of these settings, from at least one seed.
+    /// Collects the samples of one combination of settings. There must be at least one.
     pub fn new(given: Vec<Given>, samples: Vec<Sample>) -> Spread {
         assert!(!samples.is_empty(), "a value has at least one run");
         Spread { given, samples }
     }
 
-    /// The figures of a column, over all runs that reached their end.
+    /// Returns the range of a column's values over all runs that were not aborted.
     fn range(&self, column: usize) -> Option<Range> {
         let figures = self.samples.iter().filter_map(|sample| {
             let figure = sample.figures.as_ref()?[column]?;
@@ -67,7 +68,7 @@ impl Spread {
         Range::of(figures)
     }
 
-    /// The verdicts, those with a broken promise or a loss first, then the most frequent.
+    /// Groups the runs by verdict. Verdicts with a violation or a loss come first, then the most frequent.
     fn kinds(&self) -> Vec<Kind<'_>> {
         let mut kinds: Vec<Kind<'_>> = Vec::new();
         for Sample { seed, verdict, .. } in &self.samples {
@@ -81,14 +82,14 @@ impl Spread {
         kinds
     }
 
-    /// How many runs left what the file expects, and the first of them.
+    /// Returns the number of runs that did not meet the file's expectations, and the first such run.
     fn missed(&self) -> (usize, Option<&Sample>) {
         let mut missed = self.samples.iter().filter(|sample| !sample.missed.is_empty());
         let first = missed.next();
         (first.iter().count() + missed.count(), first)
     }
 
-    /// How many runs reached their end.
+    /// Returns the number of runs that were not aborted.
     fn ended(&self) -> usize {
         self.samples.iter().filter(|sample| sample.figures.is_some()).count()
     }
@@ -96,10 +97,10 @@ impl Spread {
     fn lines(&self) -> Vec<Line> {
         let all = self.samples.len();
         let ranges: Vec<Option<Range>> = (0..COLUMNS.len()).map(|column| self.range(column)).collect();
-        let cells = |of: &dyn Fn(&Column, &Range) -> Told| {
+        let cells = |of: &dyn Fn(&Column, &Range) -> ValueWithSeed| {
             let cell = |(column, range): (&Column, &Option<Range>)| match range {
                 None => "-".to_owned(),
-                // Where all read alike no seed is worth a look.
+                // If all seeds display the same value, no seed is printed.
                 Some(range) => match of(column, range) {
                     (value, Some(seed))
                         if column.text(Some(range.least)) != column.text(Some(range.most)) =>
@@ -153,7 +154,7 @@ impl Spread {
             .collect()
     }
 
-    /// All runs of this value, for programs.
+    /// Returns the summary of all seeds as JSON.
     pub fn json(&self) -> Json {
         let set: serde_json::Map<String, Json> =
             self.given.iter().map(|(name, value)| (name.clone(), json!(value))).collect();
@@ -184,8 +185,8 @@ impl Spread {
     }
 }
 
-/// The run that is worth a look: of the first figure that is not the same from all seeds the one that is furthest from the others. Its
-/// settings, and its seed.
+/// Returns the settings and seed of a run worth inspecting: the worst run in the widest range of the first statistic
+/// that varies with the seed.
 pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     let furthest = |(place, column): (usize, &Column)| {
         let ranges = spreads.iter().filter_map(|spread| Some((spread, spread.range(place)?)));
@@ -196,7 +197,7 @@ pub fn example(spreads: &[Spread]) -> Option<(&[Given], u64)> {
     COLUMNS.iter().enumerate().find_map(furthest)
 }
 
-/// The table, and below it what its columns mean, and where runs left what the file expects.
+/// Formats the table, followed by an explanation of its columns and the expectations that runs did not meet.
 pub fn text(spreads: &[Spread]) -> String {
     let names = spreads.first().map_or(Vec::new(), |spread| names(&spread.given));
     let lines: Vec<Line> = spreads.iter().flat_map(Spread::lines).collect();
