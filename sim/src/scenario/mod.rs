@@ -1,13 +1,16 @@
-//! Scenario files: what they say, whether it can be, and how they run.
+//! Scenario files: their grammar, their validation, and how they are run.
 //!
-//! 1. `text/` reads a file within limits ([`source`], [`parse`]), and writes one ([`mod@write`]). A [`problem`] says what is
-//!    wrong and where.
-//! 2. `grammar/` is what a file can say: a [`file::Scenario`], made of [`cluster`], [`step`], [`condition`] and [`words`].
-//! 3. `verbs/` is what steps can do, `condition/` what may be so: all that is known of one stands in one place.
-//! 4. `check/` refuses what can be known to be wrong before anything runs ([`validate`]).
-//! 5. [`run`] makes a world of it, carries out the steps and looks at conditions, up to the verdict.
-//! 6. `tell/` says what came of it: against the verdict that the file demands ([`compare`]), in words ([`report`]), beside
-//!    other runs ([`sweep`], [`what_if`], [`decisive`]), and on pages ([`course`], [`mod@reference`]).
+//! 1. `text/` reads a file within size limits ([`source`], [`parse`]) and writes one ([`mod@write`]). A [`problem`]
+//!    says what is wrong and where.
+//! 2. `grammar/` has the types of the file format: a [`file::Scenario`], made of [`cluster`], [`step`], [`condition`]
+//!    and [`words`].
+//! 3. `verbs/` implements the steps, and `condition/` the conditions. All code for one verb or condition is in one
+//!    place.
+//! 4. `check/` rejects the errors that can be found before a run ([`validate`]).
+//! 5. [`run`] builds the simulated cluster, executes the steps, evaluates the conditions and computes the verdict.
+//! 6. `tell/` reports the result: compared with the verdict that the file expects ([`compare`]), as text ([`report`]),
+//!    next to other runs ([`sweep`], [`what_if`], [`decisive`]), and as generated pages ([`course`],
+//!    [`mod@reference`]).
 
 mod check;
 pub mod condition;

@@ -1,4 +1,4 @@
-//! What the cluster as a whole is like: controllers, the quorum, who is taken for alive.
+//! Conditions on the cluster as a whole: the controller, the KRaft quorum, and which nodes are alive.
 
 use super::{Claim, claim};
 use crate::scenario::check::mentions::{Whom, role};
@@ -15,50 +15,51 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The controller.
+/// The expected active controller.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct ControllerIs {
-    /// Which broker; without ZooKeeper, which controller of the quorum.
+    /// The node that must be the active controller: a broker with ZooKeeper, a quorum member with KRaft. Default: any
+    /// node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is: Option<Role>,
-    /// In which controller epoch; without ZooKeeper that of the quorum's leader.
+    /// The controller epoch. With KRaft, the leader epoch of the quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<i32>,
 }
 
-/// A session with ZooKeeper.
+/// The expected state of a broker's session.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SessionIs {
-    /// Whose: a broker.
+    /// The broker that the session belongs to.
     pub node: Role,
-    /// There or gone.
+    /// Whether the session exists.
     pub is: Presence,
 }
 
-/// The quorum of controllers, as its leader has it. What is left out may be anything.
+/// The expected state of the KRaft quorum, according to its leader. Omitted keys are not checked.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct QuorumIs {
-    /// Who leads it.
+    /// The controller that leads the quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<Role>,
-    /// In which epoch.
+    /// The leader epoch of the quorum.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<i32>,
-    /// Exactly these controllers vote, in any order.
+    /// The exact set of voters, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voters: Option<Many<Role>>,
 }
 
-/// There or not.
+/// Whether a broker's session exists.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", remote = "Self")]
 pub enum Presence {
-    /// It stands.
+    /// The session exists. With KRaft, the broker is unfenced.
     There,
-    /// It does not.
+    /// The session does not exist. With KRaft, the broker is fenced.
     Gone,
 }
 
@@ -89,7 +90,7 @@ impl Claim<ControllerIs> for claim::Controller {
         let (look, nodes) = (watch.look(), &watch.world.nodes);
         let (broker, epoch) = look.controller();
         let holds = if nodes.has_zookeeper() { "holds /controller" } else { "is the active controller" };
-        let broker = broker.map_or("nobody".to_owned(), |broker| look.name(broker));
+        let broker = broker.map_or("no node".to_owned(), |broker| look.name(broker));
         let epoch = epoch.map_or("none".to_owned(), |epoch| epoch.to_string());
         let knows = nodes.brokers().filter(|(_, broker)| broker.controller_epoch().is_some());
         let knows: Vec<&str> = knows.map(|(node, _)| nodes.name(node)).collect();
@@ -109,7 +110,7 @@ impl Claim<ControllerIs> for claim::Controller {
     }
 }
 
-/// The member of the quorum that leads it by its own account; of several, the one in the newest epoch.
+/// Returns the quorum member that considers itself the leader. If several do, returns the one with the highest epoch.
 fn leader<'a>(watch: &Watch<'a>) -> Option<(NodeId, &'a RaftClient)> {
     let nodes = &watch.world.nodes;
     let members = nodes.controllers().filter_map(|(node, _)| Some((node, nodes.quorum_controller(node)?.1)));
@@ -130,7 +131,8 @@ fn sorted(mut ids: Vec<BrokerId>) -> Vec<BrokerId> {
 impl Claim<QuorumIs> for claim::Quorum {
     fn check(is: &QuorumIs, names: &Names, path: &Path) -> Result<(), Found> {
         if is.leader.is_none() && is.epoch.is_none() && is.voters.is_none() {
-            let problem = Problem::new("nothing is claimed").help("expected `leader`, `epoch` or `voters`");
+            let problem = Problem::new("the `quorum` condition is empty")
+                .help("expected `leader`, `epoch` or `voters`");
             return Err((path.clone(), problem));
         }
         if let Some(leader) = &is.leader {
@@ -143,7 +145,10 @@ impl Claim<QuorumIs> for claim::Quorum {
     }
 
     fn exists(_: &QuorumIs, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        needs_quorum(cluster, "a broker is the controller there: {\"controller\": {\"is\": \"broker-1\"}}")
+        needs_quorum(
+            cluster,
+            "with ZooKeeper, use the `controller` condition: {\"controller\": {\"is\": \"broker-1\"}}",
+        )
     }
 
     fn holds(is: &QuorumIs, watch: &Watch<'_>) -> bool {
@@ -159,7 +164,7 @@ impl Claim<QuorumIs> for claim::Quorum {
     }
 
     fn what_is(_: &QuorumIs, watch: &Watch<'_>) -> Vec<String> {
-        let Some((node, raft)) = leader(watch) else { return vec!["nobody leads the quorum".to_owned()] };
+        let Some((node, raft)) = leader(watch) else { return vec!["the quorum has no leader".to_owned()] };
         let voters: Vec<String> =
             self::voters(raft).into_iter().map(|voter| watch.look().name(voter)).collect();
         let epoch = raft.election().epoch;
@@ -174,7 +179,7 @@ impl Claim<QuorumIs> for claim::Quorum {
         }
         is.epoch.map_or(Ok(()), |epoch| write!(f, " in epoch {epoch}"))?;
         let names = |voters: &Many<Role>| voters.0.iter().map(Role::to_string).collect::<Vec<_>>().join(", ");
-        is.voters.as_ref().map_or(Ok(()), |voters| write!(f, ", and {{{}}} vote", names(voters)))
+        is.voters.as_ref().map_or(Ok(()), |voters| write!(f, ", with voters {{{}}}", names(voters)))
     }
 }
 
@@ -184,7 +189,8 @@ impl Claim<Role> for claim::Fenced {
     }
 
     fn exists(_: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        let instead = "a broker has a session there, or not: {\"session_of\": {\"node\": \"broker-1\", \"is\": \"gone\"}}";
+        let instead = "with ZooKeeper, check the broker's session: {\"session_of\": {\"node\": \"broker-1\", \
+             \"is\": \"gone\"}}";
         needs_quorum(cluster, instead)
     }
 
@@ -208,8 +214,8 @@ impl Claim<SessionIs> for claim::SessionOf {
     }
 
     fn holds(is: &SessionIs, watch: &Watch<'_>) -> bool {
-        let stands = |broker| watch.look().is_registered(broker) == (is.is == Presence::There);
-        watch.broker(&is.node).is_some_and(stands)
+        let matches = |broker| watch.look().is_registered(broker) == (is.is == Presence::There);
+        watch.broker(&is.node).is_some_and(matches)
     }
 
     fn what_is(is: &SessionIs, watch: &Watch<'_>) -> Vec<String> {
@@ -217,7 +223,7 @@ impl Claim<SessionIs> for claim::SessionOf {
         vec![match look.find(&is.node) {
             Ok(node) => {
                 let there = look.broker_id(node).is_some_and(|broker| look.is_registered(broker));
-                let is = if there { "stands" } else { "is gone" };
+                let is = if there { "exists" } else { "is gone" };
                 format!("the session of {} {is}", watch.world.nodes.name(node))
             }
             Err(problem) => problem.what,
@@ -225,7 +231,7 @@ impl Claim<SessionIs> for claim::SessionOf {
     }
 
     fn say(is: &SessionIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "session of {} {}", is.node, if is.is == Presence::There { "stands" } else { "is gone" })
+        write!(f, "session of {} {}", is.node, if is.is == Presence::There { "exists" } else { "is gone" })
     }
 }
 
@@ -241,7 +247,7 @@ impl Claim<Role> for claim::Alive {
     fn what_is(whom: &Role, watch: &Watch<'_>) -> Vec<String> {
         let look = watch.look();
         vec![match look.find(whom) {
-            Ok(node) if look.hangs(node) => format!("{} hangs in its shutdown", watch.world.nodes.name(node)),
+            Ok(node) if look.hangs(node) => format!("{} hangs during shutdown", watch.world.nodes.name(node)),
             Ok(node) => {
                 format!("{} is {}", watch.world.nodes.name(node), if look.runs(node) { "up" } else { "down" })
             }

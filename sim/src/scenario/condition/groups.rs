@@ -1,4 +1,4 @@
-//! What a consumer group is like, and what it has done. The arguments stand in [`crate::scenario::groups`].
+//! Conditions on consumer groups. Their argument types are in [`crate::scenario::groups`].
 
 use super::{Claim, claim};
 use crate::scenario::check::members::{group, member};
@@ -32,7 +32,7 @@ impl Claim<OwnsIs> for claim::Owns {
     fn check(owns: &OwnsIs, names: &Names, path: &Path) -> Result<(), Found> {
         member(names, &owns.by, &path.key("by"))?;
         if owns.is.is_some() == owns.count.is_some() {
-            return Err((path.clone(), Problem::new("expected `is` or `count`, one of them")));
+            return Err((path.clone(), Problem::new("expected exactly one of `is` and `count`")));
         }
         owns.is.as_ref().map_or(Ok(()), |is| partitions(names, is, &path.key("is")))
     }

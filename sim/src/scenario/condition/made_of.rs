@@ -1,4 +1,4 @@
-//! Conditions that are made of others: all, any, not, and those that depend on the era.
+//! Composite conditions: `all`, `any`, `not` and `in_era`.
 
 use super::{Claim, Condition, claim};
 use crate::scenario::check::mentions::era_or_else;
@@ -9,12 +9,12 @@ use crate::scenario::source::{Found, Path};
 use crate::scenario::words::{Many, Table};
 use std::fmt;
 
-/// Checks all of these.
+/// Validates each condition in a list.
 pub(in crate::scenario) fn check_all(names: &Names, all: &[Condition], path: &Path) -> Result<(), Found> {
     all.iter().enumerate().try_for_each(|(index, one)| one.check(names, &path.index(index)))
 }
 
-/// What is so instead of those that do not hold.
+/// Describes the actual state for each condition that does not hold.
 fn instead(all: &[Condition], watch: &Watch<'_>) -> Vec<String> {
     all.iter().filter(|one| !one.holds(watch)).flat_map(|one| one.what_is(watch)).collect()
 }
@@ -82,7 +82,7 @@ impl Claim<Box<Condition>> for claim::Not {
     }
 }
 
-/// What an era-dependent condition demands in a run.
+/// Returns the conditions of an `in_era` table that apply to the release of the run.
 fn of_era<'a>(table: &'a Table<Many<Condition>>, watch: &Watch<'_>) -> &'a [Condition] {
     own(table, watch.era).map_or(&[], |all| &all.0)
 }

@@ -1,4 +1,4 @@
-//! What was measured: waits, metrics, quiet.
+//! Conditions on measurements: acknowledgement latency, metrics, and inactivity.
 
 use super::{Claim, claim};
 use crate::metrics;
@@ -14,34 +14,34 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The longest that a producer has waited for an acknowledgement of a send to a partition, or has been waiting until now:
-/// how long the partition was unavailable to those who write.
+/// Bounds on the longest time that a producer has waited, or is still waiting, for an acknowledgement from a partition.
+/// This measures how long the partition was unavailable for writes.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct WaitIs {
-    /// Of which partition.
+    /// The partition that the records were sent to.
     pub of: Partition,
-    /// So long or longer.
+    /// The lower bound on the longest wait, inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_least: Option<Span>,
-    /// So long or shorter.
+    /// The upper bound on the longest wait, inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_most: Option<Span>,
 }
 
-/// A metric of a process that runs. One that has measured nothing yet (`NaN`) is neither large nor small; a gauge of the
-/// metadata log that knows nothing is -1.
+/// Bounds on a metric of a running process. A metric without samples (`NaN`) satisfies no bound. A metadata log gauge
+/// whose value is unknown is -1.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct MetricIs {
-    /// Whose: a broker, a client, or a controller of a quorum.
+    /// The broker, client or KRaft controller that reports the metric.
     pub at: Role,
-    /// Its name: `records-lag-max`, `IsrShrinksPerSec.Count`.
+    /// The name of the metric, such as `records-lag-max` or `IsrShrinksPerSec.Count`.
     pub name: String,
-    /// So much or more.
+    /// The lower bound on the metric, inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_least: Option<u64>,
-    /// So much or less.
+    /// The upper bound on the metric, inclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_most: Option<u64>,
 }
@@ -51,8 +51,8 @@ objects!(WaitIs, MetricIs);
 impl Claim<WaitIs> for claim::Waited {
     fn check(is: &WaitIs, names: &Names, path: &Path) -> Result<(), Found> {
         if is.at_least.is_none() && is.at_most.is_none() {
-            let problem = Problem::new("no time is given");
-            let problem = problem.help("as in {\"of\": \"orders-0\", \"at_most\": \"100ms\"}");
+            let problem = Problem::new("`waited` needs `at_least` or `at_most`");
+            let problem = problem.help("for example: {\"of\": \"orders-0\", \"at_most\": \"100ms\"}");
             return Err((path.clone(), problem));
         }
         partition_at(names, is.of.0, &path.key("of"))
@@ -74,7 +74,8 @@ impl Claim<WaitIs> for claim::Waited {
     }
 }
 
-/// Names of the metrics that a broker has, or a controller. Whoever is the controller is one or the other.
+/// Returns the metric names of a broker or a KRaft controller. The role `controller` can be either, so it has both
+/// sets.
 fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
     let has_quorum = !names.controllers.is_empty();
     match whom {
@@ -98,7 +99,7 @@ impl Claim<MetricIs> for claim::Metric {
             return Err((path.key("name"), problem.near_or_list(&is.name, known.iter().copied())));
         }
         if is.at_least.is_none() && is.at_most.is_none() {
-            let problem = Problem::new("no value is given");
+            let problem = Problem::new("the `metric` condition has no bound");
             return Err((path.clone(), problem.help("expected `at_least`, `at_most`, or both")));
         }
         Ok(())

@@ -1,9 +1,9 @@
-//! Conditions: what `run_until` waits for, `expect` demands and `when` reacts to. A row for each, and one `impl Claim` in the file of its
-//! subject.
+//! The conditions that `run_until` waits for, `expect` asserts and `when` reacts to. Each has a row in `conditions!`
+//! and an `impl Claim` in the file for its subject.
 //!
-//! Conditions look at the cluster from outside, as the checkers do: at what it has agreed on, at the brokers' replicas, at what
-//! applications were told. To add one, write its row in `conditions!` and implement `Claim` for it. Its argument is a type of the
-//! same file. The schema, `trial help verbs` and the page of scenarios print the comment above the row.
+//! Like the checkers, conditions observe the cluster from outside: its committed metadata, the brokers' replicas, and
+//! the results that applications received. To add a condition, add its row, and define its argument type and its `impl
+//! Claim` in one file. The schema, `trial help verbs` and the scenario reference print the doc comment of the row.
 
 mod cluster;
 mod groups;
@@ -34,48 +34,50 @@ use serde::de::{self, Deserializer};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// All that Trial knows of a condition.
+/// The validation, evaluation and description of one kind of condition.
 pub(in crate::scenario) trait Claim<Argument> {
-    /// Whether it can be: whoever and whatever it mentions exists.
+    /// Checks that everything the condition refers to exists.
     fn check(argument: &Argument, names: &Names, path: &Path) -> Result<(), Found>;
 
-    /// Whether there is such a thing in a release and its kind of cluster. If not, the problem names what is there instead.
+    /// Checks that the release and the cluster type (ZooKeeper or KRaft) support the condition. The error names an
+    /// alternative.
     fn exists(_: &Argument, _: &Cluster<'_>) -> Result<(), Problem> {
         Ok(())
     }
 
-    /// Whether it is so now. A role that nobody plays makes it false, not an error: `run_until` may be waiting for somebody to play it.
+    /// Returns whether the condition currently holds. A role that no node has makes it false and is not an error,
+    /// because `run_until` may be waiting for a node to take that role.
     fn holds(argument: &Argument, watch: &Watch<'_>) -> bool;
 
-    /// What is so, of all that it speaks of.
+    /// Describes the actual state of everything that the condition refers to.
     fn what_is(argument: &Argument, watch: &Watch<'_>) -> Vec<String>;
 
-    /// The claim in words.
+    /// Writes the condition as text.
     fn say(argument: &Argument, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 }
 
-/// Declares the conditions: each with its argument and its word in files.
+/// Declares the conditions. Each row has the variant, the argument type and the name in scenario files.
 macro_rules! conditions {
     ($($(#[$about:meta])* $claim:ident($argument:ty) = $word:literal;)*) => {
-        /// What may be so or not.
+        /// A statement about the cluster that is true or false at any point of a run.
         #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
         #[serde(remote = "Self")]
         pub enum Condition {
             $($(#[$about])* #[serde(rename = $word)] $claim($argument),)*
         }
 
-        /// The conditions by themselves: what each claims stands where `Claim` is implemented for it.
+        /// One marker type per condition, for which `Claim` is implemented.
         mod claim {
             $($(#[$about])* pub struct $claim;)*
         }
 
         impl Condition {
-            /// Its word in files.
+            /// Returns the name of the condition in scenario files.
             fn word(&self) -> &'static str {
                 match self { $(Condition::$claim(_) => $word,)* }
             }
 
-            /// Whether it can be.
+            /// Checks that everything the condition refers to exists.
             pub(in crate::scenario) fn check(&self, names: &Names, path: &Path) -> Result<(), Found> {
                 match self { $(Condition::$claim(is) => claim::$claim::check(is, names, &path.key($word)),)* }
             }
@@ -84,12 +86,12 @@ macro_rules! conditions {
                 match self { $(Condition::$claim(is) => claim::$claim::exists(is, cluster),)* }
             }
 
-            /// Whether it holds now.
+            /// Returns whether the condition currently holds.
             pub(in crate::scenario) fn holds(&self, watch: &Watch<'_>) -> bool {
                 match self { $(Condition::$claim(is) => claim::$claim::holds(is, watch),)* }
             }
 
-            /// What is so, of all that it speaks of.
+            /// Describes the actual state of everything that the condition refers to.
             pub(in crate::scenario) fn what_is(&self, watch: &Watch<'_>) -> Vec<String> {
                 match self { $(Condition::$claim(is) => claim::$claim::what_is(is, watch),)* }
             }
@@ -104,69 +106,75 @@ macro_rules! conditions {
 }
 
 conditions! {
-    /// A producer was told that these records are written.
+    /// The producer has received an acknowledgement for these records. Takes one or more record values.
     Acked(Many<String>) = "acked";
-    /// A producer gave up on these records.
+    /// The producer has reported these records as failed. Takes one or more record values.
     Failed(Many<String>) = "failed";
-    /// A consumer has read these records.
+    /// A consumer has read these records. Takes one or more record values, or an object with `value` and `by`.
     Read(Reading) = "read";
-    /// The last call of a transactional producer has succeeded, or thrown this exception.
+    /// The last `call` of the transactional producer `by` has succeeded, or has thrown the exception `error`.
     Told(ToldIs) = "told";
-    /// The transaction of a transactional id is in this state, as the log of its coordinator has it.
+    /// The transaction of a transactional `id` `is` in the given state, according to its coordinator's log.
     Transaction(TransactionIs) = "transaction";
-    /// The last stable offset of a partition, as its leader has it: up to there committed readers are served.
+    /// The last stable offset `of` a partition `is` the given offset on the leader. `read_committed` consumers read up
+    /// to this offset.
     LastStableOffset(LastStableOffsetIs) = "last_stable_offset";
-    /// The leader of a partition has so many open transactions.
+    /// The leader `of` a partition has exactly `count` open transactions.
     OpenTransactions(OpenTransactionsAre) = "open_transactions";
-    /// A replica is in this state.
+    /// The replica `of` a partition `at` a broker has the given role, offsets, epochs or log contents.
     Replica(ReplicaIs) = "replica";
-    /// A partition has this leader: the cluster has agreed on it and the broker knows it.
+    /// The leader `of` a partition `is` the given broker, both in the cluster metadata and in that broker's own state.
     Leader(LeaderIs) = "leader";
-    /// A partition's ISR as the cluster has agreed on it, in any order.
+    /// The ISR `of` a partition in the cluster metadata `is` exactly the given brokers, in any order.
     Isr(IsrIs) = "isr";
-    /// The eligible leader replicas of a partition: they may lead it although they are not in the ISR (from 4.0 on).
+    /// The set of eligible leader replicas `of` a partition `is` exactly the given brokers. They may become leader
+    /// although they are not in the ISR. Requires 4.0 or later.
     Elr(ElrIs) = "elr";
-    /// A broker is the active controller and knows it; without ZooKeeper a controller of the quorum.
+    /// The active controller `is` the given node, and that node knows it. It is a broker with ZooKeeper, and a quorum
+    /// member with KRaft.
     Controller(ControllerIs) = "controller";
-    /// The quorum of controllers is in this state, as its leader knows it.
+    /// The KRaft quorum has the given `leader`, `epoch` or `voters`, according to its leader.
     Quorum(QuorumIs) = "quorum";
-    /// A broker is fenced by the controller of a quorum: it may lead nothing.
+    /// The KRaft controller has fenced a broker, which therefore cannot lead any partition. Takes a broker or a role.
     Fenced(Role) = "fenced";
-    /// A partition's exact state: leader, epochs, ISR in order.
+    /// The metadata `of` a partition has exactly the given `leader`, epochs, `version` or ordered `isr`.
     State(StateIs) = "state";
-    /// Whether a node has a session with ZooKeeper; without it, whether the broker is unfenced.
+    /// The ZooKeeper session of the broker `node` `is` `there` or `gone`. With KRaft, `there` means that the broker is
+    /// unfenced.
     SessionOf(SessionIs) = "session_of";
-    /// A node's process runs, and does not hang in its shutdown.
+    /// A node's process is running, and is not hanging during shutdown. Takes a node or a role.
     Alive(Role) = "alive";
-    /// The longest that anybody has waited for an acknowledgement from a partition.
+    /// The longest wait for an acknowledgement from the partition `of` is `at_least` or `at_most` a duration.
     Waited(WaitIs) = "waited";
-    /// A consumer group is in this state, as its coordinator knows it.
+    /// The consumer group `of` has the given `state`, `members` count or `generation` at its coordinator.
     Group(GroupIs) = "group";
-    /// A consumer in a group owns partitions, as far as it knows itself.
+    /// The group member `by` believes that it owns exactly the partitions in `is`, or `count` partitions.
     Owns(OwnsIs) = "owns";
-    /// A group has committed an offset.
+    /// The offset that a `group` has committed for the partition `of` `is` a given offset, or `at_least` a given
+    /// offset.
     Committed(CommittedIs) = "committed";
-    /// How often the applications of a group have processed a record.
+    /// The applications of a `group` have processed the record `of` exactly `count` times.
     Results(ResultsAre) = "results";
-    /// A metric of a node, by Kafka's name.
+    /// The Kafka metric `name` `at` a node is `at_least` or `at_most` a value.
     Metric(MetricIs) = "metric";
-    /// Nothing has changed for so long: no replica, no partition's state, no controller.
+    /// No replica, partition state or controller has changed for some time. Takes the duration.
     Quiet(Span) = "quiet";
-    /// Each of these.
+    /// Every condition in the list holds.
     All(Vec<Condition>) = "all";
-    /// At least one of these.
+    /// At least one condition in the list holds.
     Any(Vec<Condition>) = "any";
-    /// Not this.
+    /// The given condition does not hold.
     Not(Box<Condition>) = "not";
-    /// What must be so depends on the era of the run: era, or `else`, to a condition or a list. An era that is not
-    /// listed demands nothing.
+    /// Selects conditions by the release of the run. Takes a map from release (or `else`) to a condition or a list of
+    /// conditions. It holds in a release that matches no key.
     InEra(Table<Many<Condition>>) = "in_era";
 }
 
 written!(Condition);
 
 impl Condition {
-    /// Which parts of a world it looks at, if the version of a world counts all of them (`World::version`). `None` is always right.
+    /// Returns which parts of the world the condition reads, if `World::version` tracks all of them. Returning `None`
+    /// is always safe.
     pub(in crate::scenario) fn looks_at(&self) -> Option<LooksAt> {
         match self {
             Condition::Acked(_) | Condition::Failed(_) => Some(LooksAt { answers: true, ..LooksAt::ROLES }),
@@ -182,10 +190,10 @@ impl Condition {
         }
     }
 
-    /// What it demands in this era: nothing of other eras is left in it.
+    /// Returns the conditions that apply in this release, with every `in_era` resolved.
     pub fn in_era(&self, era: &Era) -> Vec<Condition> {
         let every = |all: &[Condition]| all.iter().flat_map(|one| one.in_era(era)).collect::<Vec<_>>();
-        // Where one stands for itself, all that an era demands are one.
+        // Under `any` and `not`, the conditions of one `in_era` must stay together, so they are wrapped in `all`.
         let one = |one: &Condition| match <[Condition; 1]>::try_from(one.in_era(era)) {
             Ok([own]) => own,
             Err(all) => Condition::All(all),
@@ -199,10 +207,10 @@ impl Condition {
         }
     }
 
-    /// Whether there is such a thing in a cluster: of what other eras demand nothing has to be.
+    /// Checks that the cluster supports this condition. Parts that `in_era` selects for other releases are not checked.
     ///
     /// # Errors
-    /// The first that there is not.
+    /// The first condition that the cluster does not support.
     pub(in crate::scenario) fn exists(&self, cluster: &Cluster<'_>, path: &Path) -> Result<(), Found> {
         let path = path.key(self.word());
         let each = |all: &[Condition], path: &Path| {
@@ -221,7 +229,7 @@ impl Condition {
 }
 
 impl Tagged for Condition {
-    const WHAT: &'static str = "a condition is one claim, as in {\"acked\": \"m1\"}";
+    const WHAT: &'static str = "a condition is one name and its argument, as in {\"acked\": \"m1\"}";
 
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error> {
         Condition::deserialize(entry)

@@ -1,4 +1,4 @@
-//! What the cluster has agreed on about a partition: its leader, its ISR, who else may lead it.
+//! Conditions on a partition's metadata: its leader, its ISR and its eligible leader replicas.
 
 use super::{Claim, claim};
 use crate::scenario::check::mentions::{Whom, partition_at, role};
@@ -16,59 +16,59 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A partition's leader.
+/// The expected leader of a partition.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct LeaderIs {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// Who leads; `null` or left out: anybody who does.
+    /// The broker that must be the leader. If `null` or omitted, any leader matches.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is: Option<Role>,
-    /// In which leader epoch.
+    /// The leader epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epoch: Option<i32>,
 }
 
-/// A partition's ISR.
+/// The expected ISR of a partition.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct IsrIs {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// Exactly these brokers, in any order.
+    /// The exact set of brokers in the ISR, in any order.
     pub is: Many<Role>,
 }
 
-/// Who may lead a partition again though he is in no ISR (KIP-966).
+/// The expected eligible leader replicas of a partition: replicas outside the ISR that may become leader (KIP-966).
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct ElrIs {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// Exactly these brokers, in any order; an empty list is nobody.
+    /// The exact set of eligible leader replicas, in any order. The list may be empty.
     pub is: Vec<Role>,
 }
 
-/// A partition's state as the cluster has agreed on it. What is left out may be anything.
+/// The expected state of a partition in the cluster metadata. Omitted keys are not checked.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct StateIs {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// The leader's broker id; -1 is none.
+    /// The leader's broker id, or -1 for no leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<i32>,
     /// The leader epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader_epoch: Option<i32>,
-    /// The ISR, in Kafka's order.
+    /// The broker ids of the ISR, in the order in which Kafka stores them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub isr: Option<Vec<i32>>,
-    /// The epoch of the controller that wrote it last.
+    /// The epoch of the controller that last wrote the partition state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controller_epoch: Option<i32>,
-    /// The znode's version; without ZooKeeper the partition epoch.
+    /// The version of the partition state znode. With KRaft, the partition epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<i32>,
 }
@@ -82,7 +82,7 @@ fn partition_in_words(of: TopicPartition, watch: &Watch<'_>) -> Vec<String> {
     std::iter::once(look.state_in_words(of)).chain(replicas).collect()
 }
 
-/// Whether these brokers are those who play these roles.
+/// Returns whether the roles in `wanted` resolve to exactly the brokers in `has`, in any order.
 fn are(has: &[BrokerId], wanted: &[Role], watch: &Watch<'_>) -> bool {
     let mut has = has.to_vec();
     has.sort();
@@ -160,13 +160,16 @@ impl Claim<ElrIs> for claim::Elr {
     }
 
     fn exists(_: &ElrIs, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        needs_quorum(cluster, "only the ISR says there who may lead: {\"isr\": ...}")?;
+        needs_quorum(cluster, "use the `isr` condition instead: {\"isr\": ...}")?;
         let newest = MetadataVersion::latest_production(cluster.era.release);
         if newest.is_some_and(MetadataVersion::is_elr_supported) {
             return Ok(());
         }
-        let what = format!("`elr` cannot be in era {}: it came with 4.0 (KIP-966)", cluster.era);
-        Err(Problem::new(what).help("only the ISR says there who may lead: {\"isr\": ...}"))
+        let what = format!(
+            "`elr` is not available in release {}: eligible leader replicas were added in 4.0 (KIP-966)",
+            cluster.era
+        );
+        Err(Problem::new(what).help("use the `isr` condition instead: {\"isr\": ...}"))
     }
 
     fn holds(is: &ElrIs, watch: &Watch<'_>) -> bool {

@@ -1,4 +1,4 @@
-//! What became of records: acknowledged, given up, read.
+//! Conditions on records: whether they were acknowledged, failed or were read.
 
 use super::{Claim, claim};
 use crate::scenario::check::mentions::value;
@@ -14,12 +14,12 @@ use serde::de::{self, Deserializer, Error, Visitor};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Which records were read, and by whom.
+/// The records that must have been read, and optionally the consumer that read them.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Reading {
-    /// The records.
+    /// The values of the records.
     pub values: Many<String>,
-    /// The consumer; `None` is any.
+    /// The name of the consumer. `None` matches any consumer.
     pub by: Option<String>,
 }
 
@@ -27,9 +27,9 @@ pub struct Reading {
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(rename = "Reading")]
 pub(in crate::scenario) struct ReadingInFull {
-    /// The records.
+    /// The values of the records.
     pub(in crate::scenario) value: Many<String>,
-    /// The consumer; any if left out.
+    /// The name of the consumer. Default: any consumer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(in crate::scenario) by: Option<String>,
 }
@@ -130,7 +130,7 @@ impl Claim<Reading> for claim::Read {
         if !consumers.clone().any(|name| name == by) {
             let problem = Problem::new(format!("there is no consumer `{by}`"));
             let problem = problem.near_or_list(by, consumers.by_ref()).help(
-                "a `consume` step without `by` makes consumer-1; others are declared in `cluster.clients`",
+                "a `consume` step without `by` creates consumer-1; declare other consumers in `cluster.clients`",
             );
             return Err((path.key("by"), problem));
         }

@@ -1,4 +1,4 @@
-//! What a replica is like, as its broker holds it.
+//! The `replica` condition, which checks the state of a replica on its broker.
 
 use super::{Claim, claim};
 use crate::kernel::changes::LooksAt;
@@ -15,48 +15,50 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A replica, as its broker holds it. What is left out may be anything.
+/// The expected state of a replica on its broker. Omitted keys are not checked.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct ReplicaIs {
-    /// On which broker.
+    /// The broker that hosts the replica.
     pub at: Role,
-    /// Of which partition.
+    /// The partition that the replica belongs to.
     pub of: Partition,
-    /// Whether it leads.
+    /// Whether the replica is the leader.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leads: Option<bool>,
-    /// Whom it follows.
+    /// The broker that the replica follows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub follows: Option<Role>,
-    /// The offset of its first record.
+    /// The offset of the first record in the replica's log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_start_offset: Option<i64>,
-    /// The offset after its last record.
+    /// The offset after the last record in the replica's log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log_end_offset: Option<i64>,
-    /// Its high watermark.
+    /// The replica's high watermark.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub high_watermark: Option<i64>,
-    /// The leader epoch it is in.
+    /// The replica's current leader epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader_epoch: Option<i32>,
-    /// Its whole log: `["m1@0", "m2@1"]`, value and leader epoch. A scenario's records are known by their values.
+    /// The replica's whole log, each record as its value and leader epoch: `["m1@0", "m2@1"]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub log: Option<Vec<String>>,
-    /// Its leader epoch cache: `["0 0", "2 5"]`, epoch and start offset, as in `leader-epoch-checkpoint`.
+    /// The replica's leader epoch cache, each entry as epoch and start offset, as in `leader-epoch-checkpoint`: `["0
+    /// 0", "2 5"]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub epochs: Option<Vec<String>>,
-    /// Whether it is in the ISR that the cluster has agreed on.
+    /// Whether the replica is in the ISR in the cluster metadata.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_isr: Option<bool>,
-    /// Up to where it knows other replicas to be, as their last fetches said: broker to offset, -1 before the first.
+    /// The log end offsets that this replica has recorded for its followers from their last fetches: a map from broker
+    /// to offset. The offset is -1 before the first fetch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remembers: Option<Table<i64>>,
 }
 
 impl ReplicaIs {
-    /// A replica about which nothing is claimed.
+    /// Creates a replica condition that checks no field.
     pub fn any(at: Role, of: Partition) -> ReplicaIs {
         ReplicaIs {
             at,
@@ -74,7 +76,8 @@ impl ReplicaIs {
         }
     }
 
-    /// Which parts of a world it looks at; `None` if it reads a disk, or what changes unmarked.
+    /// Returns which parts of the world the condition reads. `None` if it reads a disk, or state whose changes are not
+    /// tracked.
     pub(super) fn looks_at(&self) -> Option<LooksAt> {
         let offsets = [self.log_start_offset, self.log_end_offset, self.high_watermark];
         let logs = offsets.iter().any(Option::is_some) || self.epochs.is_some();
@@ -108,7 +111,7 @@ impl Claim<ReplicaIs> for claim::Replica {
             let numbers =
                 line.split_once(' ').map(|(epoch, start)| (epoch.parse::<i32>(), start.parse::<i64>()));
             if !matches!(numbers, Some((Ok(_), Ok(_)))) {
-                let problem = Problem::new(format!("`{line}` is not a line of a leader epoch cache"));
+                let problem = Problem::new(format!("`{line}` is not a valid leader epoch cache entry"));
                 let problem = problem.help("expected epoch and start offset: \"0 0\"");
                 return Err((path.key("epochs").index(index), problem));
             }
@@ -147,7 +150,8 @@ impl Claim<ReplicaIs> for claim::Replica {
                 })
             })
             && is.log.as_ref().is_none_or(|wanted| {
-                // The log's length is known without reading it, unless not all of it can be read.
+                // Compare the lengths first to avoid reading the log. A damaged log may have fewer readable records
+                // than its offsets suggest.
                 let length = view.log.end_offset() - view.log.start_offset();
                 let ghost = look.0.checks.history.get(of);
                 let damaged = ghost.is_some_and(|ghost| ghost.damaged.contains(&node));
@@ -212,7 +216,7 @@ impl Claim<ReplicaIs> for claim::Replica {
         }
         if let Some(remembers) = &is.remembers {
             let known: Vec<String> = remembers.0.iter().map(|(who, at)| format!("{who} at {at}")).collect();
-            parts.push(format!("remembers {}", known.join(", ")));
+            parts.push(format!("follower offsets {}", known.join(", ")));
         }
         write!(f, "{} at {}: {}", is.of, is.at, parts.join(", "))
     }
@@ -222,13 +226,14 @@ fn log_cell(names: &Names, cell: &str, path: &Path) -> Result<(), Found> {
     let (name, epoch) = cell.rsplit_once('@').map_or((cell, None), |(name, epoch)| (name, Some(epoch)));
     if epoch.is_some_and(|epoch| epoch.parse::<i32>().is_err()) {
         let problem =
-            Problem::new(format!("`{cell}` is not a record of a log; expected value and epoch: \"m1@0\""));
+            Problem::new(format!("`{cell}` is not a valid log entry; expected value and epoch: \"m1@0\""));
         return Err((path.clone(), problem));
     }
     value(names, name, path)
 }
 
-/// Whether a log is as claimed: `m1@0` fits `m1@0`, and `m1` where the format has no epochs; `m1` fits any epoch.
+/// Returns whether a log matches the expected records. Epochs are compared only if both sides have one: `m1` matches
+/// any epoch, and `m1@0` matches `m1` in a message format without epochs.
 fn same_log(wanted: &[String], has: &[String]) -> bool {
     let split = |cell: &str| -> (String, Option<String>) {
         match cell.rsplit_once('@') {

@@ -1,4 +1,5 @@
-//! Transactions: what applications were told of their calls, how far coordinators are, and what committed readers may see.
+//! Conditions on transactions: the results of producer calls, the coordinator's state, and what `read_committed`
+//! consumers can read.
 
 use super::{Claim, claim};
 use crate::scenario::check::mentions::partition_at;
@@ -20,21 +21,21 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What came of the last call of a transactional producer.
+/// The expected result of a transactional producer's last call.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct ToldIs {
-    /// Which producer.
+    /// The name of the producer.
     pub by: String,
-    /// The last call of this kind; if left out the last one, whichever it was.
+    /// The kind of call whose last result is checked. Default: the last call of any kind.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub call: Option<CallWord>,
-    /// The exception that it threw, by its class; if left out it has succeeded.
+    /// The class name of the exception that the call must have thrown. If omitted, the call must have succeeded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
-/// A call, by the verb that makes it.
+/// A call of a transactional producer, named after the verb that makes it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", remote = "Self")]
 pub enum CallWord {
@@ -50,51 +51,51 @@ pub enum CallWord {
     Abort,
 }
 
-/// How far a transactional id is.
+/// The expected state of a transactional id.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct TransactionIs {
     /// The `transactional.id`.
     pub id: String,
-    /// Its state.
+    /// The state of the transaction.
     pub is: TransactionStateWord,
 }
 
-/// A state, by Kafka's name.
+/// A transaction state, by its Kafka name.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(remote = "Self")]
 pub enum TransactionStateWord {
-    /// It has a producer, and no transaction yet.
+    /// The transactional id has a producer, but no transaction yet.
     Empty,
-    /// Its transaction has partitions.
+    /// Partitions have been added to the transaction.
     Ongoing,
-    /// It is to be committed, and partitions are being told.
+    /// The transaction is being committed: the coordinator is writing the markers.
     PrepareCommit,
-    /// It is to be aborted, and partitions are being told.
+    /// The transaction is being aborted: the coordinator is writing the markers.
     PrepareAbort,
-    /// All partitions know that it is committed.
+    /// All partitions have the commit marker.
     CompleteCommit,
-    /// All partitions know that it is aborted.
+    /// All partitions have the abort marker.
     CompleteAbort,
 }
 
-/// Up to where committed readers are served.
+/// The expected last stable offset of a partition, up to which `read_committed` consumers can read.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct LastStableOffsetIs {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// This very offset.
+    /// The exact last stable offset.
     pub is: i64,
 }
 
-/// How many transactions have records in a partition, and no marker yet.
+/// The expected number of transactions that have records but no marker yet in a partition.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct OpenTransactionsAre {
-    /// Of which partition.
+    /// The partition to check.
     pub of: Partition,
-    /// So many.
+    /// The exact number of open transactions.
     pub count: u32,
 }
 
@@ -113,7 +114,7 @@ impl CallWord {
     }
 }
 
-/// What a call threw, as its caller sees it.
+/// Returns the class name of the exception that the application sees for this error.
 fn thrown(watch: &Watch<'_>, node: NodeId, error: ClientError) -> String {
     exceptions::class(error, &watch.world.nodes.slot(node).era)
 }
@@ -126,7 +127,7 @@ impl Claim<ToldIs> for claim::Told {
         if known.contains(error) {
             return Ok(());
         }
-        let problem = Problem::new(format!("no call of a producer throws `{error}`"));
+        let problem = Problem::new(format!("no transactional producer call throws `{error}`"));
         Err((path.key("error"), problem.near_or_list(error, known.iter().map(String::as_str))))
     }
 
@@ -146,7 +147,7 @@ impl Claim<ToldIs> for claim::Told {
             Some((node, call.name(), outcome))
         });
         vec![match last {
-            None => format!("{by} was not asked for that yet"),
+            None => format!("{by} has not made this call yet"),
             Some((_, call, None)) => format!("`{call}` of {by} has not returned"),
             Some((_, call, Some(Ok(())))) => format!("`{call}` of {by} has succeeded"),
             Some((node, call, Some(Err(error)))) => {
@@ -156,10 +157,10 @@ impl Claim<ToldIs> for claim::Told {
     }
 
     fn say(told: &ToldIs, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let call = told.call.map_or("its last call".to_owned(), |call| format!("`{}`", call.value().name()));
+        let call = told.call.map_or("the last call".to_owned(), |call| format!("`{}`", call.value().name()));
         match &told.error {
-            None => write!(f, "{} is told that {call} is done", told.by),
-            Some(error) => write!(f, "{} is told {error} by {call}", told.by),
+            None => write!(f, "{call} of {} has succeeded", told.by),
+            Some(error) => write!(f, "{call} of {} has thrown {error}", told.by),
         }
     }
 }
@@ -177,7 +178,8 @@ impl TransactionStateWord {
     }
 }
 
-/// The state of an id: that of its last record which the whole ISR has, in the log of whoever leads its partition.
+/// Returns the state of a transactional id: that of its last record below the high watermark, on the leader of its
+/// `__transaction_state` partition.
 fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
     let look = watch.look();
     let all = watch.world.nodes.control_plane().partitions();
@@ -194,7 +196,7 @@ fn state(watch: &Watch<'_>, id: &str) -> Option<TransactionState> {
     Some(TransactionLogValue::read(&last.value?).ok()?.state)
 }
 
-/// Whether a producer has this `transactional.id`.
+/// Checks that some producer has this `transactional.id`.
 pub(in crate::scenario) fn transactional_id(names: &Names, id: &str, path: &Path) -> Result<(), Found> {
     let ids = names.clients.iter().filter_map(|client| client.spec.settings.get("transactional.id"));
     let ids: Vec<&str> = ids.map(|Setting(id)| id.as_str()).collect();
@@ -226,7 +228,7 @@ impl Claim<TransactionIs> for claim::Transaction {
     }
 }
 
-/// The last stable offset of a partition, if anybody leads it.
+/// Returns the last stable offset of a partition, or `None` if it has no leader.
 fn last_stable_offset(watch: &Watch<'_>, of: TopicPartition) -> Option<Offset> {
     let node = watch.world.nodes.broker_node(watch.look().leader(of)?)?;
     let leader = watch.look().replica(node, of)?;
@@ -236,7 +238,7 @@ fn last_stable_offset(watch: &Watch<'_>, of: TopicPartition) -> Option<Offset> {
 impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
     fn check(is: &LastStableOffsetIs, names: &Names, path: &Path) -> Result<(), Found> {
         if is.is < 0 {
-            return Err((path.key("is"), Problem::new("an offset is 0 or more")));
+            return Err((path.key("is"), Problem::new("an offset must be 0 or more")));
         }
         partition_at(names, is.of.0, &path.key("of"))
     }
@@ -257,7 +259,7 @@ impl Claim<LastStableOffsetIs> for claim::LastStableOffset {
     }
 }
 
-/// How many transactions are open in a partition, if anybody leads it.
+/// Returns the number of open transactions in a partition, or `None` if it has no leader.
 fn open_transactions(watch: &Watch<'_>, of: TopicPartition) -> Option<usize> {
     let node = watch.world.nodes.broker_node(watch.look().leader(of)?)?;
     Some(watch.look().replica(node, of)?.log.open_transactions().count())

@@ -1,7 +1,7 @@
-//! The cluster of a scenario: brokers, topics, clients, network, disks, and who runs which release.
+//! The `cluster` section of a scenario: brokers, topics, clients, network, disks, and the release of each node.
 //!
-//! Settings stand by Kafka's own names, beside the few words of ours (`assignment`, `assign`, `from`); those have no
-//! dots, and where Kafka has a setting of the same kind they are its names (`partitions`, `replication-factor`).
+//! Settings have Kafka's own names. They share an object with a few keys of Trial (`assignment`, `assign`, `from`),
+//! which have no dots and use Kafka's term where there is one (`partitions`, `replication-factor`).
 
 use crate::limits::CONTROLLERS as MOST_CONTROLLERS;
 use crate::scenario::groups::CommitsWord;
@@ -20,85 +20,89 @@ pub use crate::limits::{
     BROKER_ID as LARGEST_BROKER_ID, BROKERS as MOST_BROKERS, PARTITIONS as MOST_PARTITIONS,
 };
 
-/// The cluster.
+/// The simulated cluster: its nodes, topics, clients and settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Cluster {
-    /// What kind of controller it has.
+    /// Whether the cluster uses ZooKeeper or KRaft.
     #[serde(default, skip_serializing_if = "is_default")]
     pub controller: ControllerKind,
-    /// The broker that is the controller when the story begins. It starts first, and so wins `/controller`, or the election of
-    /// a quorum of `combined` nodes. The first broker if left out. Where controllers are nodes of their own it says nothing.
+    /// The broker that is the controller at the start of the scenario. It starts first, and so wins `/controller` in
+    /// ZooKeeper, or the first election among `combined` nodes. Default: the first broker. Ignored if the KRaft
+    /// controllers are separate nodes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controller_at: Option<String>,
-    /// The controllers of a quorum: a number (`3`: `controller-101` to `controller-103`), a list of names, or `combined`: each
-    /// broker is a controller, too, in the same process. Three if left out. A number skips the ids of brokers. Without
-    /// a quorum they do not exist.
+    /// The KRaft controllers: a number (`3` means `controller-101` to `controller-103`, skipping ids that brokers
+    /// have), a list of names, or `combined` (each broker is also a controller, in the same process). Default: 3.
+    /// Ignored with ZooKeeper.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub controllers: Option<Controllers>,
-    /// With `kraft.version` 1 the controllers that vote from the beginning; the others only read until they are added. All if left
-    /// out.
+    /// The controllers that are voters from the start; requires `kraft.version` 1. The other controllers are observers
+    /// until `add_voter` adds them. Default: all controllers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub initial_controllers: Option<Vec<String>>,
-    /// Levels of features with which a quorum's disks were formatted, where not with those of the release: a cluster whose
-    /// binaries were upgraded keeps its `metadata.version` (`3.7` or `3.7-IV4`), and with `kraft.version` 1 controllers can come
-    /// and go. Without a quorum they say nothing.
+    /// The feature levels that the KRaft storage was formatted with, where they differ from the defaults of the
+    /// release. For example, a cluster whose binaries were upgraded keeps its `metadata.version` (`3.7` or `3.7-IV4`),
+    /// and `kraft.version` 1 allows voters to be added and removed. Ignored with ZooKeeper.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub features: Table<Setting>,
-    /// A number (`3`: `broker-0` to `broker-2`), a list of names, or an object of names and their settings.
+    /// The brokers: a number (`3` means `broker-0` to `broker-2`), a list of names, or an object that maps each name to
+    /// the settings of that broker.
     pub brokers: Brokers,
-    /// Settings of every broker.
+    /// Settings that apply to every broker.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub settings: Table<Setting>,
-    /// Topics that exist when the story begins.
+    /// The topics that exist at the start of the scenario.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub topics: Table<TopicSpec>,
-    /// The network.
+    /// The latency, jitter and bandwidth of the network.
     #[serde(default, skip_serializing_if = "is_default")]
     pub network: Network,
-    /// The disks of all nodes.
+    /// The behaviour of the disks of all nodes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub disks: Disks,
-    /// What all consumers have, unless their own entry says otherwise.
+    /// Defaults for all consumers. A consumer's entry in `clients` overrides them.
     #[serde(default, skip_serializing_if = "is_default")]
     pub consumers: ClientSpec,
-    /// Producers (`producer-1`) and consumers (`consumer-1`).
+    /// The producers (`producer-1`) and consumers (`consumer-1`), each with its settings.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub clients: Table<ClientSpec>,
-    /// Releases of single nodes, or of all `brokers`, `clients` or `controllers`, that differ from the era of the run.
+    /// The Kafka releases of nodes that do not use the release of the run. A key is a node name, `brokers`, `clients`
+    /// or `controllers`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub eras: Table<String>,
 }
 
-/// What keeps the cluster's metadata.
+/// How the cluster stores its metadata: in ZooKeeper or with KRaft.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
 pub enum ControllerKind {
-    /// ZooKeeper, and a controller elected through it. From 4.0 on, where there is none, a quorum of controllers.
+    /// ZooKeeper, with a broker elected as the controller. Releases from 4.0 on have no ZooKeeper and use KRaft
+    /// instead.
     #[default]
     ZooKeeper,
-    /// A quorum of controllers and its metadata log, from 3.3.1 on.
+    /// KRaft: a quorum of controllers with a metadata log. Requires 3.3.1 or later.
     KRaft,
 }
 
-/// The controllers of a quorum.
+/// The controllers of a KRaft quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Controllers {
-    /// Nodes of their own, by name: `controller-101`.
+    /// Controllers that are separate nodes, by name: `controller-101`.
     Apart(Vec<String>),
-    /// The brokers (`process.roles=broker,controller`).
+    /// Each broker is also a controller (`process.roles=broker,controller`).
     Combined,
 }
 
-/// The word for combined nodes.
+/// The value of `controllers` that selects combined nodes.
 const COMBINED: &str = "combined";
 
-/// The id of the first controller that a number stands for.
+/// The id of the first controller if `controllers` is a number.
 const FIRST_CONTROLLER: u64 = 101;
 
 impl Cluster {
-    /// The names of the controllers that are separate nodes. Controllers that are only counted get the first ids from
-    /// 101 on that no broker has.
+    /// Returns the names of the controllers that are separate nodes. If the file gives only their number, they get the
+    /// first ids from 101 on that no broker has.
     pub(crate) fn controller_names(&self) -> Vec<String> {
         let controllers = self.controllers.clone().unwrap_or_default();
         let count = controllers.apart().len();
@@ -123,7 +127,7 @@ impl Controllers {
         )
     }
 
-    /// Those that are nodes of their own.
+    /// Returns the names of the controllers that are separate nodes. Empty for combined nodes.
     pub fn apart(&self) -> &[String] {
         match self {
             Controllers::Apart(names) => names,
@@ -131,7 +135,7 @@ impl Controllers {
         }
     }
 
-    /// The id of a controller of this name: `controller-101` is 101.
+    /// Returns the node id in a controller name: 101 for `controller-101`.
     pub fn id(name: &str) -> Option<i32> {
         let digits = name.strip_prefix("controller-")?;
         let id: i32 = digits.parse().ok()?;
@@ -140,16 +144,16 @@ impl Controllers {
 
     fn checked(names: Vec<String>) -> Result<Controllers, String> {
         if names.is_empty() || names.len() as u64 > MOST_CONTROLLERS {
-            return Err(format!("a quorum has 1 to {MOST_CONTROLLERS} controllers"));
+            return Err(format!("a KRaft quorum must have 1 to {MOST_CONTROLLERS} controllers"));
         }
         for (index, name) in names.iter().enumerate() {
             if Controllers::id(name).is_none() {
                 return Err(format!(
-                    "`{name}` is not a name for a controller; expected `controller-` and an id: `controller-101`"
+                    "`{name}` is not a valid controller name; expected `controller-` and an id: `controller-101`"
                 ));
             }
             if names[..index].contains(name) {
-                return Err(format!("`{name}` stands there twice"));
+                return Err(format!("`{name}` is listed twice"));
             }
         }
         Ok(Controllers::Apart(names))
@@ -216,11 +220,11 @@ impl JsonSchema for Controllers {
     }
 }
 
-/// The brokers, by name, with settings of their own.
+/// The brokers by name, each with its own settings.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Brokers(pub Table<Table<Setting>>);
 
-/// The id of a broker of this name: `broker-2` is 2.
+/// Returns the broker id in a broker name: 2 for `broker-2`.
 pub fn broker_id(name: &str) -> Option<i32> {
     let digits = name.strip_prefix("broker-")?;
     let id: i32 = digits.parse().ok()?;
@@ -231,7 +235,8 @@ fn check_broker(name: &str) -> Result<(), String> {
     match broker_id(name) {
         Some(_) => Ok(()),
         None => Err(format!(
-            "`{name}` is not a name for a broker; expected `broker-` and an id from 0 to {LARGEST_BROKER_ID}: `broker-1`"
+            "`{name}` is not a valid broker name; expected `broker-` and an id from 0 to \
+                 {LARGEST_BROKER_ID}: `broker-1`"
         )),
     }
 }
@@ -241,10 +246,10 @@ impl<'de> de::Deserialize<'de> for Brokers {
         struct Forms;
         fn checked<E: Error>(table: Table<Table<Setting>>) -> Result<Brokers, E> {
             if table.0.is_empty() {
-                return Err(E::custom("a cluster has at least one broker"));
+                return Err(E::custom("a cluster must have at least one broker"));
             }
             if table.0.len() as u64 > MOST_BROKERS {
-                return Err(E::custom(format!("a cluster has at most {MOST_BROKERS} brokers")));
+                return Err(E::custom(format!("a cluster can have at most {MOST_BROKERS} brokers")));
             }
             table.names().try_for_each(check_broker).map_err(E::custom)?;
             Ok(Brokers(table))
@@ -256,7 +261,7 @@ impl<'de> de::Deserialize<'de> for Brokers {
             }
             fn visit_u64<E: Error>(self, count: u64) -> Result<Brokers, E> {
                 if count > MOST_BROKERS {
-                    return Err(E::custom(format!("a cluster has at most {MOST_BROKERS} brokers")));
+                    return Err(E::custom(format!("a cluster can have at most {MOST_BROKERS} brokers")));
                 }
                 checked(Table((0..count).map(|id| (format!("broker-{id}"), Table::default())).collect()))
             }
@@ -300,21 +305,22 @@ impl JsonSchema for Brokers {
     }
 }
 
-/// A topic: where its replicas are, and its settings.
+/// A topic: its partitions, replicas and settings.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct TopicSpec {
-    /// Broker ids of each partition's replicas, preferred leader first.
+    /// The broker ids of each partition's replicas, preferred leader first.
     pub assignment: Option<Vec<Vec<i32>>>,
-    /// How many partitions, to be placed as Kafka places them; `num.partitions` if left out.
+    /// The number of partitions, whose replicas are assigned as Kafka assigns them. Default: `num.partitions`.
     pub partitions: Option<i32>,
-    /// How many replicas of each; `default.replication.factor` if left out.
+    /// The number of replicas of each partition. Default: `default.replication.factor`.
     pub replication_factor: Option<i16>,
-    /// Its settings, by Kafka's names.
+    /// The topic's settings, by their Kafka names.
     pub settings: Table<Setting>,
 }
 
 impl TopicSpec {
-    /// Reads the entries of an object. `other` reads the value of a key that it knows.
+    /// Reads a topic from the entries of a JSON object. `other` is offered each key that is not part of the topic's
+    /// layout, and returns whether it read the value. All remaining keys are topic settings.
     pub fn read<'de, A: MapAccess<'de>>(
         map: &mut A,
         mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -325,9 +331,9 @@ impl TopicSpec {
                 "assignment" => tagged::once(&mut spec.assignment, &key, map)?,
                 "partitions" => tagged::once(&mut spec.partitions, &key, map)?,
                 "replication-factor" => tagged::once(&mut spec.replication_factor, &key, map)?,
-                // Where a cluster has its brokers'.
+                // A likely mistake, because broker settings are nested under `settings`.
                 "settings" => {
-                    let how = "a topic has its settings beside `partitions`: \"min.insync.replicas\": 2";
+                    let how = "topic settings are not nested; write them next to `partitions`: \"min.insync.replicas\": 2";
                     return Err(A::Error::custom(how));
                 }
                 _ => other(&key, map)?,
@@ -340,7 +346,7 @@ impl TopicSpec {
         Ok(spec)
     }
 
-    /// How many partitions it has.
+    /// Returns the number of partitions of the topic.
     pub fn partition_count(&self) -> i32 {
         match &self.assignment {
             Some(assignment) => assignment.len() as i32,
@@ -372,14 +378,15 @@ impl JsonSchema for TopicSpec {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "type": "object",
-            "description": "A topic: `assignment`, or `partitions` and `replication-factor`; its settings by Kafka's names.",
+            "description": "A topic: either `assignment`, or `partitions` and `replication-factor`. Other keys are \
+                 Kafka topic settings.",
             "properties": {
                 "assignment": {
                     "type": "array", "minItems": 1, "maxItems": MOST_PARTITIONS,
                     "items": {
                         "type": "array", "minItems": 1, "uniqueItems": true, "items": { "type": "integer" }
                     },
-                    "description": "Broker ids of each partition's replicas, preferred leader first."
+                    "description": "The broker ids of each partition's replicas, preferred leader first."
                 },
                 "partitions": { "type": "integer", "minimum": 1, "maximum": MOST_PARTITIONS },
                 "replication-factor": { "type": "integer", "minimum": 1, "maximum": MOST_BROKERS }
@@ -393,33 +400,33 @@ impl JsonSchema for TopicSpec {
     }
 }
 
-/// A producer or a consumer; its name says which.
+/// The entry of a producer or a consumer. The client's name determines which of the two it is.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientSpec {
-    /// A consumer's partitions from the beginning of the story.
+    /// The partitions that are assigned to the consumer at the start of the scenario.
     pub assign: Option<Many<Partition>>,
-    /// Where it starts on them.
+    /// The position at which the consumer starts to read its assigned partitions.
     pub from: Option<StartWord>,
-    /// The topics it reads as a member of its group, from the beginning of the story.
+    /// The topics that the consumer subscribes to at the start of the scenario.
     pub subscribe: Option<Many<String>>,
-    /// An assignor of its own, in the place of Kafka's.
+    /// A custom partition assignor that replaces Kafka's built-in assignors.
     pub assignor: Option<OwnAssignor>,
-    /// How long its application works on each record, if it is in a group.
+    /// How long the application of a group member takes to process each record.
     pub processing: Option<Span>,
-    /// When its application commits by itself.
+    /// When the application commits offsets explicitly.
     pub commits: Option<CommitsWord>,
-    /// How many threads its application has beside the one that polls.
+    /// The number of worker threads that the application has in addition to the polling thread.
     pub threads: Option<u32>,
-    /// Whether its application pauses the partitions that its threads work on.
+    /// Whether the application pauses the partitions whose records its worker threads are processing.
     pub pauses: Option<bool>,
-    /// Whether its application keeps the keys of what it has done.
+    /// Whether the application remembers the keys that it has processed, so that it processes each key once.
     pub once_per_key: Option<bool>,
-    /// Its settings, by Kafka's names.
+    /// The client's settings, by their Kafka names.
     pub settings: Table<Setting>,
 }
 
 impl ClientSpec {
-    /// Its own entry over what all have. Who is assigned partitions does not subscribe.
+    /// Returns this entry, completed with the defaults in `all`. A consumer with `assign` does not inherit `subscribe`.
     pub fn over(&self, all: &ClientSpec) -> ClientSpec {
         let mut spec = self.clone();
         if spec.assign.is_none() {
@@ -442,14 +449,14 @@ impl ClientSpec {
     }
 }
 
-/// What may be said of the application of a consumer in a group.
+/// The keys of a client entry that describe the application of a group member.
 pub const OF_APPLICATIONS: [&str; 5] = ["processing", "commits", "threads", "pauses", "once_per_key"];
 
 impl ClientSpec {
-    /// Says something else of its application than the file does.
+    /// Overrides one of the application keys ([`OF_APPLICATIONS`]) of this entry.
     ///
     /// # Errors
-    /// Why the value cannot be.
+    /// Returns a message if the value is not valid for the key.
     pub fn change_application(&mut self, key: &str, value: &str) -> Result<(), String> {
         let bare = serde_json::from_str(value).ok().filter(|json: &serde_json::Value| !json.is_string());
         let value = bare.unwrap_or_else(|| value.into());
@@ -470,7 +477,11 @@ impl<'de> de::Deserialize<'de> for ClientSpec {
         impl<'de> Visitor<'de> for Spec {
             type Value = ClientSpec;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the settings of a client; of a consumer also `assign` and `from`, or `subscribe`, `assignor`, `processing`, `commits`, `threads`, `pauses` and `once_per_key`")
+                f.write_str(
+                    "the settings of a client; a consumer may also have `assign` and `from`, or \
+                     `subscribe`, `assignor`, `processing`, `commits`, `threads`, `pauses` and \
+                     `once_per_key`",
+                )
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ClientSpec, A::Error> {
                 let mut spec = ClientSpec::default();
@@ -505,7 +516,9 @@ impl JsonSchema for ClientSpec {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "type": "object",
-            "description": "Settings of a producer or consumer by Kafka's names; a consumer may have `assign` and `from`, one with a `group.id` instead `subscribe`, `assignor`, `processing`, `commits`, `threads`, `pauses` and `once_per_key`.",
+            "description": "The Kafka settings of a producer or consumer. A consumer may also have `assign` and \
+                 `from`. A consumer with a `group.id` may instead have `subscribe`, `assignor`, \
+                 `processing`, `commits`, `threads`, `pauses` and `once_per_key`.",
             "properties": {
                 "assign": generator.subschema_for::<Many<Partition>>(),
                 "from": generator.subschema_for::<StartWord>(),
@@ -526,13 +539,13 @@ impl JsonSchema for ClientSpec {
 #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Network {
-    /// One way; 1 ms if left out.
+    /// The one-way latency between two nodes. Default: 1 ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
-    /// Added to it, drawn between nothing and this by every seed but 0; 1 ms if left out.
+    /// The maximum random delay that is added to the latency. Seed 0 adds none. Default: 1 ms.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Span>,
-    /// Bytes a second in each direction of a connection; unbounded if left out.
+    /// The bytes per second in each direction of a connection. Default: unlimited.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bandwidth: Option<u64>,
@@ -542,25 +555,26 @@ pub struct Network {
 #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Disks {
-    /// What a flush does for the names of files.
+    /// Which file name changes and truncations a flush makes durable.
     #[serde(default, skip_serializing_if = "is_default")]
     pub journal: JournalWord,
-    /// What a flush of a file or of a directory takes; 500 us if left out.
+    /// How long a flush of a file or a directory takes. Default: 500 us.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flush: Option<Span>,
-    /// How long something is not flushed before the operating system writes it back by itself; 30 s if left out.
+    /// How long data stays unflushed before the operating system writes it to disk. Default: 30 s.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub written_back: Option<WrittenBack>,
 }
 
-/// Which operations on names, and which truncations, a flush makes durable.
+/// Which file name changes (create, rename, delete) and truncations a flush makes durable.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
 pub enum JournalWord {
-    /// Every earlier one, whatever was flushed: one journal in order (ext4, XFS).
+    /// Any flush makes all earlier name changes and truncations durable, as with the single ordered journal of ext4 and
+    /// XFS.
     #[default]
     InOrder,
-    /// Only those of a directory, or of a file, that was flushed itself: all that POSIX promises.
+    /// A flush makes only the changes of the flushed file or directory durable. POSIX guarantees no more than this.
     Strict,
 }
 

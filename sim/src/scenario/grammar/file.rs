@@ -1,10 +1,10 @@
-//! A scenario as it stands in its file.
+//! The top-level structure of a scenario file.
 //!
-//! One JSON object: what it is called and about, the cluster, the steps, and for each era the verdict that must come
-//! out. Strict everywhere: an unknown key is an error, so is a key that stands twice. `trial schema` prints the same
-//! grammar as JSON Schema, made from these types.
+//! A file is one JSON object with a title and a description, the cluster, the steps, and the expected verdict for each
+//! release. Parsing is strict: an unknown or duplicate key is an error. `trial schema` prints this grammar as a JSON
+//! Schema, generated from these types.
 //!
-//! What each key means stands in its comment, which the schema and the reference print.
+//! The doc comment of each field is shown to users in the schema and in the reference pages.
 
 use crate::checkers::PROPERTIES;
 use crate::scenario::cluster::Cluster;
@@ -20,121 +20,127 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// A scenario.
+/// A scenario: a cluster, the steps to run on it, and the expected verdict for each release.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(transform = format::add_to_schema)]
 pub struct Scenario {
-    /// For editors: where the schema is. Ignored.
+    /// The location of the JSON Schema, for editors. Trial ignores it.
     #[serde(rename = "$schema", skip_serializing_if = "Option::is_none")]
     pub schema: Option<String>,
-    /// What it shows, in a sentence.
+    /// One sentence that says what the scenario shows.
     pub title: String,
-    /// What it teaches, in one sentence: for the page of the course.
+    /// One sentence that says what the scenario teaches. The course page prints it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lesson: Option<String>,
-    /// What it is about, line by line.
+    /// A description of the scenario, one string per line.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub about: Vec<String>,
-    /// What to read beside it: KIPs, source files.
+    /// Further reading, such as KIPs and source files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub read: Vec<String>,
-    /// The cluster.
+    /// The simulated cluster: its nodes, topics, clients and settings.
     pub cluster: Cluster,
-    /// The seed when none is asked for; 0, which is calm, if left out. For what was found and depends on moments.
+    /// The seed to use if the command line gives none. Default: 0, which adds no random jitter. Only needed for a
+    /// scenario that was found by exploration and depends on exact timing.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// In which order simultaneous events come.
+    /// The order in which simultaneous events are processed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub ties: Ties,
-    /// Where processes are in their periods when the story begins, from the seed of this file. Other seeds draw it.
+    /// Whether this file's seed randomizes how far each process is into its timeouts and periodic tasks at the start.
+    /// Any other seed except 0 always does.
     #[serde(default, skip_serializing_if = "is_default")]
     pub phases: Phases,
-    /// Whether any step may come to nothing: so it is in plans that were drawn.
+    /// If true, every step is allowed to have no effect. Generated plans set this.
     #[serde(default, skip_serializing_if = "is_default")]
     pub may_miss: bool,
-    /// Rules of the release that are overridden: rule to value.
+    /// Overrides of the release's rules: a map from rule name to value.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub rules: Table<String>,
-    /// Mechanisms that are checked although the era does not promise them yet.
+    /// Properties to check even though the release does not guarantee them yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub in_force: Vec<String>,
-    /// What happens.
+    /// The steps to execute, in order.
     pub steps: Vec<Step>,
-    /// What could have been done otherwise: each is run beside it, and a table says what still breaks then.
+    /// Alternative settings, rules or releases. Each alternative is also run, and a table shows which properties it
+    /// still violates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub what_if: Vec<WhatIf>,
-    /// Facts that must occur in the era that is told, by the names of notes (`Truncated`).
+    /// Events that must occur in the release whose story is shown, by note name (`Truncated`).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sees: Vec<String>,
-    /// The era whose story is told; if left out the first of `trace`, or the newest era in which something breaks, or the
-    /// newest.
+    /// The release whose story is shown. Default: the first release in `trace`, else the newest release with a
+    /// violation or a loss, else the newest release.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub told: Option<String>,
-    /// The eras whose whole story is kept as a snapshot; the one that is told if left out, none if empty.
+    /// The releases whose full story is kept as a snapshot. Default: the release whose story is shown. An empty list
+    /// keeps none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trace: Option<Vec<String>>,
-    /// What comes out, era by era. A line such as `2.8` means its last patch release.
+    /// The expected verdict for each release. A release line such as `2.8` means its last patch release.
     pub verdicts: Table<Verdict>,
-    /// Releases from which on it cannot happen, and why, in a sentence: `{ "4.0": "There is no ZooKeeper." }`.
+    /// The first release in which the scenario cannot happen, with the reason: `{ "4.0": "There is no ZooKeeper." }`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub not_since: Table<String>,
 }
 
-/// In which order simultaneous events come.
+/// The order in which simultaneous events are processed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
 pub enum Ties {
-    /// In the order in which they were caused.
+    /// Simultaneous events are processed in the order in which they were scheduled.
     #[default]
     Caused,
-    /// In an order drawn from the seed, so that over many seeds both get their turn; no channel is ever reordered.
+    /// The seed decides the order of simultaneous events, so that many seeds cover both orders. Messages on one channel
+    /// are never reordered.
     Drawn,
 }
 
-/// Where processes are in the periods of their time-outs and tasks when the story begins: pings, checks, checkpoints.
+/// How far each process is into its timeouts and periodic tasks (pings, checks, checkpoints) when the scenario starts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "lowercase", remote = "Self")]
 pub enum Phases {
-    /// Where they are in every run of a cluster that has just come up.
+    /// Timers are as in a cluster that has just started, in every run.
     #[default]
     Fixed,
-    /// Anywhere: drawn from the seed, as in a cluster that has been up for long. Seed 0 is calm and draws nothing.
+    /// Timers have random offsets that depend on the seed, as in a cluster that has been up for a long time. Seed 0
+    /// adds no offsets.
     Drawn,
 }
 
-/// What a run must come to.
+/// The result of a run: the violated properties and the lost records.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Verdict {
-    /// The properties that are violated: all of them, in the order of their first violation.
+    /// All violated properties, in the order of their first violation.
     pub violates: Vec<String>,
-    /// The records that are lost though they were acknowledged: all of them; those of a workload by number
+    /// All acknowledged records that are lost. Records of a workload have no names and are counted instead
     /// ([`Batches`]).
     pub loses: Vec<String>,
-    /// What the operator had declared that allows the loss; a loss without it is a broken promise.
+    /// The accepted risk that explains the loss. A loss without one breaks a guarantee of Kafka.
     pub by: Option<DeclaredLoss>,
 }
 
-/// What an operator declares when he accepts a loss.
+/// A risk of data loss that the operator has accepted.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(remote = "Self")]
 pub enum DeclaredLoss {
-    /// `unclean.leader.election.enable`: a leader from outside the ISR.
+    /// With `unclean.leader.election.enable`, a replica outside the ISR became the leader.
     #[serde(rename = "unclean-election")]
     UncleanElection,
-    /// A producer that does not wait for anybody.
+    /// The producer did not wait for an acknowledgement.
     #[serde(rename = "acks=0")]
     AcksNone,
-    /// A producer that waits for the leader alone.
+    /// The producer waited only for the leader's acknowledgement.
     #[serde(rename = "acks=1")]
     AcksLeader,
-    /// At least `min.insync.replicas` machines lost their page cache, or their disk.
+    /// At least `min.insync.replicas` machines lost their page cache or their disk.
     #[serde(rename = "power-loss")]
     PowerLoss,
 }
 
 impl DeclaredLoss {
-    /// Every one.
+    /// All variants.
     pub const ALL: [DeclaredLoss; 4] = [
         DeclaredLoss::UncleanElection,
         DeclaredLoss::AcksNone,
@@ -142,7 +148,7 @@ impl DeclaredLoss {
         DeclaredLoss::PowerLoss,
     ];
 
-    /// As scenario files write it.
+    /// Returns the name that scenario files use.
     pub fn name(self) -> &'static str {
         match self {
             DeclaredLoss::UncleanElection => "unclean-election",
@@ -152,23 +158,23 @@ impl DeclaredLoss {
         }
     }
 
-    /// The one of this name.
+    /// Returns the variant with this name.
     pub fn parse(name: &str) -> Option<DeclaredLoss> {
         DeclaredLoss::ALL.into_iter().find(|loss| loss.name() == name)
     }
 }
 
-/// How a verdict speaks of a workload's batches, which have no names: `"19 batches"`, or `"batches"` for any number.
+/// An entry of `loses` that counts the unnamed batches of a workload: `"19 batches"`, or `"batches"` for any number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Batches {
-    /// So many, and at least one.
+    /// Exactly this many batches, at least one.
     Count(u64),
-    /// One or more.
+    /// One or more batches.
     Some,
 }
 
 impl Batches {
-    /// Reads an entry of `loses`; none if it is the name of a record.
+    /// Parses an entry of `loses`. Returns `None` if the entry is the name of a record.
     pub fn parse(text: &str) -> Option<Batches> {
         match text.split_once(' ') {
             None => (text == "batches").then_some(Batches::Some),
@@ -180,12 +186,12 @@ impl Batches {
         }
     }
 
-    /// As an entry of `loses`.
+    /// Formats a number of batches as an entry of `loses`.
     pub fn entry(count: u64) -> String {
         if count == 1 { "1 batch".to_owned() } else { format!("{count} batches") }
     }
 
-    /// Whether this is fulfilled by so many.
+    /// Returns whether `count` lost batches match this entry.
     pub fn fits(self, count: u64) -> bool {
         match self {
             Batches::Count(wanted) => wanted == count,
@@ -195,31 +201,32 @@ impl Batches {
 }
 
 impl Scenario {
-    /// Where processes are in their periods if it runs from this seed: a seed that is not the file's own draws that, too.
+    /// Returns the timer phases for a run with this seed. Any seed other than 0 and the file's own seed randomizes
+    /// them.
     pub fn phases_from(&self, seed: u64) -> Phases {
         if seed == 0 || self.seed == Some(seed) { self.phases } else { Phases::Drawn }
     }
 }
 
 impl Verdict {
-    /// Nothing is violated and nothing lost.
+    /// Returns whether no property is violated and no record is lost.
     pub fn holds(&self) -> bool {
         *self == Verdict::default()
     }
 
-    /// What is lost and what allows it, in words.
+    /// Describes the lost records and the accepted risk that explains the loss. `None` if nothing is lost.
     pub fn losses(&self) -> Option<String> {
         let by = self.by.map_or(String::new(), |by| format!(" by {}", by.name()));
         (!self.loses.is_empty()).then(|| format!("loses {}{by}", self.loses.join(", ")))
     }
 
-    /// What is violated, in words.
+    /// Describes the violated properties. `None` if there are none.
     pub fn violations(&self) -> Option<String> {
         (!self.violates.is_empty()).then(|| format!("VIOLATES {}", self.violates.join(", ")))
     }
 }
 
-/// What is said of a verdict that is written `"holds"`: not that the cluster worked.
+/// The text that is printed for the verdict `"holds"`. It avoids claiming that the cluster worked.
 pub const NOTHING_BROKEN: &str = "no promise was broken";
 
 impl fmt::Display for Verdict {
@@ -236,14 +243,14 @@ impl fmt::Display for Verdict {
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(rename = "Broken")]
 pub(in crate::scenario) struct Broken {
-    /// The properties that are violated: all of them, in the order of their first violation.
+    /// All violated properties, in the order of their first violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "property_names")]
     pub(in crate::scenario) violates: Vec<String>,
-    /// The acknowledged records that are lost: all of them.
+    /// All acknowledged records that are lost.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(in crate::scenario) loses: Vec<String>,
-    /// What allows the loss.
+    /// The accepted risk that explains the loss.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(in crate::scenario) by: Option<DeclaredLoss>,
 }
@@ -277,10 +284,15 @@ impl<'de> de::Deserialize<'de> for Verdict {
                 let broken = Broken::deserialize(de::value::MapAccessDeserializer::new(map))?;
                 let Broken { violates, loses, by } = broken;
                 if violates.is_empty() && loses.is_empty() {
-                    return Err(A::Error::custom("a verdict that violates and loses nothing is \"holds\""));
+                    return Err(A::Error::custom(
+                        "a verdict needs `violates` or `loses`; if there is no violation and no loss, \
+                         write \"holds\"",
+                    ));
                 }
                 if by.is_some() && loses.is_empty() {
-                    return Err(A::Error::custom("`by` says what allows a loss, and nothing is lost"));
+                    return Err(A::Error::custom(
+                        "`by` gives the cause of a loss, but this verdict has no `loses`",
+                    ));
                 }
                 Ok(Verdict { violates, loses, by })
             }
@@ -319,7 +331,7 @@ impl JsonSchema for Verdict {
 objects!(Broken);
 words!(DeclaredLoss, Phases, Ties);
 
-/// The JSON Schema of scenario files.
+/// Returns the JSON Schema of scenario files.
 pub fn schema() -> String {
     let mut schema = schemars::schema_for!(Scenario);
     spelling::widen(&mut schema);
@@ -330,7 +342,8 @@ pub fn schema() -> String {
     serde_json::to_string_pretty(&schema).expect("a schema is JSON") + "\n"
 }
 
-/// The schema without other spellings: numbers and booleans have no quotes, and each keyword has one case.
+/// Returns the schema without alternative spellings: numbers and booleans have no quotes, and keywords are
+/// case-sensitive.
 pub(in crate::scenario) fn strict_schema() -> serde_json::Value {
     schemars::schema_for!(Scenario).to_value()
 }

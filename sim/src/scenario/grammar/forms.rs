@@ -1,4 +1,4 @@
-//! Words of steps that have more than one form: read by hand, with their schemas.
+//! Step arguments that have more than one JSON form, with hand-written deserializers and schemas.
 
 use crate::scenario::words::{Setting, Span, Table};
 use kafka::era::Era;
@@ -9,17 +9,17 @@ use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
 use std::borrow::Cow;
 use std::fmt;
 
-/// What the author says: in every era the same, or by era.
+/// A text in a scenario file: either one text for all releases, or a text per release.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Sentence {
-    /// In every era.
+    /// One text for all releases.
     Always(String),
-    /// Era, or `else`, to a text. In an era that is not listed nothing is said.
+    /// A map from release (or `else`) to text. A release that matches no key has no text.
     InEra(Table<String>),
 }
 
 impl Sentence {
-    /// What is said in an era.
+    /// Returns the text for a release, if there is one.
     pub fn text(&self, era: &Era) -> Option<&str> {
         match self {
             Sentence::Always(text) => Some(text),
@@ -27,7 +27,7 @@ impl Sentence {
         }
     }
 
-    /// All that is said in some era.
+    /// Returns the texts of all releases.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let (always, in_era) = match self {
             Sentence::Always(text) => (Some(text), None),
@@ -43,7 +43,9 @@ impl<'de> de::Deserialize<'de> for Sentence {
         impl<'de> Visitor<'de> for TextOrTable {
             type Value = Sentence;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a text, or eras and texts: {\"0.10.2\": \"No.\", \"else\": \"Yes.\"}")
+                f.write_str(
+                    "a string, or a map from release to string: {\"0.10.2\": \"No.\", \"else\": \"Yes.\"}",
+                )
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<Sentence, E> {
                 Ok(Sentence::Always(text.to_owned()))
@@ -62,7 +64,7 @@ impl JsonSchema for Sentence {
     }
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
-            "description": "A text, or eras (or `else`) and texts.",
+            "description": "A string, or a map from release (or `else`) to string.",
             "anyOf": [
                 { "type": "string" },
                 { "type": "object", "minProperties": 1, "additionalProperties": { "type": "string" } }
@@ -71,12 +73,12 @@ impl JsonSchema for Sentence {
     }
 }
 
-/// `acks`, as a number or a text.
+/// A value of `acks`, written as a number or a string.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct AcksWord(pub Acks);
 
 impl AcksWord {
-    /// As Kafka's setting is written.
+    /// Returns the value as it is written in a producer configuration.
     pub fn text(self) -> &'static str {
         match self.0 {
             Acks::All => "all",
@@ -93,7 +95,9 @@ impl<'de> de::Deserialize<'de> for AcksWord {
             "all" | "-1" => Ok(AcksWord(Acks::All)),
             "1" => Ok(AcksWord(Acks::Leader)),
             "0" => Ok(AcksWord(Acks::None)),
-            _ => Err(D::Error::custom(format!("`{text}` is not a value of acks; expected \"all\", 1 or 0"))),
+            _ => Err(D::Error::custom(format!(
+                "`{text}` is not a valid value of acks; expected \"all\", 1 or 0"
+            ))),
         }
     }
 }
@@ -107,7 +111,7 @@ impl JsonSchema for AcksWord {
     }
 }
 
-/// Where a consumer starts.
+/// The position at which a consumer starts to read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct StartWord(pub kafka::command::StartAt);
 
@@ -115,7 +119,7 @@ impl<'de> de::Deserialize<'de> for StartWord {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use kafka::command::StartAt;
         struct Word;
-        const EXPECTED: &str = "\"earliest\", \"latest\", \"reset\", an offset, or {\"ago\": a time}";
+        const EXPECTED: &str = "\"earliest\", \"latest\", \"reset\", an offset, or {\"ago\": a duration}";
         impl<'de> Visitor<'de> for Word {
             type Value = StartWord;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -126,7 +130,9 @@ impl<'de> de::Deserialize<'de> for StartWord {
                     "earliest" => Ok(StartWord(StartAt::Earliest)),
                     "latest" => Ok(StartWord(StartAt::Latest)),
                     "reset" => Ok(StartWord(StartAt::Reset)),
-                    _ => Err(E::custom(format!("`{text}` is nowhere to start; expected {EXPECTED}"))),
+                    _ => {
+                        Err(E::custom(format!("`{text}` is not a valid start position; expected {EXPECTED}")))
+                    }
                 }
             }
             fn visit_u64<E: Error>(self, offset: u64) -> Result<StartWord, E> {
@@ -137,7 +143,9 @@ impl<'de> de::Deserialize<'de> for StartWord {
                 let entry = map.next_entry::<String, Span>()?;
                 match (entry, map.next_key::<String>()?) {
                     (Some((key, span)), None) if key == "ago" => Ok(StartWord(StartAt::Ago(span.0))),
-                    _ => Err(A::Error::custom(format!("this is nowhere to start; expected {EXPECTED}"))),
+                    _ => Err(A::Error::custom(format!(
+                        "this is not a valid start position; expected {EXPECTED}"
+                    ))),
                 }
             }
         }

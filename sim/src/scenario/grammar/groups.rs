@@ -1,4 +1,4 @@
-//! What a scenario says of consumer groups: what applications do with records, and what may be so of a group.
+//! The scenario types for consumer groups: how applications process records, and the arguments of group conditions.
 
 pub use crate::scenario::verbs::groups::{PartitionsOf, Process, Seek, Subscribe};
 
@@ -11,22 +11,22 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// When an application commits by itself.
+/// When an application commits offsets explicitly.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
 pub enum CommitsWord {
-    /// Never: it leaves that to `enable.auto.commit`.
+    /// The application never commits explicitly, and relies on `enable.auto.commit`.
     Never,
-    /// `commitSync` before it works on the records.
+    /// The application calls `commitSync` before it processes the records.
     BeforeWork,
-    /// `commitSync` when it has worked on them.
+    /// The application calls `commitSync` after it has processed the records.
     AfterWork,
-    /// `commitAsync` when it has worked on them.
+    /// The application calls `commitAsync` after it has processed the records.
     AfterWorkAsync,
 }
 
 impl CommitsWord {
-    /// What it stands for.
+    /// Converts this keyword to the consumer's type.
     pub fn value(self) -> Commits {
         match self {
             CommitsWord::Never => Commits::Never,
@@ -37,7 +37,7 @@ impl CommitsWord {
     }
 }
 
-/// What an application does from now on, as the file says it.
+/// Returns the application's current behaviour `now`, with the values that the file gives applied to it.
 pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Processing) -> Processing {
     Processing {
         per_record: each.map_or(now.per_record, |Span(each)| each),
@@ -46,57 +46,57 @@ pub fn processing(each: Option<Span>, commits: Option<CommitsWord>, now: Process
     }
 }
 
-/// In words.
+/// Describes how an application processes records and commits, for the story.
 pub fn in_words(processing: Processing) -> String {
     let work = match processing.per_record {
-        Micros(0) => "takes no time for a record".to_owned(),
-        each => format!("works {} on each record", Span(each)),
+        Micros(0) => "processes records instantly".to_owned(),
+        each => format!("takes {} per record", Span(each)),
     };
     let commits = match processing.commits {
         Commits::Never => "",
-        Commits::BeforeWork => ", and commits before",
-        Commits::AfterWork => ", and commits afterwards",
-        Commits::AfterWorkAsync => ", and commits afterwards without waiting",
+        Commits::BeforeWork => ", and commits before processing",
+        Commits::AfterWork => ", and commits after processing",
+        Commits::AfterWorkAsync => ", and commits asynchronously after processing",
     };
     work + commits
 }
 
-/// A group, as its coordinator has it. What is left out may be anything.
+/// The expected state of a consumer group at its coordinator. Omitted keys are not checked.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct GroupIs {
-    /// Its name: the `group.id`.
+    /// The `group.id` of the group.
     pub of: String,
-    /// The state it is in.
+    /// The state of the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<StateWord>,
-    /// How many members it has.
+    /// The number of members.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub members: Option<usize>,
-    /// Its generation.
+    /// The exact generation of the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation: Option<i32>,
-    /// It has come to this generation, or a later one.
+    /// The minimum generation of the group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub generation_at_least: Option<i32>,
 }
 
-/// A state of a group.
+/// The state of a consumer group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
 pub enum StateWord {
-    /// Nobody is in it.
+    /// The group has no members.
     Empty,
-    /// Members are asked to join anew.
+    /// The coordinator is waiting for the members to rejoin.
     PreparingRebalance,
-    /// The leader's assignment is awaited (`AwaitingSync` up to 1.0).
+    /// The coordinator is waiting for the group leader's assignment (`AwaitingSync` up to 1.0).
     CompletingRebalance,
-    /// Everybody has an assignment.
+    /// Every member has its assignment.
     Stable,
 }
 
 impl StateWord {
-    /// What it stands for.
+    /// Converts this keyword to the coordinator's type.
     pub fn value(self) -> GroupState {
         match self {
             StateWord::Empty => GroupState::Empty,
@@ -107,45 +107,46 @@ impl StateWord {
     }
 }
 
-/// What a consumer owns, as it knows itself.
+/// The partitions that a consumer believes it owns.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct OwnsIs {
-    /// Which consumer.
+    /// The name of the consumer.
     pub by: String,
-    /// Exactly these partitions, in any order.
+    /// The exact set of partitions, in any order.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is: Option<Many<Partition>>,
-    /// So many partitions.
+    /// The number of partitions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<usize>,
 }
 
-/// Up to where a group has committed.
+/// The expected committed offset of a group for one partition.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct CommittedIs {
-    /// The group.
+    /// The `group.id` of the group.
     pub group: String,
-    /// The partition.
+    /// The partition that the offset belongs to.
     pub of: Partition,
-    /// This very offset: the next one to read.
+    /// The exact committed offset, which is the next offset to read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub is: Option<i64>,
-    /// This offset or a later one.
+    /// The minimum committed offset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_least: Option<i64>,
 }
 
-/// What has come of a record in the applications of a group.
+/// How often the applications of a group have processed a record.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct ResultsAre {
-    /// The group.
+    /// The `group.id` of the group.
     pub group: String,
     /// The record's key, or its value if it has no key.
     pub of: String,
-    /// So many results: one for each time that somebody has worked on it, but of those who work once per key one in all.
+    /// The number of results. Each time an application processes the record counts as one result, but all applications
+    /// with `once_per_key` together count as one.
     pub count: usize,
 }
 
@@ -162,7 +163,7 @@ impl fmt::Display for GroupIs {
         parts.extend(self.state.map(|state| format!("is {:?}", state.value())));
         parts.extend(self.members.map(|members| format!("has {}", counted(members, "member"))));
         parts.extend(self.generation.map(|generation| format!("is in generation {generation}")));
-        parts.extend(self.generation_at_least.map(|least| format!("has come to generation {least}")));
+        parts.extend(self.generation_at_least.map(|least| format!("has reached generation {least}")));
         let what = if parts.is_empty() { "exists".to_owned() } else { parts.join(", ") };
         write!(f, "group {} {what}", self.of)
     }
@@ -191,6 +192,6 @@ impl fmt::Display for CommittedIs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "group {} has committed {}", self.group, self.of)?;
         self.is.map_or(Ok(()), |is| write!(f, " at {is}"))?;
-        self.at_least.map_or(Ok(()), |least| write!(f, " at {least} or beyond"))
+        self.at_least.map_or(Ok(()), |least| write!(f, " at {least} or later"))
     }
 }

@@ -1,4 +1,4 @@
-//! What a scenario file can say: types that are read, written and described by a schema, and nothing else.
+//! The grammar of scenario files. These types only deserialize, serialize and provide the JSON Schema.
 
 pub mod cluster;
 pub mod file;

@@ -1,4 +1,5 @@
-//! An assignor that a scenario gives as data: applications may bring their own (`ConsumerPartitionAssignor`), and some do.
+//! A custom partition assignor that a scenario describes as data. It models an application's own
+//! `ConsumerPartitionAssignor`.
 
 use crate::scenario::words::{Many, Partition, Table};
 use kafka::consumer::assignor::{Assignor, CustomAssignor, Deals};
@@ -9,19 +10,19 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-/// Who is given what.
+/// The assignment that a custom assignor produces.
 #[derive(Clone, PartialEq, Debug)]
 pub enum OwnAssignor {
-    /// Every member all partitions.
+    /// Every member is assigned all partitions.
     EverythingToEveryone,
-    /// Consumers and their partitions. Who is not named gets nothing.
+    /// A fixed map from consumer to partitions. A consumer that is not listed is assigned nothing.
     Fixed(Table<Many<Partition>>),
 }
 
 const EVERYTHING: &str = "everything-to-everyone";
 
 impl OwnAssignor {
-    /// As the consumer has it.
+    /// Converts this description to the consumer's assignor type.
     pub fn assignor(&self) -> Assignor {
         let (name, deals) = match self {
             OwnAssignor::EverythingToEveryone => (EVERYTHING, Deals::EverythingToEveryone),
@@ -42,7 +43,7 @@ impl<'de> Deserialize<'de> for OwnAssignor {
             type Value = OwnAssignor;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "`everything-to-everyone`, or consumers and partitions: {\"consumer-1\": \"orders-0\"}",
+                    "`everything-to-everyone`, or a map from consumer to partitions: {\"consumer-1\": \"orders-0\"}",
                 )
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<OwnAssignor, E> {
@@ -75,7 +76,8 @@ impl JsonSchema for OwnAssignor {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let partitions = generator.subschema_for::<Many<Partition>>();
         json_schema!({
-            "description": "An assignor of the application's own: every member gets everything, or consumers and their partitions.",
+            "description": "A custom assignor: `everything-to-everyone` (every member is assigned all partitions), \
+                 or a map from consumer to partitions.",
             "anyOf": [{ "const": EVERYTHING }, { "type": "object", "additionalProperties": partitions }]
         })
     }

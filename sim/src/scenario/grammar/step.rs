@@ -1,5 +1,5 @@
-//! Steps as they are written: `{"kill": "leader of orders-0"}`, a verb and its argument. Which verbs there are, and what each
-//! does, stands in `verbs`.
+//! The JSON form of a step: a verb and its argument, as in `{"kill": "leader of orders-0"}`. The `verbs` module lists
+//! and implements the verbs.
 
 pub use super::forms::{AcksWord, Sentence, StartWord};
 pub(crate) use crate::scenario::verbs::Kind;
@@ -12,7 +12,7 @@ use serde::ser::{Serialize, Serializer};
 use std::fmt;
 
 impl Step {
-    /// The step itself, whether it may come to nothing or not.
+    /// Returns the step without its `may_miss` wrapper.
     pub fn bare(&self) -> &Step {
         match self {
             Step::MayMiss(step) => step.bare(),
@@ -20,7 +20,7 @@ impl Step {
         }
     }
 
-    /// The same, to be changed.
+    /// Like [`Step::bare`], but returns a mutable reference.
     pub fn bare_mut(&mut self) -> &mut Step {
         match self {
             Step::MayMiss(step) => step.bare_mut(),
@@ -59,7 +59,7 @@ impl<'de> de::Deserialize<'de> for Step {
 
 impl Serialize for Step {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        /// A verb and its argument, as derived.
+        /// Serializes a verb and its argument with the derived implementation.
         struct Bare<'a>(&'a Step);
         impl Serialize for Bare<'_> {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
@@ -79,11 +79,11 @@ impl Serialize for Step {
     }
 }
 
-/// Beside every verb may stand whether it may come to nothing.
+/// Adds the optional `may_miss` key to the schema of every verb.
 pub(in crate::scenario) fn may_miss_beside(steps: &mut Schema) {
     let forms = steps.get_mut("oneOf").and_then(|forms| forms.as_array_mut());
     for form in forms.expect("steps are one of several objects") {
-        let about = "Whether it may come to nothing; else that is a failure.";
+        let about = "If true, this step is allowed to have no effect. By default, a step without effect fails the run.";
         form["properties"]["may_miss"] = json_schema!({ "type": "boolean", "description": about }).to_value();
     }
 }

@@ -1,8 +1,8 @@
-//! The words of scenario files: spans of time, roles, partitions, settings, and containers that take one or many.
+//! The basic value types of scenario files: durations, roles, partitions, settings, and one-or-many lists.
 //!
-//! Each is a type of its own with one way to read it, so that a bad one is refused where it stands, and with a schema
-//! that accepts the same texts. Nothing here knows the cluster; whether a broker or topic exists is checked by
-//! [`crate::scenario::validate`].
+//! Each type has a single parser, so that an invalid value is reported at its position in the file, and a schema that
+//! accepts the same strings. These types do not know the cluster: [`crate::scenario::validate`] checks whether a broker
+//! or topic exists.
 
 use crate::scenario::text::spelling::any_case;
 use kafka::ids::TopicPartition;
@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
-/// Gives a type that is read from one text its `Deserialize` and its schema.
+/// Implements `Deserialize` and `JsonSchema` for a type that is parsed from a string.
 macro_rules! from_text {
     ($type:ident, $expected:literal, $schema:tt) => {
         impl<'de> Deserialize<'de> for $type {
@@ -44,22 +44,22 @@ macro_rules! from_text {
     };
 }
 
-/// A span of virtual time: `"10s"`.
+/// A duration of virtual time: `"10s"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Span(pub Micros);
 
 pub use crate::limits::LONGEST_SPAN;
 
-from_text!(Span, "a span of time such as \"500ms\", \"10s\" or \"2m\"", {
+from_text!(Span, "a duration such as \"500ms\", \"10s\" or \"2m\"", {
     "type": "string",
-    "description": "A span of virtual time, at most 24 hours: 250us, 500ms, 1.5s, 2m, 1h30m.",
+    "description": "A duration of virtual time, at most 24 hours: 250us, 500ms, 1.5s, 2m, 1h30m.",
     "pattern": format!("^{SPAN_PATTERN}$")
 });
 
-/// A span in the schema: numbers with units. [`Span::parse`] checks the units.
+/// The schema's pattern for a duration: numbers with units. [`Span::parse`] checks the units.
 const SPAN_PATTERN: &str = r" *([0-9]*\.?[0-9]+ *[a-zA-Zµμ]+ *)+";
 
-/// The units of a span in microseconds, and their names.
+/// The units of a duration: the length of each in microseconds, and its names.
 const UNITS: [(u64, &[&str]); 5] = [
     (1, &["us", "µs", "μs", "microsecond", "microseconds"]),
     (1_000, &["ms", "millisecond", "milliseconds"]),
@@ -73,7 +73,7 @@ impl Span {
     pub fn parse(text: &str) -> Result<Span, String> {
         let not_a_span = || {
             let expected = "expected a number and one of us, ms, s, m, h: \"500ms\", \"1.5s\", \"1h30m\"";
-            format!("`{text}` is not a span of time; {expected}")
+            format!("`{text}` is not a duration; {expected}")
         };
         let lower = text.to_ascii_lowercase();
         let mut rest = lower.trim_matches(' ');
@@ -88,7 +88,7 @@ impl Span {
             let scaled = u128::from(digits) * u128::from(unit);
             if !scaled.is_multiple_of(scale) {
                 return Err(format!(
-                    "`{text}` is too precise; a span of time is a whole number of microseconds"
+                    "`{text}` is too precise; a duration must be a whole number of microseconds"
                 ));
             }
             (micros, last_unit, rest) = (micros + scaled / scale, unit, after);
@@ -98,41 +98,41 @@ impl Span {
         }
         match u64::try_from(micros).map(Micros) {
             Ok(span) if span <= LONGEST_SPAN => Ok(Span(span)),
-            _ => Err(format!("`{text}` is too long; a span of time is at most 24h")),
+            _ => Err(format!("`{text}` is too long; a duration can be at most 24h")),
         }
     }
 }
 
-/// The leading characters for which `is_part` holds, and the rest without leading spaces.
+/// Splits `text` into the leading characters that match `is_part`, and the rest without leading spaces.
 fn split_while(text: &str, is_part: impl Fn(char) -> bool) -> (&str, &str) {
     let (front, rest) = text.split_at(text.find(|c| !is_part(c)).unwrap_or(text.len()));
     (front, rest.trim_start_matches(' '))
 }
 
-/// A decimal number as its digits and a power of ten to divide them by: `1.5` is 15 and 10.
+/// Parses a decimal number into its digits and a power of ten to divide them by: `1.5` gives 15 and 10.
 fn decimal(number: &str) -> Option<(u64, u128)> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits = format!("{whole}{fraction}").parse().ok().filter(|_| !number.ends_with('.'))?;
     Some((digits, 10_u128.checked_pow(u32::try_from(fraction.len()).ok()?)?))
 }
 
-/// When an operating system writes back what was not flushed: after a `Span`, or `never`.
+/// When the operating system writes unflushed data to disk: after a `Span`, or `never`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum WrittenBack {
-    /// After so long.
+    /// Data is written back after this duration.
     After(Span),
-    /// Only when it is asked to.
+    /// Data is written only by an explicit flush.
     Never,
 }
 
-from_text!(WrittenBack, "a span of time such as \"30s\", or \"never\"", {
+from_text!(WrittenBack, "a duration such as \"30s\", or \"never\"", {
     "type": "string",
-    "description": "After how long the page cache is written back by itself: a span of time, or never.",
+    "description": "How long unflushed data stays in the page cache before it is written to disk: a duration, or never.",
     "pattern": format!("^({SPAN_PATTERN}|{})$", any_case("never"))
 });
 
 impl WrittenBack {
-    /// Reads `30s` or `never`.
+    /// Parses a duration such as `30s`, or `never`.
     pub fn parse(text: &str) -> Result<WrittenBack, String> {
         match text {
             _ if text.eq_ignore_ascii_case("never") => Ok(WrittenBack::Never),
@@ -162,26 +162,28 @@ impl fmt::Display for Span {
     }
 }
 
-/// A span that may be negative: how far a wall clock jumps.
+/// The distance that a wall clock jumps: a duration that may be negative.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Jump {
-    /// Whole milliseconds.
+    /// The distance in milliseconds. A negative value sets the clock back.
     pub millis: i64,
 }
 
-from_text!(Jump, "a span of time, perhaps negative, such as \"-500ms\" or \"2m\"", {
+from_text!(Jump, "a positive or negative duration such as \"-500ms\" or \"2m\"", {
     "type": "string",
     "description": "How far a wall clock jumps, in whole milliseconds: -500ms, 2m.",
     "pattern": format!("^-?{SPAN_PATTERN}$")
 });
 
 impl Jump {
-    /// Reads `-500ms` or `2m`.
+    /// Parses a signed duration such as `-500ms` or `2m`.
     pub fn parse(text: &str) -> Result<Jump, String> {
         let (sign, rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
         let span = Span::parse(rest)?;
         if !span.0.0.is_multiple_of(1_000) {
-            return Err(format!("`{text}`: a wall clock jumps by whole milliseconds"));
+            return Err(format!(
+                "`{text}` is too precise; a clock jump must be a whole number of milliseconds"
+            ));
         }
         Ok(Jump { millis: sign * span.0.millis() as i64 })
     }
@@ -200,12 +202,12 @@ pub struct Partition(pub TopicPartition);
 
 from_text!(Partition, "a partition such as \"orders-0\"", {
     "type": "string",
-    "description": "A partition: topic, dash, number.",
+    "description": "A partition, written as the topic name, a dash and the partition number: orders-0.",
     "pattern": "^.+-[0-9]+$"
 });
 
 impl Partition {
-    /// Reads `orders-0`.
+    /// Parses a partition name such as `orders-0`.
     pub fn parse(text: &str) -> Result<Partition, String> {
         let digits = text.rsplit('-').next().unwrap_or_default();
         TopicPartition::parse(text)
@@ -223,22 +225,24 @@ impl fmt::Display for Partition {
     }
 }
 
-/// Where a producer sends to: a partition, or a topic of which it chooses one.
+/// The destination of a record: a partition, or a topic in which the producer chooses the partition.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Destination(pub TopicPartition);
 
 from_text!(Destination, "a partition such as \"orders-0\", or a topic", {
     "type": "string",
-    "description": "A partition (topic, dash, number), or a topic, of which the producer chooses a partition.",
+    "description": "A partition (orders-0), or a topic (orders) in which the producer chooses the partition.",
     "pattern": "^.+$"
 });
 
 impl Destination {
-    /// Reads `orders-0`, or `orders`.
+    /// Parses a partition such as `orders-0`, or a topic such as `orders`.
     pub fn parse(text: &str) -> Result<Destination, String> {
         match Partition::parse(text) {
             Ok(partition) => Ok(Destination(partition.0)),
-            Err(_) if text.is_empty() => Err("expected a partition, \"orders-0\", or a topic".to_owned()),
+            Err(_) if text.is_empty() => {
+                Err("expected a partition such as \"orders-0\", or a topic".to_owned())
+            }
             Err(_) => Ok(Destination(TopicPartition::any_of(text))),
         }
     }
@@ -250,14 +254,14 @@ impl fmt::Display for Destination {
     }
 }
 
-/// Whoever plays a part at the moment it is asked for, or a node by its name.
+/// A reference to a node: its name, or a role that is resolved to a node when it is used.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Role {
     /// A node by name: `broker-1`, `zookeeper`, `producer-1`.
     Node(String),
-    /// The broker that ZooKeeper names as the leader.
+    /// The current leader of the partition, according to the cluster metadata.
     Leader(TopicPartition),
-    /// The running followers in assignment order; this is the one of that index.
+    /// A running follower of the partition, by its index among the running followers in assignment order.
     Follower(TopicPartition, usize),
     /// The active controller.
     Controller,
@@ -275,7 +279,7 @@ from_text!(Role, "a node such as \"broker-1\" or a role such as \"leader of orde
 });
 
 impl Role {
-    /// Reads a role or a node's name.
+    /// Parses a role or a node name.
     pub fn parse(text: &str) -> Result<Role, String> {
         let lower = text.to_ascii_lowercase();
         if let Some((part, of)) = lower.split_once(" of ") {
@@ -325,7 +329,7 @@ impl fmt::Display for Role {
     }
 }
 
-/// The value of a setting: a text, or a bare number or truth value for convenience.
+/// The value of a setting. Files may write it as a string, a number or a boolean.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Setting(pub String);
 
@@ -335,7 +339,7 @@ impl<'de> Deserialize<'de> for Setting {
         impl Visitor<'_> for Scalar {
             type Value = Setting;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the value of a setting: a text, a whole number, true or false")
+                f.write_str("the value of a setting: a string, a whole number, true or false")
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<Setting, E> {
                 Ok(Setting(text.to_owned()))
@@ -361,12 +365,12 @@ impl JsonSchema for Setting {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         json_schema!({
             "type": ["string", "integer", "boolean"],
-            "description": "The value of a Kafka setting; a number or truth value may stand without quotes."
+            "description": "The value of a Kafka setting. Numbers and booleans need no quotes."
         })
     }
 }
 
-/// One thing, or a list of them.
+/// A list that files may also write as a single value without brackets.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Many<T>(pub Vec<T>);
 
@@ -382,7 +386,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Many<T> {
         impl<'de, T: Deserialize<'de>> Visitor<'de> for OneOrMany<T> {
             type Value = Many<T>;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("one, or a list of them")
+                f.write_str("a single value or a list of values")
             }
             fn visit_str<E: Error>(self, text: &str) -> Result<Many<T>, E> {
                 Ok(Many(vec![T::deserialize(value::StrDeserializer::new(text))?]))
@@ -396,7 +400,7 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Many<T> {
                     all.push(one);
                 }
                 if all.is_empty() {
-                    return Err(A::Error::custom("the list is empty; expected at least one"));
+                    return Err(A::Error::custom("the list is empty; expected at least one element"));
                 }
                 Ok(Many(all))
             }
@@ -418,8 +422,8 @@ impl<T: JsonSchema> JsonSchema for Many<T> {
     }
 }
 
-/// Names and what they stand for, in the order of the file, which means nothing ([`crate::scenario::order`]). A name that stands
-/// there twice is an error, which serde's own maps would swallow.
+/// A map from names to values, kept in file order. The order has no meaning (see [`crate::scenario::order`]). A
+/// duplicate name is an error, which serde's own maps would silently accept.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Table<T>(pub Vec<(String, T)>);
 
@@ -430,17 +434,17 @@ impl<T> Default for Table<T> {
 }
 
 impl<T> Table<T> {
-    /// What stands under a name.
+    /// Returns the value for a name.
     pub fn get(&self, name: &str) -> Option<&T> {
         self.0.iter().find(|(known, _)| known == name).map(|(_, value)| value)
     }
 
-    /// Whether nothing stands there.
+    /// Returns whether the table has no entries.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The names, in order.
+    /// Returns the names, in order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|(name, _)| name.as_str())
     }
@@ -448,10 +452,10 @@ impl<T> Table<T> {
     /// Adds an entry.
     ///
     /// # Errors
-    /// If the name stands there already.
+    /// If the table already has an entry with this name.
     pub fn add(&mut self, name: String, value: T) -> Result<(), String> {
         if self.get(&name).is_some() {
-            return Err(format!("`{name}` stands here twice"));
+            return Err(format!("`{name}` appears twice"));
         }
         self.0.push((name, value));
         Ok(())
@@ -464,14 +468,14 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Table<T> {
         impl<'de, T: Deserialize<'de>> Visitor<'de> for Entries<T> {
             type Value = Table<T>;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("an object: names and what they stand for")
+                f.write_str("an object that maps names to values")
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Table<T>, A::Error> {
                 let mut table = Table::default();
                 let mut names = BTreeSet::new();
                 while let Some(name) = map.next_key::<String>()? {
                     if !names.insert(name.clone()) {
-                        return Err(A::Error::custom(format!("`{name}` stands here twice")));
+                        return Err(A::Error::custom(format!("`{name}` appears twice")));
                     }
                     let value = map.next_value()?;
                     table.0.push((name, value));
@@ -517,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn roles_read_as_they_print() {
+    fn roles_print_as_they_are_parsed() {
         for text in ["broker-1", "zookeeper", "controller", "leader of a-b-0", "other follower of a-b-0"] {
             assert_eq!(Role::parse(text).unwrap().to_string(), text);
         }
@@ -529,10 +533,10 @@ mod tests {
     }
 
     #[test]
-    fn a_name_stands_in_a_table_once() {
+    fn a_table_rejects_duplicate_names() {
         let table: Table<i32> = serde_json::from_str(r#"{"b": 1, "a": 2}"#).unwrap();
         assert_eq!(table.names().collect::<Vec<_>>(), ["b", "a"]);
         let twice = serde_json::from_str::<Table<i32>>(r#"{"b": 1, "b": 2}"#).unwrap_err();
-        assert!(twice.to_string().starts_with("`b` stands here twice"));
+        assert!(twice.to_string().starts_with("`b` appears twice"));
     }
 }

@@ -1,5 +1,5 @@
-//! What operators ask of the controller by way of brokers: unclean elections, moves that are given up or listed, settings of brokers
-//! that run.
+//! Admin requests that reach the controller through a broker: unclean elections, cancelling and listing reassignments,
+//! and dynamic broker settings.
 
 use super::operators::known_refusal;
 use super::{Verb, verb};
@@ -22,16 +22,16 @@ use kafka::metadata::image::MetadataImage;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Settings of brokers that run; `null` removes one.
+/// A change of dynamic broker settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SetBroker {
-    /// Which broker; all of the cluster if left out. Its own settings go before those of the cluster.
+    /// The broker to change. Default: the cluster-wide default for all brokers, which a per-broker value overrides.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub broker: Option<Role>,
-    /// What changes, by Kafka's names.
+    /// The settings to change, by their Kafka names. `null` removes a setting.
     pub settings: Table<Option<Setting>>,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Sentence>,
 }
@@ -52,20 +52,25 @@ impl Verb<Many<Partition>> for verb::ElectUnclean {
     fn exists(_: &Many<Partition>, cluster: &Cluster<'_>) -> Result<(), Problem> {
         let instead =
             "set `unclean.leader.election.enable` of the topic instead: {\"set\": {\"topic\": ...}}";
-        // Its first version has no unclean elections.
-        needs_api((ApiKey::ElectLeaders, 1), cluster, "no tool elects uncleanly", instead)
+        // Version 0 of ElectLeaders supports only preferred elections.
+        needs_api(
+            (ApiKey::ElectLeaders, 1),
+            cluster,
+            "Kafka has no tool for unclean leader elections",
+            instead,
+        )
     }
 
     fn idle(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
         let look = run.look();
         let is_led =
             |Partition(of): &Partition| look.leader(*of).is_some_and(|leader| look.is_registered(leader));
-        of.0.iter().all(is_led).then(|| "there is a leader".to_owned())
+        of.0.iter().all(is_led).then(|| "a live leader already exists".to_owned())
     }
 
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (of, names) = all_of(of);
-        let text = format!("elect a leader of {names}, whatever may be lost");
+        let text = format!("elect a leader of {names}, even if it is unclean");
         run.order(&text, Command::ElectUncleanLeaders(of), None, at)
     }
 }
@@ -76,9 +81,15 @@ impl Verb<Many<Partition>> for verb::CancelReassignment {
     }
 
     fn exists(_: &Many<Partition>, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        let instead = "delete the znode of the moves, and depose the controller, which has them in memory: \
-            {\"delete_znode\": \"/admin/reassign_partitions\"}, {\"delete_znode\": \"/controller\"}";
-        needs_api((ApiKey::AlterPartitionReassignments, 0), cluster, "a move cannot be given up", instead)
+        let instead = "delete the reassignment znode, and force a new controller election, because the controller \
+             keeps reassignments in memory: {\"delete_znode\": \"/admin/reassign_partitions\"}, \
+             {\"delete_znode\": \"/controller\"}";
+        needs_api(
+            (ApiKey::AlterPartitionReassignments, 0),
+            cluster,
+            "a reassignment cannot be cancelled",
+            instead,
+        )
     }
 
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -93,8 +104,13 @@ impl Verb<Vec<Partition>> for verb::ListReassignments {
     }
 
     fn exists(_: &Vec<Partition>, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        let instead = "`expect` looks at the replicas themselves: {\"expect\": {\"replica\": ...}}";
-        needs_api((ApiKey::ListPartitionReassignments, 0), cluster, "no tool lists moves", instead)
+        let instead = "check the replicas directly with `expect`: {\"expect\": {\"replica\": ...}}";
+        needs_api(
+            (ApiKey::ListPartitionReassignments, 0),
+            cluster,
+            "Kafka has no API to list reassignments",
+            instead,
+        )
     }
 
     fn act(of: &Vec<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -113,7 +129,7 @@ fn in_words(all: &[TopicPartition]) -> String {
     }
 }
 
-/// The metadata that the active controller has committed.
+/// Returns the metadata that the active controller has committed.
 pub(super) fn committed<'a>(run: &'a Runner<'_>) -> Option<&'a MetadataImage> {
     let nodes = &run.world.nodes;
     Some(nodes.quorum_controller(nodes.active_controller()?.0)?.0.committed())
@@ -122,16 +138,18 @@ pub(super) fn committed<'a>(run: &'a Runner<'_>) -> Option<&'a MetadataImage> {
 impl Verb<SetBroker> for verb::SetBroker {
     fn check(set: &SetBroker, names: &Names, path: &Path) -> Result<(), Found> {
         if set.settings.0.is_empty() {
-            return Err((path.key("settings"), Problem::new("no setting is set")));
+            return Err((
+                path.key("settings"),
+                Problem::new("`settings` is empty; expected at least one setting"),
+            ));
         }
         if let Some(refused) = &set.refused {
             known_refusal(refused, &path.key("refused"))?;
         }
         for name in set.settings.names() {
             if reconfiguration(name) == Reconfiguration::NotHere {
-                let what =
-                    format!("Kafka changes `{name}` while a broker runs, but nothing here depends on that");
-                let help = "a broker can start with another value: `cluster.brokers`, or `cluster.settings`";
+                let what = format!("Kafka can change `{name}` dynamically, but Trial does not simulate that");
+                let help = "set the value at startup instead, in `cluster.brokers` or `cluster.settings`";
                 return Err((path.key("settings").name(name), Problem::new(what).help(help)));
             }
         }
@@ -143,10 +161,10 @@ impl Verb<SetBroker> for verb::SetBroker {
             return Ok(());
         }
         let what = format!(
-            "settings of brokers that run change here only in clusters without ZooKeeper, and in era {} there is one",
+            "Trial supports dynamic broker settings only with KRaft, but this cluster uses ZooKeeper in release {}",
             cluster.era
         );
-        Err(Problem::new(what).help("`set` changes those of a topic in any cluster"))
+        Err(Problem::new(what).help("`set` changes the settings of a topic in any cluster"))
     }
 
     fn settings(set: &SetBroker, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
@@ -166,7 +184,8 @@ impl Verb<SetBroker> for verb::SetBroker {
             let is = known.and_then(|known| known.get(name.as_str()));
             is.map(|is| &**is) == value.as_ref().map(|Setting(value)| value.as_str())
         };
-        (set.refused.is_none() && set.settings.0.iter().all(has)).then(|| "that is set already".to_owned())
+        (set.refused.is_none() && set.settings.0.iter().all(has))
+            .then(|| "these settings already have these values".to_owned())
     }
 
     fn act(set: &SetBroker, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

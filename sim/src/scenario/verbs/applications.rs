@@ -1,4 +1,4 @@
-//! What applications do with their clients: they send records, steadily or at once, and read partitions.
+//! The verbs with which applications send records (once or as steady traffic) and read assigned partitions.
 
 use super::transactions::in_transaction;
 use super::{Verb, verb};
@@ -21,91 +21,93 @@ use kafka::ids::TopicPartition;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The size of a value that has no name, if the file does not say it.
+/// The default size in bytes of a generated record value.
 const SIZE: u32 = 100;
 
-/// Records for a partition or a topic: `value`, `values`, or `count` of a `size`.
+/// The records to send: one `value`, a list of `values`, or `count` generated records of `size` bytes.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Produce {
-    /// The partition; or a topic, of which the producer chooses a partition for each record.
+    /// The partition to send to, or a topic in which the producer chooses a partition for each record.
     pub to: Destination,
-    /// One record. Its value is its name in the story: every value of a scenario is produced once.
+    /// The value of a single record. The story uses the value as the record's name, so it must be unique in the
+    /// scenario.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
-    /// Several records; in one batch, or one `every` so often.
+    /// The values of several records. They are sent in one batch, unless `every` is given.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub values: Option<Vec<String>>,
-    /// So many records, with values made up from the producer's name.
+    /// The number of records to generate. Their values are derived from the producer's name.
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u64>,
-    /// The size of each value in bytes, with `count`.
+    /// The size in bytes of each value that `count` generates. Default: 100.
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<u32>,
-    /// `acks` of the producer. Without `by`, each `acks` has a producer of its own.
+    /// The producer's `acks` setting. Without `by`, each value of `acks` uses a separate producer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub acks: Option<AcksWord>,
-    /// Which producer.
+    /// The name of the producer. Default: the first producer with matching `acks`, which is created if needed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// The records' key.
+    /// The key of the records.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The time between two records; without it they are one batch.
+    /// The interval between two records. Without it, all records are sent in one batch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
 }
 
-/// A consumer's partitions.
+/// A manual partition assignment for a consumer.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Consume {
-    /// Which consumer; `consumer-1` if left out.
+    /// The name of the consumer. Default: `consumer-1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// The partitions.
+    /// The partitions to read.
     pub from: Many<Partition>,
-    /// Where it starts: `earliest`, `latest`, `reset` (as `auto.offset.reset` says; so if left out), or an offset.
+    /// The start position: `earliest`, `latest`, `reset` (follow `auto.offset.reset`; the default), an offset, or a
+    /// time such as `{"ago": "10s"}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<StartWord>,
 }
 
-/// Steady traffic: one record every so often, to the partitions or topics in turn.
+/// Steady traffic: one send per interval, to the partitions or topics in round-robin order.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Workload {
-    /// Which producer; `producer-1` if left out.
+    /// The name of the producer. Default: `producer-1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// The partitions, or topics.
+    /// The partitions or topics to send to, in round-robin order.
     pub to: Many<Destination>,
-    /// The time between two sends.
+    /// The interval between two sends.
     pub every: Span,
-    /// Records in one send; 1 if left out.
+    /// The number of records in each send. Default: 1.
     #[schemars(range(min = 1, max = 10_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub records: Option<u32>,
-    /// The size of each value in bytes; 100 if left out.
+    /// The size of each value in bytes. Default: 100.
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<u32>,
-    /// How many sends.
+    /// The total number of sends. Give either `count` or `for`.
     #[schemars(range(min = 1, max = 1_000_000))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u64>,
-    /// For how long.
+    /// How long the traffic lasts. Give either `count` or `for`.
     #[serde(rename = "for", skip_serializing_if = "Option::is_none")]
     pub during: Option<Span>,
 }
 
 objects!(Produce, Consume, Workload);
 
-/// Where a consumer begins, in words.
+/// Describes a consumer's start position, for the story.
 pub(in crate::scenario) fn beginning(start: StartAt) -> String {
     match start {
-        StartAt::Reset => "where auto.offset.reset says".to_owned(),
+        StartAt::Reset => "the auto.offset.reset position".to_owned(),
         StartAt::Earliest => "the beginning".to_owned(),
         StartAt::Latest => "the end".to_owned(),
         StartAt::Offset(offset) => format!("offset {offset}"),
@@ -117,22 +119,22 @@ fn size_of_value(size: u32, path: &Path) -> Result<(), Found> {
     if (1..=1_000_000).contains(&size) {
         return Ok(());
     }
-    Err((path.clone(), Problem::new(format!("a value has 1 to 1000000 bytes, not {size}"))))
+    Err((path.clone(), Problem::new(format!("a record value must have 1 to 1000000 bytes, not {size}"))))
 }
 
 fn amount(records: u64, size: u64, path: &Path) -> Result<(), Found> {
     if !(1..=STEP_RECORDS).contains(&records) {
-        let problem = Problem::new(format!("a step sends 1 to {STEP_RECORDS} records, not {records}"));
+        let problem = Problem::new(format!("a step must send 1 to {STEP_RECORDS} records, not {records}"));
         return Err((path.clone(), problem));
     }
     if records.saturating_mul(size) > STEP_BYTES {
-        return Err((path.clone(), Problem::new(format!("a step sends at most {STEP_BYTES} bytes"))));
+        return Err((path.clone(), Problem::new(format!("a step can send at most {STEP_BYTES} bytes"))));
     }
     Ok(())
 }
 
 impl Produce {
-    /// The values of the records that have names.
+    /// Returns the values that the step gives explicitly, in `value` or `values`.
     fn named(&self) -> impl Iterator<Item = &String> {
         self.value.iter().chain(self.values.iter().flatten())
     }
@@ -179,17 +181,20 @@ impl Verb<Produce> for verb::Produce {
         destination(names, produce.to, &path.key("to"))?;
         let forms = [produce.value.is_some(), produce.values.is_some(), produce.count.is_some()];
         if forms.iter().filter(|given| **given).count() != 1 {
-            return Err((path.clone(), Problem::new("expected one of `value`, `values` and `count`")));
+            return Err((
+                path.clone(),
+                Problem::new("expected exactly one of `value`, `values` and `count`"),
+            ));
         }
         if produce.values.as_ref().is_some_and(Vec::is_empty) {
-            return Err((path.key("values"), Problem::new("there are no values")));
+            return Err((path.key("values"), Problem::new("`values` is empty; expected at least one value")));
         }
         if produce.size.is_some() && produce.count.is_none() {
-            let problem = Problem::new("`size` goes with `count`: a named value has its own size");
+            let problem = Problem::new("`size` requires `count`: an explicit value already has a size");
             return Err((path.name("size"), problem));
         }
         if produce.every.is_some() && produce.value.is_some() {
-            return Err((path.name("every"), Problem::new("`every` goes with `values` or `count`")));
+            return Err((path.name("every"), Problem::new("`every` requires `values` or `count`")));
         }
         if let Some(count) = produce.count {
             size_of_value(produce.size.unwrap_or(1), &path.key("size"))?;
@@ -277,7 +282,7 @@ impl Workload {
         u64::from(self.records.unwrap_or(1))
     }
 
-    /// How many sends it has, and under which key the file says so.
+    /// Returns the number of sends, and the key (`count` or `for`) that determines it.
     fn sends(&self) -> (u64, &'static str) {
         match (self.count, self.during) {
             (Some(count), _) => (count, "count"),
@@ -300,11 +305,11 @@ impl Verb<Workload> for verb::Workload {
             return Err((path.key("every"), Problem::new("`every` must be more than 0")));
         }
         if workload.count.is_some() == workload.during.is_some() {
-            return Err((path.clone(), Problem::new("expected `count` or `for`, one of them")));
+            return Err((path.clone(), Problem::new("expected exactly one of `count` and `for`")));
         }
         let (records, each) = (workload.records(), workload.size.unwrap_or(SIZE));
         if !(1..=10_000).contains(&records) {
-            return Err((path.key("records"), Problem::new("a send has 1 to 10000 records")));
+            return Err((path.key("records"), Problem::new("`records` must be 1 to 10000")));
         }
         size_of_value(each, &path.key("size"))?;
         let (sends, key) = workload.sends();
@@ -331,7 +336,7 @@ impl Verb<Workload> for verb::Workload {
             "workload by {name}: {left} sends of {records} × {size} bytes, one every {every}"
         ));
         let partitions: Vec<TopicPartition> = workload.to.0.iter().map(|partition| partition.0).collect();
-        // Who names a number of sends wants them all.
+        // With an explicit `count`, no send may be skipped.
         let steady = workload.count.is_none();
         let load = Load::Filler { left, records, size, steady };
         run.traffic.add(node, partitions, None, run.world.now(), every.0, load);
@@ -358,14 +363,14 @@ impl Verb<Role> for verb::Resend {
 
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let (open, _) = run.sends.clone().again(run.who(whom)?, &run.world.checks.ledger);
-        open.is_empty().then(|| format!("{whom} has an answer for everything it has sent"))
+        open.is_empty().then(|| format!("{whom} has a result for every record that it has sent"))
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.process_in(whom, &[Status::Up, Status::Paused], &at.argument)?;
         let (values, commands) = run.sends.again(node, &run.world.checks.ledger);
         let what = if values.is_empty() { "nothing".to_owned() } else { values.join(", ") };
-        run.heading(&format!("{called} sends again what has no answer: {what}"));
+        run.heading(&format!("{called} resends the records that have no result: {what}"));
         commands.into_iter().for_each(|command| run.world.command(node, command));
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! What the author says to the reader: sentences, questions and their answers.
+//! The verbs that add the author's text to the story: `say`, `ask` and `answer`.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::sentence;
@@ -11,9 +11,9 @@ use crate::trace::recorder::Voice;
 
 fn say(run: &mut Runner<'_>, voice: Voice, sentence: &Sentence) -> Result<(), Stop> {
     if let Some(text) = sentence.text(run.era) {
-        // With other settings it may have come out otherwise.
+        // With `--set` the result may differ from the answer that the file gives.
         let is_of_the_file = voice == Voice::Answers && !run.ready.set.is_empty();
-        let before = if is_of_the_file { "(as the file has it) " } else { "" };
+        let before = if is_of_the_file { "(with the file's settings) " } else { "" };
         run.world.recorder.say(voice, &format!("{before}{text}"));
     }
     Ok(())
@@ -49,7 +49,7 @@ impl Verb<Sentence> for verb::Answer {
     }
 }
 
-/// Every question is answered, one after the other.
+/// Checks that every `ask` is followed by its `answer` before the next `ask`.
 pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
     let mut open = None;
     for (index, step) in steps.iter().enumerate() {
@@ -57,11 +57,14 @@ pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
         match (step, &open) {
             (Step::Ask(_), None) => open = Some(path.key("ask")),
             (Step::Ask(_), Some(_)) => {
-                let problem = Problem::new("the question before this one is not answered yet");
-                return Err((path.key("ask"), problem.help("every `ask` has its `answer` before the next")));
+                let problem = Problem::new("the previous `ask` has no `answer` yet");
+                return Err((
+                    path.key("ask"),
+                    problem.help("every `ask` needs an `answer` before the next `ask`"),
+                ));
             }
             (Step::Answer(_), None) => {
-                let problem = Problem::new("this answers nothing: no `ask` stands before it");
+                let problem = Problem::new("this `answer` has no `ask` before it");
                 return Err((path.key("answer"), problem));
             }
             (Step::Answer(_), Some(_)) => open = None,
@@ -71,10 +74,11 @@ pub fn questions(steps: &[Step], path: &Path) -> Result<(), Found> {
     match open {
         None => Ok(()),
         Some(path) => {
-            let problem = Problem::new("nobody answers this question");
+            let problem = Problem::new("this `ask` has no `answer`");
             Err((
                 path,
-                problem.help("an `answer` belongs where the story resolves it: {\"answer\": \"No: ...\"}"),
+                problem
+                    .help("add an `answer` after the steps that show the result: {\"answer\": \"No: ...\"}"),
             ))
         }
     }

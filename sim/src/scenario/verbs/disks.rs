@@ -1,4 +1,5 @@
-//! What happens to disks: machines lose power and with it what was not flushed; disks fail, fill up, rot and are replaced.
+//! The verbs for disk faults: power loss, which loses unflushed data, and disks that fail, fill up, corrupt data or are
+//! replaced.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::{Whom, factor, role};
@@ -17,12 +18,12 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// A loss of power.
+/// A power loss on one machine.
 #[derive(Clone, PartialEq, Debug)]
 pub struct PowerOff {
-    /// Whose machine.
+    /// The node whose machine loses power.
     pub node: Role,
-    /// What of the unflushed page cache survives.
+    /// Which unflushed writes survive the power loss.
     pub survives: SurvivesWord,
 }
 
@@ -30,24 +31,24 @@ pub struct PowerOff {
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(rename = "PowerOff")]
 struct PowerOffInFull {
-    /// Whose machine.
+    /// The node whose machine loses power.
     node: Role,
-    /// What of the unflushed page cache survives.
+    /// Which unflushed writes survive the power loss.
     survives: SurvivesWord,
 }
 
-/// What of the unflushed page cache survives a loss of power.
+/// Which unflushed writes survive a power loss.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
 pub enum SurvivesWord {
-    /// Nothing that was not flushed.
+    /// All unflushed writes are lost.
     #[default]
     Nothing,
-    /// A prefix of each file's unflushed writes, drawn from the seed.
+    /// A prefix of each file's unflushed writes survives. The seed decides its length.
     SomePrefix,
-    /// Any subset of them, drawn from the seed, with a torn last write.
+    /// A subset of the unflushed writes survives, chosen by the seed, and the last write is torn.
     AnySubset,
-    /// All but the last unflushed write of each file, of which only the first half is there.
+    /// All unflushed writes survive, except for the second half of the last write to each file.
     TornTail,
 }
 
@@ -97,49 +98,50 @@ impl JsonSchema for PowerOff {
     }
 }
 
-/// A fault of a disk.
+/// A disk fault on one node.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct DiskStep {
-    /// Whose.
+    /// The broker or controller whose disk is affected.
     pub at: Role,
-    /// What happens to it.
+    /// The fault: `broken` (EIO), `full` (ENOSPC), `mended` (ends both), `written_back`, `wipe`, or an object with
+    /// `slow`, `rot`, `unreadable`, `readable` or `lose`.
     pub fault: Fault,
 }
 
-/// What happens to a disk.
+/// A disk fault, or the end of one.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case", remote = "Self")]
 pub enum Fault {
-    /// Every call fails with EIO.
+    /// Every disk operation fails with EIO.
     Broken,
     /// Writes fail with ENOSPC.
     Full,
-    /// Neither broken nor full any more.
+    /// Ends the `broken` and `full` faults.
     Mended,
-    /// Every call costs so many times as much; 1 is normal.
+    /// Every disk operation takes this many times as long. 1 is normal speed.
     Slow(#[schemars(range(min = 1, max = 1_000_000))] u32),
-    /// The operating system has written back everything: what was not flushed is now.
+    /// The operating system writes all unflushed data to disk.
     WrittenBack,
-    /// A bit of a file flips.
+    /// One bit in a file is flipped (bit rot).
     Rot(Rot),
-    /// Reading a file fails with EIO, as a bad sector does: its path below the log directory.
+    /// Reads of this file fail with EIO, as with a bad sector. The path is relative to the log directory.
     Unreadable(String),
-    /// Reading it works again.
+    /// Ends the `unreadable` fault of this file.
     Readable(String),
-    /// A file vanishes: its path below the log directory.
+    /// This file disappears. The path is relative to the log directory.
     Lose(String),
-    /// A new, empty disk.
+    /// The disk is replaced by an empty one.
     Wipe,
 }
 
-/// A bit that flips.
+/// The location of a flipped bit.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Rot {
-    /// Path below the log directory.
+    /// The path of the file, relative to the log directory.
     pub file: String,
-    /// Byte position; negative counts from the end.
+    /// The byte position in the file. A negative position counts from the end.
     pub position: i64,
 }
 
@@ -158,7 +160,7 @@ impl Verb<PowerOff> for verb::PowerOff {
         role(names, &off.node, Whom::Processes, &path.key("node"))
     }
 
-    /// What a disk has lost is lost at once.
+    /// Unflushed data is lost immediately, so no time has to pass.
     fn needs_time(_: &PowerOff) -> bool {
         false
     }
@@ -169,15 +171,15 @@ impl Verb<PowerOff> for verb::PowerOff {
 
     fn idle(off: &PowerOff, run: &Runner<'_>) -> Option<String> {
         let is_off = !run.machine(run.who(&off.node)?).powered;
-        is_off.then(|| format!("the machine of {} is off already", off.node))
+        is_off.then(|| format!("the machine of {} is already powered off", off.node))
     }
 
     fn act(off: &PowerOff, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(&off.node, &at.argument.key("node"))?;
         let (survives, words) = match off.survives {
-            SurvivesWord::Nothing => (Survives::Nothing, "what was not flushed is lost"),
-            SurvivesWord::SomePrefix => (Survives::SomePrefix, "some of what was not flushed is lost"),
-            SurvivesWord::AnySubset => (Survives::AnySubset, "any of what was not flushed may be lost"),
+            SurvivesWord::Nothing => (Survives::Nothing, "unflushed data is lost"),
+            SurvivesWord::SomePrefix => (Survives::SomePrefix, "some unflushed data is lost"),
+            SurvivesWord::AnySubset => (Survives::AnySubset, "any unflushed write may be lost"),
             SurvivesWord::TornTail => (Survives::TornTail, "the last write of each file is torn in half"),
         };
         run.heading(&format!("power off {called}: {words}"));
@@ -187,7 +189,7 @@ impl Verb<PowerOff> for verb::PowerOff {
 }
 
 impl Fault {
-    /// What the story says of the disk, and what happens to it.
+    /// Returns the story text for this fault, and the faults to inject into the simulated disk.
     fn happens(&self) -> (String, Vec<DiskFault>) {
         match self {
             Fault::Broken => ("fails: EIO".to_owned(), vec![DiskFault::Broken(true)]),
@@ -196,13 +198,12 @@ impl Fault {
                 ("works again".to_owned(), vec![DiskFault::Broken(false), DiskFault::Full(false)])
             }
             Fault::Slow(factor) => (format!("is {factor} times slower"), vec![DiskFault::Slow(*factor)]),
-            Fault::WrittenBack => (
-                "has everything by now: the page cache is written back".to_owned(),
-                vec![DiskFault::WrittenBack],
-            ),
+            Fault::WrittenBack => {
+                ("is synced: the page cache is written back".to_owned(), vec![DiskFault::WrittenBack])
+            }
             Fault::Rot(rot) => {
                 let fault = DiskFault::Rot { file: rot.file.clone(), position: rot.position };
-                (format!("rots: a bit of {} at byte {}", rot.file, rot.position), vec![fault])
+                (format!("is corrupted: a bit flips in {} at byte {}", rot.file, rot.position), vec![fault])
             }
             Fault::Unreadable(file) => {
                 let fault = DiskFault::Unreadable { file: file.clone(), fails: true };
@@ -210,7 +211,7 @@ impl Fault {
             }
             Fault::Readable(file) => {
                 let fault = DiskFault::Unreadable { file: file.clone(), fails: false };
-                (format!("has a spare sector: {file} can be read again"), vec![fault])
+                (format!("recovers: {file} can be read again"), vec![fault])
             }
             Fault::Lose(file) => (format!("loses {file}"), vec![DiskFault::Lose { file: file.clone() }]),
             Fault::Wipe => ("is replaced by an empty one".to_owned(), vec![DiskFault::Wipe]),
@@ -226,12 +227,12 @@ impl Verb<DiskStep> for verb::Disk {
         role(names, &disk.at, Whom::Controllers, &path.key("at"))
     }
 
-    /// Who ends a fault in the end has tidied up.
+    /// Only a step that starts a fault needs time to pass. A step that ends a fault may be the last step.
     fn needs_time(disk: &DiskStep) -> bool {
         matches!(disk.fault, Fault::Broken | Fault::Full | Fault::Unreadable(_) | Fault::Slow(2..))
     }
 
-    /// The disk is in another state from now on.
+    /// The disk changes state, so earlier faults of this disk must have had their effect.
     fn ends(disk: &DiskStep, run: &Runner<'_>, earlier: &mut InVain) {
         let of = run.who(&disk.at);
         run.settle(earlier, |needs| matches!(needs, Needs::Disk(node, _) if Some(*node) == of));
@@ -246,7 +247,7 @@ impl Verb<DiskStep> for verb::Disk {
             Fault::Slow(factor) => slow == u64::from(factor),
             _ => false,
         };
-        is_so.then(|| format!("the disk of {} is so already", disk.at))
+        is_so.then(|| format!("the disk of {} is already in this state", disk.at))
     }
 
     fn act(disk: &DiskStep, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

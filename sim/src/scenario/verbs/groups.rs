@@ -1,4 +1,4 @@
-//! What applications of consumers in groups do: they subscribe, work on records, poll or do not, and leave.
+//! The verbs for members of consumer groups: subscribing, processing records, pausing, seeking and leaving.
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -23,69 +23,70 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Consumers that are in their group from now on.
+/// A subscription, with which consumers join their group.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Subscribe {
-    /// Which consumers.
+    /// The names of the consumers.
     pub by: Many<String>,
-    /// The topics they read.
+    /// The topics to subscribe to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<Many<String>>,
-    /// Instead of `to`: all topics whose whole names match this regular expression, now or later.
+    /// Instead of `to`: a regular expression that must match the whole topic name. It also matches topics that are
+    /// created later.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pattern: Option<String>,
 }
 
-/// What applications do with records from now on. What is left out stays.
+/// A change to how applications process records. Omitted keys keep their values.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Process {
-    /// Which consumers'.
+    /// The names of the consumers whose applications change.
     pub by: Many<String>,
-    /// How long they work on each record.
+    /// The processing time for each record.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub each: Option<Span>,
-    /// When they commit.
+    /// When the applications commit offsets explicitly.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commits: Option<CommitsWord>,
 }
 
-/// Partitions that consumers have, or may have.
+/// Consumers, and the partitions that they pause or resume.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct PartitionsOf {
-    /// Which consumers.
+    /// The names of the consumers.
     pub by: Many<String>,
-    /// Which partitions; those that somebody does not own are nothing to him.
+    /// The partitions. Each consumer ignores the partitions that it does not own.
     pub of: Many<Partition>,
 }
 
-/// Another position of a consumer in a partition that it owns.
+/// A new position for a consumer in a partition that it owns.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Seek {
-    /// Which consumer.
+    /// The name of the consumer.
     pub by: String,
-    /// Which partition.
+    /// The partition to seek in.
     pub of: Partition,
-    /// Where it goes: `earliest`, `latest`, an offset, or a time ago.
+    /// The new position: `earliest`, `latest`, an offset, or a time such as `{"ago": "10s"}`.
     pub to: StartWord,
 }
 
 objects!(Subscribe, Process, PartitionsOf, Seek);
 
-/// Subscribes to these topics.
+/// Returns the command that subscribes a consumer to these topics.
 pub(in crate::scenario) fn to_topics(topics: &Many<String>) -> MemberCommand {
     MemberCommand::Subscribe(topics.0.iter().map(|topic| Topic::new(topic)).collect())
 }
 
-/// The nodes of these clients.
+/// Returns the node ids of these clients.
 fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
     by.0.iter().filter_map(|name| run.world.nodes.find(name)).collect()
 }
 
-/// Why nothing changes, if that is so of all of them.
+/// Returns `why` as the reason that a step has no effect, if `is_so` is true for all of the clients.
 fn idle(
     run: &Runner<'_>,
     by: &Many<String>,
@@ -95,31 +96,33 @@ fn idle(
     nodes(run, by).iter().all(is_so).then(|| format!("{} {why}", by.0.join(", ")))
 }
 
-/// That the first of them runs.
+/// Returns the node id of the first of these clients.
 fn first(run: &Runner<'_>, by: &Many<String>) -> Option<NodeId> {
     run.world.nodes.find(by.0.first()?)
 }
 
-/// One or several of them, with the verb that goes with that.
+/// Joins the client names, and appends the singular or the plural form of a verb.
 fn who<'a>(by: &Many<String>, one: &'a str, several: &'a str) -> String {
     format!("{} {}", by.0.join(", "), if by.0.len() == 1 { one } else { several })
 }
 
-/// Whether these consumers are in their group at some time.
+/// Checks that each of these consumers subscribes at some point in the scenario.
 fn subscribe_once(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
     let stranger =
         by.0.iter()
             .enumerate()
             .find(|(_, name)| !is_producer(name) && !whole.subscribers.contains(name.as_str()));
     let Some((index, name)) = stranger else { return Ok(()) };
-    let problem = Problem::new(format!("{name} never subscribes, so that it is in no group"));
-    let help =
-        format!("as in {{\"subscribe\": {{\"by\": \"{name}\", \"to\": \"orders\"}}}}, or in its entry");
+    let problem = Problem::new(format!("{name} never subscribes, so it never joins a group"));
+    let help = format!(
+        "add a step such as {{\"subscribe\": {{\"by\": \"{name}\", \"to\": \"orders\"}}}}, or add \
+             `subscribe` to the consumer's entry"
+    );
     Err((path.index(index), problem.help(help).help(ALLOW)))
 }
 
 impl Subscribe {
-    /// Its regular expression, if it has one that can be.
+    /// Returns the compiled `pattern`, if there is one and it is valid.
     fn pattern(&self) -> Option<TopicPattern> {
         self.pattern.as_deref().and_then(|pattern| TopicPattern::new(pattern).ok())
     }
@@ -136,10 +139,10 @@ impl Verb<Subscribe> for verb::Subscribe {
     fn check(subscribe: &Subscribe, names: &Names, path: &Path) -> Result<(), Found> {
         members(names, &subscribe.by, &path.key("by"))?;
         if subscribe.to.is_some() == subscribe.pattern.is_some() {
-            return Err((path.clone(), Problem::new("expected `to` or `pattern`, one of them")));
+            return Err((path.clone(), Problem::new("expected exactly one of `to` and `pattern`")));
         }
         if let Some(Err(problem)) = subscribe.pattern.as_deref().map(TopicPattern::new) {
-            let problem = Problem::new(format!("this is not a regular expression: {problem}"));
+            let problem = Problem::new(format!("`pattern` is not a valid regular expression: {problem}"));
             return Err((path.key("pattern"), problem));
         }
         let mut topics = subscribe.to.iter().flat_map(|many| &many.0).enumerate();
@@ -152,8 +155,8 @@ impl Verb<Subscribe> for verb::Subscribe {
         if topics.iter().any(|topic| pattern.matches(Topic::new(topic))) {
             return Ok(());
         }
-        let problem = Problem::new("no topic that there ever is has a name like this");
-        Err((path.key("pattern"), problem.help(format!("there are {}", list(&topics))).help(ALLOW)))
+        let problem = Problem::new("no topic in this scenario matches this pattern");
+        Err((path.key("pattern"), problem.help(format!("the topics are {}", list(&topics))).help(ALLOW)))
     }
 
     fn idle(subscribe: &Subscribe, run: &Runner<'_>) -> Option<String> {
@@ -161,15 +164,15 @@ impl Verb<Subscribe> for verb::Subscribe {
         let is_so = |node: &NodeId| {
             run.applications.subscribed.get(node) == Some(&command) && !run.look().has_ended(*node)
         };
-        idle(run, &subscribe.by, is_so, "has subscribed to that already")
+        idle(run, &subscribe.by, is_so, "already has this subscription")
     }
 
     fn act(subscribe: &Subscribe, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(&subscribe.by.0, &at.argument)?;
-        let command = subscribe.command().expect("it is checked before");
+        let command = subscribe.command().expect("the subscription was validated");
         let what = match (&subscribe.to, &subscribe.pattern) {
             (Some(topics), _) => topics.0.join(", "),
-            (None, pattern) => format!("all that match {}", pattern.as_deref().unwrap_or_default()),
+            (None, pattern) => format!("topics that match {}", pattern.as_deref().unwrap_or_default()),
         };
         run.heading(&format!("{} to {what}", who(&subscribe.by, "subscribes", "subscribe")));
         nodes.into_iter().for_each(|node| run.subscribe(node, command.clone()));
@@ -184,7 +187,10 @@ impl Verb<Subscribe> for verb::Subscribe {
 impl Verb<Process> for verb::Process {
     fn check(process: &Process, names: &Names, path: &Path) -> Result<(), Found> {
         if process.each.is_none() && process.commits.is_none() {
-            return Err((path.clone(), Problem::new("nothing changes: expected `each` or `commits`")));
+            return Err((
+                path.clone(),
+                Problem::new("this step changes nothing: expected `each` or `commits`"),
+            ));
         }
         members(names, &process.by, &path.key("by"))
     }
@@ -198,7 +204,7 @@ impl Verb<Process> for verb::Process {
             let now = run.applications.does(*node);
             processing(process.each, process.commits, now) == now
         };
-        idle(run, &process.by, is_so, "does that already")
+        idle(run, &process.by, is_so, "already processes records this way")
     }
 
     fn act(process: &Process, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -216,16 +222,12 @@ impl Verb<Process> for verb::Process {
     }
 }
 
-/// Applications poll from now on, or do not.
+/// Makes the applications of these consumers stop polling, or poll again.
 fn poll(polls: bool, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
     let nodes = run.running(&by.0, &at.argument)?;
     run.heading(&match polls {
         true => who(by, "polls again", "poll again"),
-        false => who(
-            by,
-            "is busy with something else and does not poll",
-            "are busy with something else and do not poll",
-        ),
+        false => who(by, "is busy and stops polling", "are busy and stop polling"),
     });
     for node in nodes {
         match polls {
@@ -251,7 +253,7 @@ impl Verb<Many<String>> for verb::StopPolling {
     }
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
-        idle(run, by, |node| run.applications.away.contains(node), "does not poll as it is")
+        idle(run, by, |node| run.applications.away.contains(node), "has already stopped polling")
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -278,7 +280,7 @@ impl Verb<Many<String>> for verb::PollAgain {
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let polls = |node: &NodeId| !run.applications.away.contains(node) && !run.look().has_ended(*node);
-        idle(run, by, polls, "polls as it is")
+        idle(run, by, polls, "is already polling")
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -296,11 +298,11 @@ impl PartitionsOf {
         partitions(names, &self.of, &path.key("of"))
     }
 
-    /// Applications want nothing of these partitions from now on, or want them again.
+    /// Pauses these partitions in the consumers, or resumes them.
     fn pause(&self, pauses: bool, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(&self.by.0, &at.argument)?;
         let names: Vec<String> = self.of.0.iter().map(Partition::to_string).collect();
-        let what = if pauses { "wants nothing for now of" } else { "reads on in" };
+        let what = if pauses { "pauses" } else { "resumes" };
         run.heading(&format!("{} {what} {}", self.by.0.join(", "), names.join(", ")));
         let of: Vec<TopicPartition> = self.of.0.iter().map(|partition| partition.0).collect();
         for node in nodes {
@@ -331,7 +333,7 @@ impl Verb<PartitionsOf> for verb::PauseReading {
     fn idle(reading: &PartitionsOf, run: &Runner<'_>) -> Option<String> {
         let has_none =
             |node: &NodeId| !reading.of.0.iter().any(|Partition(of)| run.look().owned(*node).contains(of));
-        idle(run, &reading.by, has_none, "owns nothing of that at this moment")
+        idle(run, &reading.by, has_none, "owns none of these partitions at this point")
     }
 
     fn act(reading: &PartitionsOf, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -360,7 +362,7 @@ impl Verb<PartitionsOf> for verb::ReadOn {
         let paused = &run.applications.paused;
         let has_none =
             |node: &NodeId| !reading.of.0.iter().any(|Partition(of)| paused.contains(&(*node, *of)));
-        idle(run, &reading.by, has_none, "reads all of that as it is")
+        idle(run, &reading.by, has_none, "has paused none of these partitions")
     }
 
     fn act(reading: &PartitionsOf, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -382,12 +384,12 @@ impl Verb<Seek> for verb::Seek {
         let node = run.world.nodes.find(&seek.by)?;
         let in_group = run.applications.subscribed.contains_key(&node);
         let is_so = in_group && !run.look().owned(node).contains(&seek.of.0);
-        is_so.then(|| format!("{} does not own {} at this moment", seek.by, seek.of))
+        is_so.then(|| format!("{} does not own {} at this point", seek.by, seek.of))
     }
 
     fn act(seek: &Seek, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(std::slice::from_ref(&seek.by), &at.argument)?;
-        run.heading(&format!("{} goes to {} in {}", seek.by, beginning(seek.to.0), seek.of));
+        run.heading(&format!("{} seeks to {} in {}", seek.by, beginning(seek.to.0), seek.of));
         run.world.command(nodes[0], Command::Seek(seek.of.0, seek.to.0));
         Ok(())
     }
@@ -417,7 +419,7 @@ impl Verb<Many<String>> for verb::Jstack {
     }
 }
 
-/// Members leave their group; producers are closed.
+/// Makes consumers leave their group, and closes producers.
 fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
     let nodes = run.running(&by.0, &at.argument)?;
     let verb = if *command == MemberCommand::Close { "close" } else { "unsubscribe" };
@@ -453,7 +455,7 @@ impl Verb<Many<String>> for verb::Close {
         let is_out = |node: &NodeId| {
             !is_producer(run.world.nodes.name(*node)) && !run.applications.subscribed.contains_key(node)
         };
-        idle(run, by, is_out, "has subscribed to nothing")
+        idle(run, by, is_out, "has no subscription")
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -480,7 +482,7 @@ impl Verb<Many<String>> for verb::Unsubscribe {
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
         let is_out = |node: &NodeId| !run.applications.subscribed.contains_key(node);
-        idle(run, by, is_out, "has subscribed to nothing")
+        idle(run, by, is_out, "has no subscription")
     }
 
     fn act(by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

@@ -1,4 +1,4 @@
-//! What happens to links between nodes: they are cut, heal, break, and become slow.
+//! The verbs for network links: cutting, healing, resetting connections, and slowing down.
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -14,63 +14,63 @@ use kafka::ids::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A cut between nodes.
+/// A network partition between two sets of nodes.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Cut {
-    /// From which nodes.
+    /// The nodes on one side of the link.
     pub from: Many<Role>,
-    /// To which nodes.
+    /// The nodes on the other side of the link.
     pub to: Many<Role>,
-    /// Only from `from` to `to`; else both ways.
+    /// If true, only traffic from `from` to `to` is blocked. Default: both directions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_way: bool,
 }
 
-/// From some nodes to others, and back.
+/// The links between two sets of nodes, in both directions.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Link {
-    /// From which nodes.
+    /// The nodes on one side of the link.
     pub from: Many<Role>,
-    /// To which nodes.
+    /// The nodes on the other side of the link.
     pub to: Many<Role>,
 }
 
-/// Two nodes.
+/// A pair of nodes.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Between {
-    /// The two.
+    /// The two nodes whose connections are reset.
     pub between: [Role; 2],
 }
 
-/// The shape of a link. What is left out stays.
+/// New network parameters for the links between two sets of nodes. Omitted keys keep their values.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SlowLink {
-    /// From which nodes.
+    /// The nodes on one side of the link.
     pub from: Many<Role>,
-    /// To which nodes.
+    /// The nodes on the other side of the link.
     pub to: Many<Role>,
-    /// One way.
+    /// The one-way latency.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub latency: Option<Span>,
-    /// Added to it, drawn from the seed between nothing and this.
+    /// The maximum random delay that is added to the latency.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jitter: Option<Span>,
-    /// Bytes a second.
+    /// The bandwidth in bytes per second.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bandwidth: Option<u64>,
-    /// Only from `from` to `to`; else both ways.
+    /// If true, only the direction from `from` to `to` changes. Default: both directions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_way: bool,
 }
 
 objects!(Cut, Link, Between, SlowLink);
 
-/// Whether the nodes on both sides exist.
+/// Checks that the nodes on both sides of a link exist.
 fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) -> Result<(), Found> {
     for (key, many) in [("from", from), ("to", to)] {
         for (index, end) in many.0.iter().enumerate() {
@@ -80,7 +80,7 @@ fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) ->
     Ok(())
 }
 
-/// The nodes on both sides of a link, as the story calls them, and each of one side with each of the other.
+/// The two sides of a link: the names that the story prints, and every pair of nodes with one node from each side.
 struct Sides {
     from: String,
     to: String,
@@ -98,7 +98,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     };
     let (sources, from) = side(from, at.argument.key("from"))?;
     let (targets, mut to) = side(to, at.argument.key("to"))?;
-    // Nodes that stand on both sides are named once.
+    // A node that is on both sides is named only once.
     if targets.len() > 1 && sources.iter().all(|node| targets.contains(node)) {
         to.retain(|name| !from.contains(name));
         if from.len() > 1 {
@@ -110,7 +110,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     Ok(Sides { from, to, pairs: pairs.filter(|(one, other)| one != other).collect() })
 }
 
-/// Where there is no ZooKeeper, `zookeeper` at the end of a link means all controllers of the quorum.
+/// Expands a role at one end of a link. In a KRaft cluster, `zookeeper` means all controllers.
 fn meant(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {
@@ -121,7 +121,7 @@ fn meant(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     }
 }
 
-/// Who is meant on both sides, each with each, as far as anybody plays these roles.
+/// Returns every pair of nodes with one node from each side. Roles that no node has are skipped.
 fn pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Vec<(NodeId, NodeId)> {
     let nodes = |many: &Many<Role>| -> Vec<NodeId> {
         many.0.iter().flat_map(|role| meant(run, role)).filter_map(|role| run.who(&role)).collect()
@@ -131,14 +131,14 @@ fn pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Vec<(NodeId, N
     all.filter(|(one, other)| one != other).collect()
 }
 
-/// The links between these, one way or both.
+/// Returns the directed links from `from` to `to`, and also the reverse links if `both` is true.
 fn links(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, both: bool) -> Vec<(NodeId, NodeId)> {
     let there = pairs(run, from, to);
     let back = there.iter().filter(|_| both).map(|(one, other)| (*other, *one));
     there.iter().copied().chain(back).collect()
 }
 
-/// These links change: whatever was done to them has had its time.
+/// Checks that earlier faults on these links have had an effect, because the links are about to change.
 fn change(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
     run.settle(earlier, |needs| match needs {
         Needs::Links(_, links) => links.iter().any(|link| changing.contains(link)),
@@ -149,7 +149,7 @@ fn change(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)])
 impl Verb<Cut> for verb::Cut {
     fn check(cut: &Cut, names: &Names, path: &Path) -> Result<(), Found> {
         both_sides(names, &cut.from, &cut.to, path)?;
-        // A node is always connected with itself.
+        // A node can always reach itself.
         match (&cut.from.0[..], &cut.to.0[..]) {
             ([one], [other]) if one == other => {
                 let problem = Problem::new(format!("{one} cannot be cut off from itself"));
@@ -163,13 +163,13 @@ impl Verb<Cut> for verb::Cut {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) && (cut.one_way || links.is_cut(other, one));
         let all_cut = pairs(run, &cut.from, &cut.to).into_iter().all(is_cut);
-        all_cut.then(|| "nothing gets through there already".to_owned())
+        all_cut.then(|| "these links are already cut".to_owned())
     }
 
     fn act(cut: &Cut, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let Sides { from, to, pairs } = sides(run, &cut.from, &cut.to, at)?;
         run.heading(&match cut.one_way {
-            true => format!("cut {from} → {to}: nothing gets through that way"),
+            true => format!("cut {from} → {to}: blocked in this direction only"),
             false => format!("cut {from} ↮ {to}"),
         });
         pairs.into_iter().for_each(|(one, other)| run.world.cut(one, other, !cut.one_way));
@@ -181,7 +181,8 @@ impl Verb<Cut> for verb::Cut {
     }
 }
 
-/// Whether any of these may be one of those: who plays a role is known only then.
+/// Returns whether the two lists can have a node in common. A role can match any node, because it is only resolved
+/// during the run.
 fn may_be(one: &Many<Role>, other: &Many<Role>) -> bool {
     let is_role = |role: &Role| !matches!(role, Role::Node(_));
     one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))
@@ -207,13 +208,14 @@ impl Verb<Link> for verb::Heal {
         }
         let text = |many: &Many<Role>| many.0.iter().map(Role::to_string).collect::<Vec<_>>().join(", ");
         let (from, to) = (text(&link.from), text(&link.to));
-        let problem =
-            Problem::new(format!("nothing is cut between {from} and {to}: there is nothing to heal"));
+        let problem = Problem::new(format!(
+            "no step cuts the link between {from} and {to}, so there is nothing to heal"
+        ));
         let cut = cuts.iter().map(|cut| format!("{} from {}", text(&cut.from), text(&cut.to)));
         let cut: Vec<String> = cut.collect();
         let problem = match &cut[..] {
-            [] => problem.help("no step is a `cut`"),
-            cut => problem.help(format!("what is cut: {}", cut.join("; "))),
+            [] => problem.help("the scenario has no `cut` step"),
+            cut => problem.help(format!("the scenario cuts {}", cut.join("; "))),
         };
         Err((path.clone(), problem.help(ALLOW)))
     }
@@ -230,7 +232,7 @@ impl Verb<Link> for verb::Heal {
         let links = &run.world.kernel.network.links;
         let is_cut = |(one, other)| links.is_cut(one, other) || links.is_cut(other, one);
         let any_cut = pairs(run, &link.from, &link.to).into_iter().any(is_cut);
-        (!any_cut).then(|| "nothing is cut there".to_owned())
+        (!any_cut).then(|| "none of these links is cut".to_owned())
     }
 
     fn act(link: &Link, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -253,7 +255,7 @@ impl Verb<Between> for verb::Reset {
     fn idle(reset: &Between, run: &Runner<'_>) -> Option<String> {
         let (one, other) = (run.who(&reset.between[0])?, run.who(&reset.between[1])?);
         let connected = run.world.kernel.network.are_connected(one, other);
-        (!connected).then(|| "they are not connected".to_owned())
+        (!connected).then(|| "the two nodes have no open connection".to_owned())
     }
 
     fn act(reset: &Between, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -269,11 +271,15 @@ impl Verb<Between> for verb::Reset {
 impl Verb<SlowLink> for verb::SlowLink {
     fn check(link: &SlowLink, names: &Names, path: &Path) -> Result<(), Found> {
         if link.latency.is_none() && link.jitter.is_none() && link.bandwidth.is_none() {
-            let problem = Problem::new("nothing changes: expected `latency`, `jitter` or `bandwidth`");
+            let problem =
+                Problem::new("this step changes nothing: expected `latency`, `jitter` or `bandwidth`");
             return Err((path.clone(), problem));
         }
         if link.bandwidth == Some(0) {
-            return Err((path.key("bandwidth"), Problem::new("a bandwidth is at least 1 byte a second")));
+            return Err((
+                path.key("bandwidth"),
+                Problem::new("`bandwidth` must be at least 1 byte per second"),
+            ));
         }
         both_sides(names, &link.from, &link.to, path)
     }
@@ -288,7 +294,7 @@ impl Verb<SlowLink> for verb::SlowLink {
         let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
         let mut pairs = pairs(run, &link.from, &link.to).into_iter();
         let all = pairs.all(|(one, other)| is_so(one, other) && (link.one_way || is_so(other, one)));
-        all.then(|| "the link is so already".to_owned())
+        all.then(|| "the link already has these parameters".to_owned())
     }
 
     fn act(link: &SlowLink, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -296,7 +302,7 @@ impl Verb<SlowLink> for verb::SlowLink {
         let mut shape = Vec::new();
         shape.extend(link.latency.map(|span| format!("latency {span}")));
         shape.extend(link.jitter.map(|span| format!("jitter {span}")));
-        shape.extend(link.bandwidth.map(|bytes| format!("{bytes} bytes a second")));
+        shape.extend(link.bandwidth.map(|bytes| format!("{bytes} bytes per second")));
         run.heading(&format!("link {from} → {to}: {}", shape.join(", ")));
         let (latency, jitter) = (link.latency.map(|span| span.0), link.jitter.map(|span| span.0));
         for (one, other) in pairs {

@@ -1,4 +1,4 @@
-//! What happens to machines: slow processors, and wall clocks that jump or run at another speed.
+//! The verbs for machine faults: slow CPUs, and wall clocks that jump or drift.
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -13,34 +13,34 @@ use kafka::ids::NodeId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A slow node.
+/// A slowdown of a node's CPU.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SlowCpu {
-    /// Which node.
+    /// The node to slow down.
     pub node: Role,
-    /// How many times slower; 1 is normal.
+    /// The factor by which the node's CPU time is multiplied. 1 is normal speed.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub factor: u32,
 }
 
-/// A jump of a wall clock.
+/// A jump of a node's wall clock.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct StepClock {
-    /// Whose.
+    /// The node whose clock jumps.
     pub node: Role,
-    /// How far.
+    /// The distance of the jump in whole milliseconds, such as `2m`. A negative duration sets the clock back.
     pub by: Jump,
 }
 
-/// A wall clock that runs at another speed.
+/// A drift of a node's wall clock.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SkewClock {
-    /// Whose.
+    /// The node whose clock drifts.
     pub node: Role,
-    /// Too fast by this many parts per million; too slow if negative.
+    /// The drift in parts per million. The clock runs fast if it is positive, and slow if it is negative.
     #[schemars(range(min = -900_000, max = 1_000_000))]
     pub parts_per_million: i64,
 }
@@ -63,12 +63,12 @@ impl Verb<SlowCpu> for verb::SlowCpu {
 
     fn idle(slow: &SlowCpu, run: &Runner<'_>) -> Option<String> {
         let is_so = run.machine(run.who(&slow.node)?).slow == slow.factor;
-        is_so.then(|| format!("{} is as fast as that already", slow.node))
+        is_so.then(|| format!("{} already runs at this speed", slow.node))
     }
 
     fn act(slow: &SlowCpu, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(&slow.node, &at.argument.key("node"))?;
-        run.heading(&format!("{called} computes {} times slower", slow.factor));
+        run.heading(&format!("the CPU of {called} is {} times slower", slow.factor));
         run.world.slow_cpu(node, slow.factor);
         Ok(())
     }
@@ -87,7 +87,7 @@ impl Verb<StepClock> for verb::StepClock {
         if jump.by.millis != 0 {
             return Ok(());
         }
-        Err((path.key("by"), Problem::new("a clock that jumps by nothing stays as it is").help(ALLOW)))
+        Err((path.key("by"), Problem::new("a clock jump of 0 has no effect").help(ALLOW)))
     }
 
     fn act(jump: &StepClock, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -106,7 +106,7 @@ impl Verb<SkewClock> for verb::SkewClock {
     fn check(skew: &SkewClock, names: &Names, path: &Path) -> Result<(), Found> {
         if !(-900_000..=1_000_000).contains(&skew.parts_per_million) {
             let problem =
-                Problem::new("a clock runs at most 900000 parts per million too slow, or 1000000 too fast");
+                Problem::new("`parts_per_million` must be between -900000 (slow) and 1000000 (fast)");
             return Err((path.key("parts_per_million"), problem));
         }
         role(names, &skew.node, Whom::Processes, &path.key("node"))
@@ -118,13 +118,13 @@ impl Verb<SkewClock> for verb::SkewClock {
 
     fn idle(skew: &SkewClock, run: &Runner<'_>) -> Option<String> {
         let is_so = run.machine(run.who(&skew.node)?).clock.skewed_by() == skew.parts_per_million;
-        is_so.then(|| format!("the clock of {} runs like that already", skew.node))
+        is_so.then(|| format!("the clock of {} already has this drift", skew.node))
     }
 
     fn act(skew: &SkewClock, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(&skew.node, &at.argument.key("node"))?;
         let parts = skew.parts_per_million;
-        run.heading(&format!("the wall clock of {called} runs {parts} parts per million too fast"));
+        run.heading(&format!("the wall clock of {called} drifts by {parts} parts per million"));
         run.world.skew_clock(node, parts);
         Ok(())
     }
@@ -134,7 +134,8 @@ impl Verb<SkewClock> for verb::SkewClock {
     }
 }
 
-/// How far a wall clock is from the true time, in milliseconds. That of ZooKeeper's machine shows it: no step can move that one.
+/// Returns the error of a node's wall clock in milliseconds. The clock of the ZooKeeper machine is the reference,
+/// because no step can change it.
 fn wrong_by(run: &Runner<'_>, node: NodeId) -> i64 {
     run.world.wall_clock(node).0 - run.world.wall_clock(NodeId::ZOOKEEPER).0
 }
@@ -155,12 +156,12 @@ impl Verb<Role> for verb::SyncClock {
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let node = run.who(whom)?;
         let is_right = wrong_by(run, node) == 0 && run.machine(node).clock.skewed_by() == 0;
-        is_right.then(|| format!("the clock of {whom} is right already"))
+        is_right.then(|| format!("the clock of {whom} is already correct"))
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(whom, &at.argument)?;
-        run.heading(&format!("the wall clock of {called} is set right"));
+        run.heading(&format!("the wall clock of {called} is synchronized"));
         run.world.skew_clock(node, 0);
         run.world.step_clock(node, -wrong_by(run, node));
         Ok(())

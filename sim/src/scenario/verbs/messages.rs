@@ -1,4 +1,4 @@
-//! What happens to messages: they are held, late, or lost, until they are released.
+//! The verbs that hold, delay or drop messages, and `release`, which ends them.
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -18,68 +18,68 @@ use kafka::time::Micros;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Which messages.
+/// A filter that selects messages.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Messages {
-    /// Which API, by Kafka's name (`Fetch`); any if left out.
+    /// The Kafka API name, such as `Fetch`. Default: any API.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub api: Option<String>,
-    /// Who sends the request; anybody if left out.
+    /// The node that sends the request. Default: any node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Role>,
-    /// Whom the request goes to; anybody if left out.
+    /// The node that receives the request. Default: any node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<Role>,
-    /// The responses instead of the requests.
+    /// If true, the step affects the responses to the matching requests instead of the requests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub response: bool,
-    /// Only the first so many.
+    /// The number of matching messages to affect. Default: all.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// A name by which to release them.
+    /// A name for this step, which `release` can refer to.
     #[serde(rename = "as", skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
 }
 
-/// Which messages are late, and by how much.
+/// A filter that selects messages, and the delay to add to them.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Delay {
-    /// Which API, by Kafka's name (`Fetch`); any if left out.
+    /// The Kafka API name, such as `Fetch`. Default: any API.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub api: Option<String>,
-    /// Who sends the request; anybody if left out.
+    /// The node that sends the request. Default: any node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<Role>,
-    /// Whom the request goes to; anybody if left out.
+    /// The node that receives the request. Default: any node.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub to: Option<Role>,
-    /// The responses instead of the requests.
+    /// If true, the step affects the responses to the matching requests instead of the requests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub response: bool,
-    /// Only the first so many.
+    /// The number of matching messages to affect. Default: all.
     #[schemars(range(min = 1))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// A name by which to end it.
+    /// A name for this step, which `release` can refer to.
     #[serde(rename = "as", skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
-    /// How late.
+    /// The delay that is added to each matching message.
     pub by: Span,
 }
 
 objects!(Messages, Delay);
 
 impl Delay {
-    /// These messages, so late.
+    /// Creates a delay of `by` for the messages that the filter selects.
     pub fn of(messages: Messages, by: Span) -> Delay {
         let Messages { api, from, to, response, count, name } = messages;
         Delay { api, from, to, response, count, name, by }
     }
 
-    /// Which messages.
+    /// Returns the message filter of this delay.
     pub fn messages(&self) -> Messages {
         let Delay { api, from, to, response, count, name, by: _ } = self.clone();
         Messages { api, from, to, response, count, name }
@@ -96,53 +96,52 @@ impl Messages {
             return Err((path.key("api"), problem.near_or_list(api, known)));
         }
         if self.count == Some(0) {
-            return Err((path.key("count"), Problem::new("`count` is at least 1")));
+            return Err((path.key("count"), Problem::new("`count` must be at least 1")));
         }
         let ends = [("from", &self.from), ("to", &self.to)].into_iter();
         let mut given = ends.filter_map(|(key, end)| Some((key, end.as_ref()?)));
         given.try_for_each(|(key, end)| role(names, end, Whom::Nodes, &path.key(key)))
     }
 
-    /// Whether any release of a run knows this request.
+    /// Checks that at least one release of the scenario has this API.
     fn effect(&self, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
         let Some(api) = self.api.as_deref().and_then(ApiKey::called) else { return Ok(()) };
         if api == ApiKey::BrokerHeartbeat && !whole.eras.iter().any(|era| has_quorum(whole.scenario, era)) {
-            let problem = Problem::new(
-                "brokers send heartbeats to a quorum of controllers, and this cluster has ZooKeeper",
-            );
-            let help = "there a broker has a session: `cut` it off from `zookeeper`. `fence` works in both";
+            let problem =
+                Problem::new("BrokerHeartbeat is only used with KRaft, but this cluster uses ZooKeeper");
+            let help = "to end a broker's ZooKeeper session, `cut` it off from `zookeeper`; `fence` works with \
+                 both ZooKeeper and KRaft";
             return Err((path.key("api"), problem.help(help).help(ALLOW)));
         }
         let has = |era| whole.releases(era).any(|release| api.newest_version(release).is_some());
-        // Where eras part, a guard may be for some of them.
+        // It is enough that one release has the API: the step may be meant for only some of the releases.
         let (false, Some(era)) = (whole.eras.iter().any(has), whole.eras.first()) else { return Ok(()) };
-        let problem = Problem::new(format!("Kafka {era} has no {}: there nothing matches", api.name()));
+        let problem = Problem::new(format!("Kafka {era} has no {} API, so no message can match", api.name()));
         let mut with_it = RELEASES.iter().filter(|release| api.newest_version(**release).is_some());
         let problem = match (with_it.next(), with_it.next_back()) {
             (Some(since), Some(last)) if Some(last) != RELEASES.last() => {
-                problem.help(format!("it is there from {since} to {last}"))
+                problem.help(format!("the API exists from {since} to {last}"))
             }
-            (Some(since), _) => problem.help(format!("it is there from {since} on")),
+            (Some(since), _) => problem.help(format!("the API exists from {since} on")),
             (None, _) => problem,
         };
         Err((path.key("api"), problem.help(ALLOW)))
     }
 
-    /// From now on these messages come to this.
+    /// Adds a message rule that applies `fate` to the matching messages from this point on.
     fn meet(&self, verb: &str, fate: MessageFate, run: &mut Runner<'_>, path: &Path) -> Result<(), Stop> {
         let end = |role: &Option<Role>, key: &str| match role {
             Some(role) => run.find(role, &path.key(key)).map(|(node, called)| (Some(node), called)),
-            None => Ok((None, "anybody".to_owned())),
+            None => Ok((None, "any node".to_owned())),
         };
         let (from, sender) = end(&self.from, "from")?;
         let (to, receiver) = end(&self.to, "to")?;
-        let api =
-            self.api.as_ref().map(|name| ApiKey::called(name).expect("names of APIs are checked before"));
+        let api = self.api.as_ref().map(|name| ApiKey::called(name).expect("API names were validated"));
         let what = match (api, self.response) {
             (None, false) => "requests".to_owned(),
-            (None, true) => "answers to requests".to_owned(),
+            (None, true) => "responses to requests".to_owned(),
             (Some(api), false) => api.name_in(run.era).to_owned(),
-            (Some(api), true) => format!("answers to {}", api.name_in(run.era)),
+            (Some(api), true) => format!("responses to {}", api.name_in(run.era)),
         };
         let first = self.count.map_or(String::new(), |count| format!(", the first {count}"));
         let name = self.name.as_ref().map_or(String::new(), |name| format!(", as {name}"));
@@ -155,7 +154,7 @@ impl Messages {
     }
 }
 
-/// That a message matches the rule that was just made.
+/// Returns the requirement that at least one message matches the most recently added message rule.
 fn a_message(run: &Runner<'_>) -> Option<Needs> {
     run.message_rules.last().map(|(_, rule)| Needs::Message(*rule))
 }
@@ -215,7 +214,7 @@ impl Verb<Delay> for verb::Delay {
 
     fn effect(delay: &Delay, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
         if delay.by.0 == Micros::ZERO {
-            return Err((path.key("by"), Problem::new("a delay of no time changes nothing").help(ALLOW)));
+            return Err((path.key("by"), Problem::new("a delay of 0 has no effect").help(ALLOW)));
         }
         delay.messages().effect(whole, path)
     }
@@ -230,7 +229,7 @@ impl Verb<Delay> for verb::Delay {
     }
 }
 
-/// Whether a rule of this name is released by `wanted`.
+/// Returns whether `release` with the name `wanted` ends a message rule with the name `own`.
 fn is_meant(wanted: &str, own: Option<&str>) -> bool {
     wanted == "all" || own == Some(wanted)
 }
@@ -241,9 +240,9 @@ impl Verb<String> for verb::Release {
             return Ok(());
         }
         let known = names.message_rules.iter().map(String::as_str).chain(["all"]);
-        let problem = Problem::new(format!("nothing is held as `{name}`"));
+        let problem = Problem::new(format!("no `hold`, `delay` or `drop` step has the name `{name}`"));
         let problem = match names.message_rules.is_empty() {
-            true => problem.help("name what is held with `as`, or release \"all\""),
+            true => problem.help("name the step with `as`, or release \"all\""),
             false => problem.near_or_list(name, known),
         };
         Err((path.clone(), problem))
@@ -254,7 +253,8 @@ impl Verb<String> for verb::Release {
         if name != "all" || whole.steps.iter().any(|(step, _)| holds(step)) {
             return Ok(());
         }
-        let problem = Problem::new("there is nothing to release: no step is a `hold`, `delay` or `drop`");
+        let problem =
+            Problem::new("there is nothing to release: the scenario has no `hold`, `delay` or `drop` step");
         Err((path.clone(), problem.help(ALLOW)))
     }
 
@@ -270,14 +270,14 @@ impl Verb<String> for verb::Release {
 
     fn idle(name: &String, run: &Runner<'_>) -> Option<String> {
         let nothing = !run.message_rules.iter().any(|(own, _)| is_meant(name, own.as_deref()));
-        nothing.then(|| "nothing is held, late or dropped by that name at this moment".to_owned())
+        nothing.then(|| "no matching `hold`, `delay` or `drop` is active at this point".to_owned())
     }
 
     fn act(name: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        // Whatever held it may have been passed over.
+        // In a lenient run, the step that adds this message rule may have been skipped.
         let is_known = run.message_rules.iter().any(|(own, _)| own.as_deref() == Some(name));
         if run.is_lenient() && name != "all" && !is_known {
-            let problem = Problem::new(format!("nothing is held as `{name}`"));
+            let problem = Problem::new(format!("no active `hold`, `delay` or `drop` has the name `{name}`"));
             return Err(Stop::Bad((at.argument.clone(), problem)));
         }
         run.heading(&format!("release {name}"));

@@ -1,8 +1,8 @@
-//! What a step can do: a row for each verb, and one `impl Verb` in the file of its subject.
+//! The verbs of steps. Each verb has a row in `verbs!` and an `impl Verb` in the file for its subject.
 //!
-//! To add a verb, write its row in `verbs!` and implement [`Verb`] for it: how it is checked, and what it does. Its argument is
-//! a type of the same file, or one that other verbs use, too. The schema, `trial help verbs` and the page of scenarios print
-//! the comment above the row.
+//! To add a verb, add its row and implement [`Verb`], which validates and executes it. Define its argument type in the
+//! same file as the `impl`, or reuse the type of another verb. The schema, `trial help verbs` and the scenario
+//! reference print the doc comment of the row.
 
 pub(in crate::scenario) mod admin;
 pub(in crate::scenario) mod applications;
@@ -33,128 +33,130 @@ use super::words::{Many, Partition, Role, Span, Table};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-// What verbs are said with.
+// The argument types of the verbs.
 pub use {
     admin::*, applications::*, disks::*, groups::*, links::*, machines::*, messages::*, operators::*,
     quorum::*, time::*, transactions::*,
 };
 
-/// What kind of step a verb makes.
+/// The category of a verb.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
-    /// It tells the reader something, or makes sure of it.
+    /// The step adds text to the story, or asserts a condition.
     Words,
-    /// An application goes about its work.
+    /// The step is an action of a client application.
     Application,
-    /// An operator uses a tool, and is answered.
+    /// The step runs an admin tool and waits for its result.
     Operator,
-    /// Something breaks or stands still, or goes on.
+    /// The step injects a fault or ends one.
     Fault,
-    /// Time passes.
+    /// The step advances virtual time.
     Time,
-    /// It waits for its moment while the scenario goes on.
+    /// The step waits for a condition in the background while the scenario continues.
     Trigger,
 }
 
-/// All that Trial knows of a verb. Only [`Verb::check`] and [`Verb::act`] are required.
+/// The validation and execution of one verb. Only [`Verb::check`] and [`Verb::act`] are required.
 ///
-/// Before a run every step is asked for its names, then checked. In a run each step is asked at its moment whether it would
-/// change anything, and carried out; later Trial looks whether it had an effect.
+/// Before a run, Trial collects the names from every step and then validates the steps. During a run, it checks whether
+/// a step would change anything, executes the step, and later checks that it had an effect.
 #[allow(unused_variables)]
 pub(in crate::scenario) trait Verb<Argument> {
-    /// Collects the names that it gives, and who does it.
+    /// Collects the names that the step defines, and records which client performs the step.
     fn names(argument: &Argument, names: &mut Names, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
-    /// Whether it can be carried out: whoever and whatever it mentions exists, and its numbers are within limits.
+    /// Checks that everything the step refers to exists, and that its numbers are within limits.
     fn check(argument: &Argument, names: &Names, path: &Path) -> Result<(), Found>;
 
-    /// Whether there is such a thing in a release and its kind of cluster. If not, the problem names what is there instead.
+    /// Checks that the release and the cluster type (ZooKeeper or KRaft) support the step. The error names an
+    /// alternative.
     fn exists(argument: &Argument, cluster: &Cluster<'_>) -> Result<(), Problem> {
         Ok(())
     }
 
-    /// The conditions that it awaits or demands.
+    /// Returns the conditions that the step waits for or asserts.
     fn conditions(argument: &Argument) -> &[Condition] {
         &[]
     }
 
-    /// Adds what it asks for to the size of the scenario, which has limits.
+    /// Adds the step's partitions, records and bytes to the totals of the scenario, which are limited.
     fn size(argument: &Argument, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
-    /// Whether the release knows the settings that it gives to topics.
+    /// Checks that the release accepts the topic or broker settings that the step gives.
     fn settings(argument: &Argument, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
-    /// Whether it can have an effect, as far as that is known before a run.
+    /// Checks that the step can have an effect, as far as that is known before a run.
     fn effect(argument: &Argument, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
-    /// Whether it has an effect only if time passes after it.
+    /// Returns whether time must pass after the step for it to have an effect.
     fn needs_time(argument: &Argument) -> bool {
         true
     }
 
-    /// Looks at the earlier steps that it ends or undoes: they must have had an effect by now.
+    /// Checks that the earlier steps which this step ends or undoes have had an effect.
     fn ends(argument: &Argument, run: &Runner<'_>, earlier: &mut InVain) {}
 
-    /// Why it would change nothing at this moment; `None` if it would.
+    /// Returns the reason why the step would change nothing at this point, or `None` if it would change something.
     fn idle(argument: &Argument, run: &Runner<'_>) -> Option<String> {
         None
     }
 
-    /// Carries it out, with a heading in the story.
+    /// Executes the step, and adds its heading to the story.
     fn act(argument: &Argument, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop>;
 
-    /// What must happen after it, so that it has an effect.
+    /// Returns what must happen after the step for it to count as having had an effect.
     fn needs(argument: &Argument, run: &Runner<'_>, at: &At<'_>) -> Option<Needs> {
         Some(Needs::Time)
     }
 }
 
-/// Declares the verbs: each with its argument, its word in files, and what it is.
+/// Declares the verbs. Each row has the variant, the argument type, the name in scenario files and the [`Kind`].
 macro_rules! verbs {
     ($($(#[$about:meta])* $verb:ident($argument:ty) = $word:literal, $kind:ident;)*) => {
-        /// One step.
+        /// One step of a scenario: a verb and its argument.
         #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
         #[serde(remote = "Self")]
         #[schemars(transform = may_miss_beside)]
         pub enum Step {
             $($(#[$about])* #[serde(rename = $word)] $verb($argument),)*
-            /// A step that may come to nothing: `"may_miss": true` stands beside its verb.
+            /// A step that is allowed to have no effect, written with `"may_miss": true` next to its verb.
             #[serde(skip)]
             MayMiss(Box<Step>),
         }
 
-        /// The verbs by themselves: what each does stands where `Verb` is implemented for it.
+        /// One marker type per verb, for which `Verb` is implemented.
         mod verb {
             $($(#[$about])* pub struct $verb;)*
         }
 
         impl Step {
-            /// Its verb, as files have it.
+            /// Returns the name of the step's verb in scenario files.
             pub fn verb(&self) -> &'static str {
                 match self.bare() {
                     $(Step::$verb(_) => $word,)*
-                    Step::MayMiss(_) => unreachable!("a bare step has a verb"),
+                    Step::MayMiss(_) => unreachable!("`bare` removes the `MayMiss` wrapper"),
                 }
             }
 
-            /// What its verb is to a run.
+            /// Returns the category of the step's verb.
             pub(crate) fn kind(&self) -> Kind {
                 match self.bare() {
                     $(Step::$verb(_) => Kind::$kind,)*
-                    Step::MayMiss(_) => unreachable!("a bare step has a verb"),
+                    Step::MayMiss(_) => unreachable!("`bare` removes the `MayMiss` wrapper"),
                 }
             }
         }
 
-        /// What a step's verb says of it; of one that may come to nothing the same.
+        /// Dispatches each method to the `Verb` implementation of the step. `MayMiss` delegates to the step that it
+        /// wraps.
         impl Step {
             pub(in crate::scenario) fn names(&self, names: &mut Names, path: &Path) -> Result<(), Found> {
                 match self {
@@ -245,140 +247,161 @@ macro_rules! verbs {
 }
 
 verbs! {
-    /// A sentence of the story.
+    /// Prints a sentence in the story. Takes a string, or a map from release to string.
     Say(Sentence) = "say", Words;
-    /// A question to the reader, before the turn of the story.
+    /// Prints a question to the reader, before the story shows the outcome. Takes a string, or a map from release to
+    /// string.
     Ask(Sentence) = "ask", Words;
-    /// Its answer, where it is resolved.
+    /// Prints the answer to the previous `ask`. Takes a string, or a map from release to string.
     Answer(Sentence) = "answer", Words;
-    /// An application sends records.
+    /// A producer sends records `to` a partition or topic: one `value`, several `values`, or `count` generated records.
     Produce(Produce) = "produce", Application;
-    /// An application reads partitions from now on, and no others.
+    /// A consumer reads `from` the given partitions, which replace its previous assignment (`assign`).
     Consume(Consume) = "consume", Application;
-    /// Consumers are in their group from now on, and read topics.
+    /// The consumers in `by` subscribe `to` topics, or to a `pattern`, and join their group.
     Subscribe(Subscribe) = "subscribe", Application;
-    /// What applications do with the records they are given, from now on.
+    /// Changes how the applications of the consumers in `by` process records: the time for `each` record, and when the
+    /// application `commits`.
     Process(Process) = "process", Application;
-    /// Applications of consumers in groups are busy with something else, and do not poll.
+    /// The applications of these group members stop calling `poll`. Takes one or more consumer names.
     StopPolling(Many<String>) = "stop_polling", Fault;
-    /// Applications that had stopped polling poll again.
+    /// Ends `stop_polling`: the applications call `poll` again. Takes one or more consumer names.
     PollAgain(Many<String>) = "poll_again", Fault;
-    /// Applications pause some partitions: their consumers go on polling, and get no records of these (`pause`).
+    /// The consumers in `by` pause the partitions in `of` (`pause`). They keep polling, but get no records from these
+    /// partitions.
     PauseReading(PartitionsOf) = "pause_reading", Fault;
-    /// Applications resume partitions that they have paused (`resume`).
+    /// The consumers in `by` resume the paused partitions in `of` (`resume`).
     ReadOn(PartitionsOf) = "read_on", Fault;
-    /// An application sends its consumer to another position.
+    /// The consumer `by` seeks `to` a new position in the partition `of`.
     Seek(Seek) = "seek", Application;
-    /// The story shows what the threads of consumers in groups do at this moment, as `jstack` would.
+    /// Prints what the threads of group members are doing, as `jstack` would. Takes one or more consumer names.
     Jstack(Many<String>) = "jstack", Application;
-    /// Clients are closed in order. A consumer leaves its group. A producer sends what it has, and its process ends; from 2.3 on it
-    /// aborts an open transaction.
+    /// Closes clients cleanly. A consumer leaves its group. A producer sends its buffered records and exits; from 2.3
+    /// on it aborts an open transaction. Takes one or more client names.
     Close(Many<String>) = "close", Fault;
-    /// Consumers in groups leave without a commit, and read nothing until they subscribe again.
+    /// Consumers leave their group without committing, and read nothing until they subscribe again. Takes one or more
+    /// consumer names.
     Unsubscribe(Many<String>) = "unsubscribe", Fault;
-    /// Steady traffic, besides what follows.
+    /// Starts steady traffic that continues during the following steps: one send `to` partitions or topics `every`
+    /// interval, `count` times or `for` a duration.
     Workload(Workload) = "workload", Application;
-    /// An application sends again every record that it has no answer for.
+    /// A producer's application resends every record that has no result yet. Takes the producer name.
     Resend(Role) = "resend", Application;
-    /// An application reads a topic and writes another, exactly once: offsets and results are in one transaction.
+    /// Starts an exactly-once application that reads `from` a topic and writes `to` another. Offsets and results are
+    /// committed in one transaction. `by` maps each consumer to its producer.
     Transform(Transform) = "transform", Application;
-    /// Transactional producers take their `transactional.id`, and fence whoever has had it before (`initTransactions`).
+    /// Transactional producers call `initTransactions`, which fences earlier producers with the same
+    /// `transactional.id`. Takes one or more producer names.
     Init(Many<String>) = "init", Application;
-    /// Transactional producers begin a transaction (`beginTransaction`).
+    /// Transactional producers call `beginTransaction`. Takes one or more producer names.
     Begin(Many<String>) = "begin", Application;
-    /// A producer commits offsets of a group with its transaction (`sendOffsetsToTransaction`).
+    /// The producer `by` calls `sendOffsetsToTransaction` with the positions `of` a consumer, or with a `group` and its
+    /// `offsets`.
     SendOffsets(SendOffsets) = "send_offsets", Application;
-    /// Producers commit their transactions (`commitTransaction`).
+    /// Transactional producers call `commitTransaction`. Takes one or more producer names.
     Commit(Many<String>) = "commit", Application;
-    /// Producers abort their transactions (`abortTransaction`).
+    /// Transactional producers call `abortTransaction`. Takes one or more producer names.
     Abort(Many<String>) = "abort", Application;
-    /// An operator creates a topic.
+    /// Creates a `topic`, with an `assignment` or with `partitions` and `replication-factor`. Other keys are topic
+    /// settings.
     CreateTopic(CreateTopic) = "create_topic", Operator;
-    /// An operator adds partitions to a topic.
+    /// Increases the number of `partitions` of a `topic`.
     AddPartitions(AddPartitions) = "add_partitions", Operator;
-    /// An operator changes settings of a topic.
+    /// Changes the `settings` of a `topic`.
     Set(SetTopic) = "set", Operator;
-    /// An operator deletes a topic.
+    /// Deletes a `topic`.
     DeleteTopic(DeleteTopic) = "delete_topic", Operator;
-    /// An operator deletes the records of a partition below an offset.
+    /// Deletes the records `of` a partition `before` an offset.
     DeleteRecords(DeleteRecords) = "delete_records", Operator;
-    /// An operator lists the transactional ids: they must be these, in these states (from 3.0 on).
+    /// Lists the transactional ids and checks the result. Takes the expected map from id to state. Requires 3.0 or
+    /// later.
     ListTransactions(Table<TransactionStateWord>) = "list_transactions", Operator;
-    /// An operator asks the coordinator of a transactional id for its state and partitions (from 3.0 on).
+    /// Prints the state and partitions that the coordinator has for a transactional id. Takes the id. Requires 3.0 or
+    /// later.
     DescribeTransaction(String) = "describe_transaction", Operator;
-    /// An operator asks the leader of a partition for its producers and their open transactions (from 3.0 on).
+    /// Prints the producers and open transactions that the leader has for a partition. Takes the partition. Requires
+    /// 3.0 or later.
     DescribeProducers(Partition) = "describe_producers", Operator;
-    /// An operator ends the oldest transaction that is open in a partition, as one does that hangs (from 3.0 on).
+    /// Aborts the oldest open transaction in a partition, as an operator does with a hanging transaction. Takes the
+    /// partition. Requires 3.0 or later.
     AbortTransaction(Partition) = "abort_transaction", Operator;
-    /// An operator asks for the election of preferred leaders.
+    /// Triggers a preferred leader election. Takes one or more partitions.
     ElectPreferred(Many<Partition>) = "elect_preferred", Operator;
-    /// An operator asks for a leader of partitions that have none: any live replica, even if records are lost (from 2.4 on).
+    /// Triggers an unclean leader election for partitions that have no leader: any live replica may be elected, even if
+    /// records are lost. Takes one or more partitions. Requires 2.4 or later.
     ElectUnclean(Many<Partition>) = "elect_unclean", Operator;
-    /// An operator moves partitions: partition to broker ids, preferred leader first.
+    /// Reassigns partitions. Takes a map from partition to broker ids, preferred leader first.
     Reassign(Table<Vec<i32>>) = "reassign", Operator;
-    /// An operator cancels the moves of partitions (from 2.4 on).
+    /// Cancels ongoing reassignments. Takes one or more partitions. Requires 2.4 or later.
     CancelReassignment(Many<Partition>) = "cancel_reassignment", Operator;
-    /// An operator lists the partitions that move: they must be these (from 2.4 on).
+    /// Lists the ongoing reassignments and checks the result. Takes the expected list of partitions. Requires 2.4 or
+    /// later.
     ListReassignments(Vec<Partition>) = "list_reassignments", Operator;
-    /// An operator changes settings of brokers that run, in clusters without ZooKeeper.
+    /// Changes the dynamic `settings` of one `broker`, or of all brokers. KRaft only.
     SetBroker(SetBroker) = "set_broker", Operator;
-    /// An operator changes the level of a feature, as after an upgrade.
+    /// Sets a `feature`, such as `metadata.version`, to a new `level`, as `kafka-features` does. A downgrade also needs
+    /// `way`. KRaft only.
     SetFeature(SetFeature) = "set_feature", Operator;
-    /// An operator makes a controller a voter of the quorum.
+    /// Adds a controller to the voters of the KRaft quorum. Takes the controller name, or an object with `controller`
+    /// and `refused`.
     AddVoter(ChangeVoter) = "add_voter", Operator;
-    /// An operator takes a controller's vote away: the one that the quorum knows, whatever disk the controller has now.
+    /// Removes a controller from the voters of the KRaft quorum, using the directory id that the quorum has for it,
+    /// even if its disk was replaced. Takes the controller name, or an object with `controller` and `refused`.
     RemoveVoter(ChangeVoter) = "remove_voter", Operator;
-    /// Somebody deletes a znode by hand.
+    /// Deletes a znode manually. Takes its path, such as `/controller`. ZooKeeper only.
     DeleteZnode(String) = "delete_znode", Operator;
-    /// SIGKILL: memory goes, the page cache stays.
+    /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives. Takes a node or a role.
     Kill(Role) = "kill", Fault;
-    /// A node that is down starts.
+    /// Starts a process that is down. Takes a node or a role.
     Restart(Role) = "restart", Fault;
-    /// The machine loses power: memory goes, and with it what was not flushed.
+    /// Cuts the power of a machine. Its memory and its unflushed data are lost. Takes a node or a role, or an object
+    /// with `node` and `survives`.
     PowerOff(PowerOff) = "power_off", Fault;
-    /// SIGSTOP, or a long garbage collection.
+    /// Freezes a process, like SIGSTOP or a long garbage collection pause. Takes a node or a role.
     Pause(Role) = "pause", Fault;
-    /// SIGCONT.
+    /// Resumes a paused process (SIGCONT). Takes a node or a role.
     Resume(Role) = "resume", Fault;
-    /// Everything a node does costs so many times as much CPU time.
+    /// Multiplies the CPU time of everything that a `node` does by a `factor`.
     SlowCpu(SlowCpu) = "slow_cpu", Fault;
-    /// SIGTERM: a controlled shutdown.
+    /// Starts a controlled shutdown of a broker or controller (SIGTERM). Takes a node or a role.
     Shutdown(Role) = "shutdown", Fault;
-    /// A broker counts as dead, as if it had been silent too long: its ZooKeeper session ends, or the controller of the quorum
-    /// fences it.
+    /// Treats a broker as dead, as if its session had timed out: ZooKeeper expires its session, or the KRaft controller
+    /// fences it. Takes a broker or a role.
     Fence(Role) = "fence", Fault;
-    /// ZooKeeper ends a node's session, as if it had been silent too long.
+    /// Expires a broker's ZooKeeper session, as if it had timed out. Takes a broker or a role. ZooKeeper only.
     ExpireSession(Role) = "expire_session", Fault;
-    /// A wall clock jumps.
+    /// Makes the wall clock of a `node` jump forward or back `by` a duration.
     StepClock(StepClock) = "step_clock", Fault;
-    /// A wall clock runs too fast or too slow.
+    /// Makes the wall clock of a `node` run fast or slow by `parts_per_million`.
     SkewClock(SkewClock) = "skew_clock", Fault;
-    /// NTP sets a wall clock right: it shows the true time, and runs at the right speed.
+    /// Resets a node's wall clock to the true time and the normal speed, as NTP does. Takes a node or a role.
     SyncClock(Role) = "sync_clock", Fault;
-    /// Nodes are cut off from each other: no message gets through.
+    /// Partitions the network: no message gets through between the nodes in `from` and the nodes in `to`.
     Cut(Cut) = "cut", Fault;
-    /// A cut link works again.
+    /// Ends a `cut` between the nodes in `from` and the nodes in `to`, in both directions.
     Heal(Link) = "heal", Fault;
-    /// Connections between two nodes break.
+    /// Resets the open connections `between` two nodes.
     Reset(Between) = "reset", Fault;
-    /// A link becomes slow, or fast again.
+    /// Changes the `latency`, `jitter` or `bandwidth` between the nodes in `from` and the nodes in `to`.
     SlowLink(SlowLink) = "slow_link", Fault;
-    /// Messages wait until released, and what follows on their connection with them.
+    /// Holds the messages that match `api`, `from` and `to` until a `release` step. Later messages on the same
+    /// connection also wait.
     Hold(Messages) = "hold", Fault;
-    /// Messages are late.
+    /// Delays the messages that match `api`, `from` and `to` `by` a duration.
     Delay(Delay) = "delay", Fault;
-    /// Messages are lost.
+    /// Drops the messages that match `api`, `from` and `to`. Each dropped message breaks its connection.
     Drop(Messages) = "drop", Fault;
-    /// A hold, delay or drop ends: by its name (`as`), or `all`.
+    /// Ends a `hold`, `delay` or `drop`. Takes the name that the step was given with `as`, or `all`.
     Release(String) = "release", Fault;
-    /// A disk fails, or works again.
+    /// Injects a `fault` into the disk `at` a broker or controller, or ends a fault.
     Disk(DiskStep) = "disk", Fault;
-    /// Time passes.
+    /// Advances virtual time. Takes a duration, such as `10s`.
     RunFor(Span) = "run_for", Time;
-    /// Time passes until a condition holds.
+    /// Advances virtual time until a condition holds. Takes the condition, and optionally a timeout in `within`.
     RunUntil(RunUntil) = "run_until", Time;
-    /// What must be so now, or the scenario has failed to reach the moment it is about.
+    /// Asserts that one or more conditions hold at this point. If one does not, the run is reported as not reached.
     Expect(Many<Condition>) = "expect", Words;
-    /// From now on: at the first event after which the condition holds, or some time later, these steps are done, once.
+    /// Sets a trigger while the scenario continues. The steps in `do` run once, at the first event after which the
+    /// condition holds, or a duration `after` that event.
     When(When) = "when", Trigger;
 }

@@ -1,4 +1,4 @@
-//! What operators do with Kafka's tools: topics, partitions, replicas, and the znodes behind them.
+//! The verbs for Kafka's admin tools: managing topics, partitions, replicas and znodes.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::{partition_at, partitions, sentence, topic};
@@ -30,14 +30,14 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// A new topic: its name, and what a topic of the cluster has.
+/// A topic to create: its name, and the same keys as an entry of `cluster.topics`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CreateTopic {
-    /// Its name.
+    /// The name of the topic.
     pub topic: String,
-    /// Its replicas and settings.
+    /// The partitions, replicas and settings of the topic.
     pub spec: TopicSpec,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     pub refused: Option<Sentence>,
 }
 
@@ -47,7 +47,7 @@ impl<'de> de::Deserialize<'de> for CreateTopic {
         impl<'de> Visitor<'de> for Named {
             type Value = CreateTopic;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a topic's name (`topic`), replicas and settings")
+                f.write_str("an object with the topic's name (`topic`), its replicas and its settings")
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<CreateTopic, A::Error> {
                 let (mut topic, mut refused) = (None, None);
@@ -82,9 +82,9 @@ impl JsonSchema for CreateTopic {
     }
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let mut schema = TopicSpec::json_schema(generator);
-        let name = json_schema!({ "type": "string", "description": "The topic's name." });
+        let name = json_schema!({ "type": "string", "description": "The name of the topic." });
         schema.ensure_object()["properties"]["topic"] = name.to_value();
-        let about = "Kafka's error, by its name, with which the tool must refuse; or eras and errors.";
+        let about = "The name of the Kafka error that the request must fail with, or a map from release to error name.";
         let mut refused = generator.subschema_for::<Sentence>();
         refused.insert("description".to_owned(), about.into());
         schema.ensure_object()["properties"]["refused"] = refused.to_value();
@@ -93,28 +93,28 @@ impl JsonSchema for CreateTopic {
     }
 }
 
-/// Settings of a topic; `null` removes one.
+/// A change of topic settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SetTopic {
-    /// Which topic.
+    /// The name of the topic.
     pub topic: String,
-    /// What changes, by Kafka's names.
+    /// The settings to change, by their Kafka names. `null` removes a setting.
     pub settings: Table<Option<Setting>>,
 }
 
-/// More partitions for a topic.
+/// An increase of a topic's partition count.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct AddPartitions {
-    /// Which topic.
+    /// The name of the topic.
     pub topic: String,
-    /// How many in all.
+    /// The new total number of partitions.
     pub partitions: i32,
-    /// Broker ids of the replicas of the new ones; placed as Kafka places them if left out.
+    /// The broker ids of each new partition's replicas. Default: assigned as Kafka assigns them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub assignment: Option<Vec<Vec<i32>>>,
-    /// Kafka's error, by its name, with which the tool must refuse.
+    /// The name of the Kafka error that the request must fail with.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<String>,
 }
@@ -123,29 +123,29 @@ pub struct AddPartitions {
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct DeleteTopic {
-    /// Its name.
+    /// The name of the topic.
     pub topic: String,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Sentence>,
 }
 
-/// Records to delete.
+/// The records to delete from the start of a partition.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct DeleteRecords {
-    /// The partition.
+    /// The partition to delete records from.
     pub of: Partition,
-    /// The first offset that stays; -1 is the high watermark.
+    /// The first offset to keep. -1 means the high watermark.
     pub before: i64,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Sentence>,
 }
 
 objects!(SetTopic, AddPartitions, DeleteTopic, DeleteRecords);
 
-/// Whether Kafka has an error of this name.
+/// Checks that Kafka has an error with this name.
 fn known_error(name: &str, path: &Path) -> Result<(), Found> {
     let known = || {
         KafkaError::ALL
@@ -160,7 +160,7 @@ fn known_error(name: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem.near_or_list(name, known())))
 }
 
-/// Whether Kafka has the errors of this name, or of these names by era.
+/// Checks that every error name in a `refused` value exists.
 pub(super) fn known_refusal(refused: &Sentence, path: &Path) -> Result<(), Found> {
     sentence(refused, path)?;
     refused.texts().try_for_each(|error| known_error(error, path))
@@ -171,12 +171,12 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         if create.refused.is_some() {
             return Ok(());
         }
-        // Earlier steps may name partitions of a deleted topic of this name that the new one does not have.
+        // Earlier steps may refer to partitions of a deleted topic that had this name and more partitions.
         let earlier = names.topics.get(&create.topic).copied().unwrap_or(0);
         let partitions = names.with_defaults(&create.spec).partition_count();
         let known = names.topics.insert(create.topic.clone(), partitions.max(earlier));
         if known.is_some() && !names.deleted.remove(&create.topic) {
-            let problem = Problem::new(format!("two topics are called `{}`", create.topic));
+            let problem = Problem::new(format!("topic `{}` already exists", create.topic));
             return Err((path.key("topic"), problem));
         }
         Ok(())
@@ -219,7 +219,7 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         }
         topic(names, &add.topic, &path.key("topic"))?;
         if !(1..=MOST_PARTITIONS).contains(&add.partitions) {
-            let problem = Problem::new(format!("a topic has 1 to {MOST_PARTITIONS} partitions"));
+            let problem = Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions"));
             return Err((path.key("partitions"), problem));
         }
         let mut lists = add.assignment.iter().flatten().enumerate();
@@ -230,7 +230,7 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         if add.refused.is_some() {
             return Ok(());
         }
-        // Those that are there already are counted again: nobody adds so many twice.
+        // The topic's existing partitions are counted a second time. That overestimate only matters close to the limit.
         let factor = add.assignment.iter().flatten().map(Vec::len).max().unwrap_or(names.brokers.len());
         size.partitions(add.partitions.max(0) as u64, factor.min(3) as u64, &path.key("partitions"))
     }
@@ -240,12 +240,12 @@ impl Verb<AddPartitions> for verb::AddPartitions {
         let assignment = add.assignment.as_ref().map(|lists| lists.iter().map(ids).collect());
         let (topic, partitions) = (Topic::new(&add.topic), add.partitions);
         let command = Command::AddPartitions { topic, partitions, assignment };
-        let text = format!("{partitions} partitions for topic {}", add.topic);
+        let text = format!("grow topic {} to {partitions} partitions", add.topic);
         run.order(&text, command, add.refused.as_deref(), at)
     }
 }
 
-/// Whether a topic has these settings, its own or by default.
+/// Returns whether the topic already has these setting values, explicitly or by default.
 fn has_settings(run: &Runner<'_>, set: &SetTopic) -> bool {
     let own = run.world.nodes.control_plane().topic_settings(Topic::new(&set.topic));
     let mut changed = own.clone();
@@ -265,7 +265,7 @@ fn has_settings(run: &Runner<'_>, set: &SetTopic) -> bool {
         let own: Vec<(String, String)> = own.into_iter().collect();
         defaults.as_ref().ok().and_then(|defaults| defaults.topic_defaults.with(&era, &own).ok())
     };
-    // Of a setting that nothing here depends on nobody can tell.
+    // For a setting that Trial does not model, the effective values cannot be compared.
     let mut names = set.settings.0.iter().map(|(name, _)| name);
     names.all(|name| config::has_an_effect(ConfigKind::Topic, name)) && with(own) == with(changed)
 }
@@ -273,7 +273,10 @@ fn has_settings(run: &Runner<'_>, set: &SetTopic) -> bool {
 impl Verb<SetTopic> for verb::Set {
     fn check(set: &SetTopic, names: &Names, path: &Path) -> Result<(), Found> {
         if set.settings.0.is_empty() {
-            return Err((path.key("settings"), Problem::new("no setting is set")));
+            return Err((
+                path.key("settings"),
+                Problem::new("`settings` is empty; expected at least one setting"),
+            ));
         }
         topic(names, &set.topic, &path.key("topic"))
     }
@@ -282,7 +285,7 @@ impl Verb<SetTopic> for verb::Set {
         for (name, value) in &set.settings.0 {
             let value = match value {
                 Some(Setting(value)) => value.clone(),
-                // A setting that is removed has only to exist.
+                // For a setting that is being removed, only its name is checked.
                 None if config::default_of(ConfigKind::Topic, &topics.era, name).is_some() => continue,
                 None => String::new(),
             };
@@ -292,7 +295,7 @@ impl Verb<SetTopic> for verb::Set {
     }
 
     fn idle(set: &SetTopic, run: &Runner<'_>) -> Option<String> {
-        has_settings(run, set).then(|| format!("{} has these settings already", set.topic))
+        has_settings(run, set).then(|| format!("topic {} already has these settings", set.topic))
     }
 
     fn act(set: &SetTopic, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -334,7 +337,8 @@ impl Verb<DeleteTopic> for verb::DeleteTopic {
 impl Verb<DeleteRecords> for verb::DeleteRecords {
     fn check(delete: &DeleteRecords, names: &Names, path: &Path) -> Result<(), Found> {
         if delete.before < -1 && delete.refused.is_none() {
-            let problem = Problem::new("an offset is 0 or more; -1 is the high watermark");
+            let problem =
+                Problem::new("`before` must be an offset of 0 or more, or -1 for the high watermark");
             return Err((path.key("before"), problem));
         }
         if let Some(refused) = &delete.refused {
@@ -349,7 +353,7 @@ impl Verb<DeleteRecords> for verb::DeleteRecords {
         let view = look.replica(leader, of).filter(|_| delete.refused.is_none())?;
         let before = if delete.before == -1 { view.high_watermark } else { Offset(delete.before) };
         let start = view.log.start_offset();
-        (before <= start).then(|| format!("the log of {of} begins at offset {start} already"))
+        (before <= start).then(|| format!("the log start offset of {of} is already {start}"))
     }
 
     fn act(delete: &DeleteRecords, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -372,12 +376,12 @@ impl Verb<Many<Partition>> for verb::ElectPreferred {
     fn idle(of: &Many<Partition>, run: &Runner<'_>) -> Option<String> {
         let rule = run.era.rules.preferred_election;
         let elects_again = rule.elects_the_leader_again() && !rule.leaves_out(true);
-        // Another replica may be about to become the preferred one.
+        // During a reassignment, a different replica may be about to become the preferred leader.
         let moves = run.world.nodes.control_plane().is_moving();
         let look = run.look();
         let leads = |Partition(of): &Partition| look.leader(*of).as_ref() == look.assigned(*of).first();
         let all_lead = !elects_again && !moves && of.0.iter().all(leads);
-        all_lead.then(|| "the preferred leader leads already".to_owned())
+        all_lead.then(|| "the preferred replica is already the leader".to_owned())
     }
 
     fn act(of: &Many<Partition>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -388,10 +392,10 @@ impl Verb<Many<Partition>> for verb::ElectPreferred {
     }
 }
 
-/// Each partition, and the brokers that it is to have.
+/// Returns each partition of a reassignment with its target replicas.
 fn targets(table: &Table<Vec<i32>>) -> impl Iterator<Item = (TopicPartition, Vec<BrokerId>)> {
     table.0.iter().map(|(name, replicas)| {
-        let partition = TopicPartition::parse(name).expect("names of partitions are checked before");
+        let partition = TopicPartition::parse(name).expect("partition names were validated");
         (partition, replicas.iter().map(|id| BrokerId(*id)).collect())
     })
 }
@@ -399,7 +403,8 @@ fn targets(table: &Table<Vec<i32>>) -> impl Iterator<Item = (TopicPartition, Vec
 impl Verb<Table<Vec<i32>>> for verb::Reassign {
     fn check(table: &Table<Vec<i32>>, names: &Names, path: &Path) -> Result<(), Found> {
         if table.0.is_empty() {
-            let problem = Problem::new("no partition is moved").help("as in {\"orders-0\": [1, 2]}");
+            let problem = Problem::new("the reassignment has no partitions")
+                .help("for example: {\"orders-0\": [1, 2]}");
             return Err((path.clone(), problem));
         }
         for (name, replicas) in &table.0 {
@@ -415,7 +420,7 @@ impl Verb<Table<Vec<i32>>> for verb::Reassign {
             let assigned = run.world.nodes.control_plane().assigned(of);
             run.look().assigned(of) == target && assigned.iter().all(|one| target.contains(one))
         };
-        targets(table).all(is_there).then(|| "these replicas are assigned already".to_owned())
+        targets(table).all(is_there).then(|| "these replicas are already assigned".to_owned())
     }
 
     fn act(table: &Table<Vec<i32>>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -429,7 +434,7 @@ impl Verb<String> for verb::DeleteZnode {
     fn check(znode: &String, _: &Names, path: &Path) -> Result<(), Found> {
         if !znode.starts_with('/') || znode.len() < 2 || znode.ends_with('/') || znode.contains("//") {
             let problem = Problem::new(format!(
-                "`{znode}` is not the path of a znode; expected one such as `/controller`"
+                "`{znode}` is not a valid znode path; expected a path such as `/controller`"
             ));
             return Err((path.clone(), problem));
         }
@@ -437,7 +442,10 @@ impl Verb<String> for verb::DeleteZnode {
     }
 
     fn exists(_: &String, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        needs_zookeeper(cluster, "to depose the controller, kill or pause it: {\"kill\": \"controller\"}")
+        needs_zookeeper(
+            cluster,
+            "to force a controller election, kill or pause the controller: {\"kill\": \"controller\"}",
+        )
     }
 
     fn act(znode: &String, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {

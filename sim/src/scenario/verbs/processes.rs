@@ -1,4 +1,4 @@
-//! What happens to processes: they are killed, stopped, paused, and started again.
+//! The verbs that kill, shut down, pause, restart and fence processes.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::{Whom, role};
@@ -57,7 +57,7 @@ impl Verb<Role> for verb::Pause {
     fn exists(whom: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
         match whom {
             Role::Node(name) if name == "zookeeper" => {
-                needs_zookeeper(cluster, "pause the controllers of the quorum: {\"pause\": \"controller\"}")
+                needs_zookeeper(cluster, "pause the KRaft controller instead: {\"pause\": \"controller\"}")
             }
             _ => Ok(()),
         }
@@ -109,7 +109,7 @@ impl Verb<Role> for verb::Shutdown {
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.process_in(whom, RUNS, &at.argument)?;
-        run.heading(&format!("shut down {called} in order"));
+        run.heading(&format!("shut down {called} cleanly"));
         run.world.command(node, Command::ShutDown);
         Ok(())
     }
@@ -119,7 +119,7 @@ impl Verb<Role> for verb::Shutdown {
     }
 }
 
-/// Whether a broker that is down is taken for dead already.
+/// Returns why fencing has no effect, if the broker is down and its session has already expired.
 fn has_no_session(whom: &Role, run: &Runner<'_>) -> Option<String> {
     let node = run.who(whom)?;
     let is_known = run.look().broker_id(node).is_some_and(|broker| run.look().is_registered(broker));
@@ -135,26 +135,27 @@ impl Verb<Role> for verb::Fence {
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let nodes = &run.world.nodes;
         if !nodes.has_zookeeper() && nodes.active_controller().is_none() {
-            return Some("nobody is the controller at this moment".to_owned());
+            return Some("there is no active controller at this point".to_owned());
         }
         if let Some(node) =
             run.who(whom).filter(|node| nodes.broker_nodes().all(|(_, broker)| broker != *node))
         {
-            return Some(format!("{} is not a broker, and only brokers are fenced", nodes.name(node)));
+            return Some(format!("{} is not a broker, and only brokers can be fenced", nodes.name(node)));
         }
         has_no_session(whom, run)
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(whom, &at.argument)?;
-        run.heading(&format!("fence {called}: it is taken for dead"));
+        run.heading(&format!("fence {called}: it is treated as dead"));
         let nodes = &run.world.nodes;
         let by = match nodes.has_zookeeper() {
             true => Some(NodeId::ZOOKEEPER),
             false => nodes.active_controller().map(|(controller, _)| controller),
         };
         let Some(by) = by else {
-            let problem = Problem::new("nobody is the controller at this moment: nobody can fence a broker");
+            let problem =
+                Problem::new("cannot fence the broker: there is no active controller at this point");
             return Err(Stop::Bad((at.argument.clone(), problem)));
         };
         run.world.command(by, Command::ExpireSession(node));
@@ -168,7 +169,7 @@ impl Verb<Role> for verb::ExpireSession {
     }
 
     fn exists(_: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        needs_zookeeper(cluster, "`fence` takes a broker for dead in any cluster")
+        needs_zookeeper(cluster, "use `fence`, which works with both ZooKeeper and KRaft")
     }
 
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {

@@ -1,4 +1,4 @@
-//! What operators do to a quorum of controllers: levels of features, and who votes.
+//! The verbs that change a KRaft quorum: feature levels and the set of voters.
 
 use super::operators::known_refusal;
 use super::{Verb, verb};
@@ -22,41 +22,42 @@ use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// Another level of a feature.
+/// A change of a feature level.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SetFeature {
-    /// Its name: `metadata.version`.
+    /// The name of the feature, such as `metadata.version`.
     pub feature: String,
-    /// Its level: a number, 0 is off; of `metadata.version` also a name, `3.9` or `3.9-IV0`.
+    /// The new level: a number, where 0 disables the feature. `metadata.version` also takes a name such as `3.9` or
+    /// `3.9-IV0`.
     pub level: Setting,
-    /// Which way it may go.
+    /// The direction in which the level may change. Default: `upgrade`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub way: WayWord,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<Sentence>,
 }
 
-/// Which way a level may go (`kafka-features`).
+/// The direction in which a feature level may change (`kafka-features`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", remote = "Self")]
 pub enum WayWord {
-    /// Only up.
+    /// The level may only increase.
     #[default]
     Upgrade,
-    /// Down, if no metadata is lost.
+    /// The level may decrease if no metadata is lost.
     Downgrade,
-    /// Down, whatever is lost (`--unsafe`).
+    /// The level may decrease even if metadata is lost (`--unsafe`).
     UnsafeDowngrade,
 }
 
-/// A controller whose vote changes: its name, or more.
+/// The argument of `add_voter` and `remove_voter`: a controller name, or an object with `controller` and `refused`.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ChangeVoter {
-    /// Which.
+    /// The controller to add or remove.
     pub controller: Role,
-    /// Kafka's error with which the tool must refuse.
+    /// The name of the Kafka error that the request must fail with.
     pub refused: Option<Sentence>,
 }
 
@@ -64,9 +65,9 @@ pub struct ChangeVoter {
 #[serde(deny_unknown_fields, remote = "Self")]
 #[schemars(rename = "ChangeVoter")]
 struct ChangeVoterInFull {
-    /// Which controller.
+    /// The controller to add or remove.
     controller: Role,
-    /// Kafka's error, by its name, with which the tool must refuse; or eras and errors.
+    /// The name of the Kafka error that the request must fail with, or a map from release to error name.
     #[serde(skip_serializing_if = "Option::is_none")]
     refused: Option<Sentence>,
 }
@@ -119,9 +120,8 @@ impl JsonSchema for ChangeVoter {
 objects!(SetFeature, ChangeVoterInFull);
 words!(WayWord);
 
-/// What there is instead of voters in a cluster with ZooKeeper.
-const NO_VOTERS: &str =
-    "`\"controller\": \"kraft\"` gives the cluster a quorum of controllers, from 3.3.1 on";
+/// The help text for `add_voter` and `remove_voter` in a ZooKeeper cluster.
+const NO_VOTERS: &str = "set `\"controller\": \"kraft\"` in `cluster` to use KRaft (3.3.1 and later)";
 
 impl Verb<SetFeature> for verb::SetFeature {
     fn check(set: &SetFeature, _: &Names, path: &Path) -> Result<(), Found> {
@@ -133,22 +133,25 @@ impl Verb<SetFeature> for verb::SetFeature {
     }
 
     fn exists(_: &SetFeature, cluster: &Cluster<'_>) -> Result<(), Problem> {
-        needs_quorum(cluster, "set `inter.broker.protocol.version` and restart: {\"restart\": ...}")
+        needs_quorum(
+            cluster,
+            "with ZooKeeper, set `inter.broker.protocol.version` and restart: {\"restart\": ...}",
+        )
     }
 
     fn idle(set: &SetFeature, run: &Runner<'_>) -> Option<String> {
         let is = super::admin::committed(run)?.features.get(set.feature.as_str()).copied();
         let is_so =
             set.refused.is_none() && is.is_some() && is == features::parse(&set.feature, &set.level.0);
-        is_so.then(|| format!("{} is {} already", set.feature, set.level.0))
+        is_so.then(|| format!("{} is already {}", set.feature, set.level.0))
     }
 
     fn act(set: &SetFeature, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let level = features::parse(&set.feature, &set.level.0).expect("it was checked");
+        let level = features::parse(&set.feature, &set.level.0).expect("the feature level was validated");
         let (upgrade_type, word) = match set.way {
             WayWord::Upgrade => (UpgradeType::Upgrade, "upgrade"),
             WayWord::Downgrade => (UpgradeType::SafeDowngrade, "downgrade"),
-            WayWord::UnsafeDowngrade => (UpgradeType::UnsafeDowngrade, "downgrade, whatever is lost:"),
+            WayWord::UnsafeDowngrade => (UpgradeType::UnsafeDowngrade, "unsafely downgrade"),
         };
         let refused = set.refused.as_ref().and_then(|refused| refused.text(run.era));
         let text = format!("{word} {} to {}", set.feature, set.level.0);
@@ -182,7 +185,7 @@ impl Verb<ChangeVoter> for verb::AddVoter {
     fn act(change: &ChangeVoter, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(&change.controller, &at.argument.key("controller"))?;
         let voter = run.look().as_voter(node);
-        run.order(&format!("make {called} a voter"), Command::AddVoter(voter), change.refused(run), at)
+        run.order(&format!("add {called} as a voter"), Command::AddVoter(voter), change.refused(run), at)
     }
 }
 
@@ -199,6 +202,6 @@ impl Verb<ChangeVoter> for verb::RemoveVoter {
         let (node, called) = run.find(&change.controller, &at.argument.key("controller"))?;
         let id = run.look().broker_id(node).unwrap_or(BrokerId::NONE);
         let command = Command::RemoveVoter(id, run.look().listed_directory(id));
-        run.order(&format!("take the vote of {called} away"), command, change.refused(run), at)
+        run.order(&format!("remove {called} from the voters"), command, change.refused(run), at)
     }
 }

@@ -1,4 +1,4 @@
-//! How time passes, and what is awaited or demanded on the way.
+//! The verbs that advance time, and that wait for or assert conditions.
 
 use super::{Step, Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -21,33 +21,33 @@ use serde::ser::{Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
-/// How long `run_until` waits.
+/// The default timeout of `run_until`.
 pub(in crate::scenario) const PATIENCE: Micros = Micros(60_000_000);
 
-/// A wait for a condition.
+/// The argument of `run_until`: a condition and a timeout.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RunUntil {
-    /// What is awaited.
+    /// The condition to wait for.
     pub condition: Condition,
-    /// How long at most.
+    /// The maximum time to wait. Default: 60 s.
     pub within: Option<Span>,
 }
 
-/// Steps that wait for a condition while the scenario goes on.
+/// A trigger: steps that run when a condition becomes true, while the scenario continues.
 #[derive(Clone, PartialEq, Debug)]
 pub struct When {
-    /// What is awaited.
+    /// The condition to wait for.
     pub condition: Condition,
-    /// How long at most; then it is forgotten. For ever if left out.
+    /// The maximum time to wait, after which the trigger is discarded. Default: no limit.
     pub within: Option<Span>,
-    /// How long after it is so; at once if left out.
+    /// The delay between the condition becoming true and the steps. Default: none.
     pub after: Option<Span>,
-    /// What is done then.
+    /// The steps to run when the trigger fires.
     pub steps: Vec<Step>,
 }
 
 impl When {
-    /// At the first event after which this is so, at once.
+    /// Creates a trigger that runs the steps at the first event after which the condition holds.
     pub fn at_once(condition: Condition, steps: Vec<Step>) -> When {
         When { condition, within: None, after: None, steps }
     }
@@ -60,7 +60,7 @@ impl<'de> de::Deserialize<'de> for RunUntil {
             type Value = RunUntil;
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "a condition, perhaps with `within`, as in {\"acked\": \"m1\", \"within\": \"10s\"}",
+                    "a condition and an optional `within`, as in {\"acked\": \"m1\", \"within\": \"10s\"}",
                 )
             }
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RunUntil, A::Error> {
@@ -131,15 +131,18 @@ impl Serialize for When {
     }
 }
 
-/// The schema of a condition that has other keys beside it, some of them required.
+/// Returns the schema of a condition with extra keys. Each key has a name, a schema, and whether it is required.
 fn with_keys(generator: &mut SchemaGenerator, keys: Vec<(&str, Schema, bool)>) -> Schema {
     let mut condition = Condition::json_schema(generator);
     let forms = condition.get_mut("oneOf").and_then(|forms| forms.as_array_mut());
-    for form in forms.expect("conditions are one of several objects") {
+    for form in forms.expect("the schema of a condition is a `oneOf` list") {
         for (key, schema, required) in &keys {
             form["properties"][*key] = schema.clone().to_value();
             if *required {
-                form["required"].as_array_mut().expect("a condition requires its claim").push((*key).into());
+                form["required"]
+                    .as_array_mut()
+                    .expect("the schema of a condition has a `required` list")
+                    .push((*key).into());
             }
         }
     }
@@ -179,7 +182,7 @@ impl Verb<Span> for verb::RunFor {
         if span.0 > 0 {
             return Ok(());
         }
-        Err((path.clone(), Problem::new("no time passes in a span of nothing").help(ALLOW)))
+        Err((path.clone(), Problem::new("`run_for` with a duration of 0 has no effect").help(ALLOW)))
     }
 
     fn act(span: &Span, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -203,13 +206,13 @@ impl Verb<RunUntil> for verb::RunUntil {
         let condition = &until.condition;
         let words: Vec<String> = condition.in_era(run.era).iter().map(Condition::to_string).collect();
         let began = run.world.now();
-        let already = if run.watch_since(began).holds(condition) { ": it is so already" } else { "" };
+        let already = if run.watch_since(began).holds(condition) { ": already true" } else { "" };
         run.heading(&format!("until {}{already}", words.join(" and ")));
         let deadline = run.wait(within);
         if run.advance(deadline, at.step, &|run| run.watch_since(began).holds(condition))? {
             return Ok(());
         }
-        let what = format!("not within {} of virtual time: {condition}", Span(within));
+        let what = format!("condition not met within {} of virtual time: {condition}", Span(within));
         Err(run.unmet(what, std::slice::from_ref(condition), at.step))
     }
 }
@@ -234,7 +237,7 @@ impl Verb<Many<Condition>> for verb::Expect {
         if failing.is_empty() {
             return Ok(());
         }
-        let what = format!("expected, but it is not so: {}", in_words(&failing));
+        let what = format!("expectation not met: {}", in_words(&failing));
         Err(run.unmet(what, &failing, at.step))
     }
 }
@@ -243,7 +246,8 @@ fn in_words(conditions: &[Condition]) -> String {
     conditions.iter().map(Condition::to_string).collect::<Vec<_>>().join("; ")
 }
 
-/// Shows what is expected: a table of each partition whose replicas are spoken of, and what was measured.
+/// Adds the actual state to the story: a replica table for each partition in a `replica` condition, and the measured
+/// values of `waited` and `metric` conditions.
 fn show(expected: &[Condition], run: &mut Runner<'_>) {
     let mut shown: Vec<TopicPartition> = Vec::new();
     for condition in expected {
@@ -291,7 +295,7 @@ impl Verb<When> for verb::When {
     fn effect(when: &When, _: &Whole<'_>, path: &Path) -> Result<(), Found> {
         match when.steps.is_empty() {
             true => {
-                Err((path.key("do"), Problem::new("nothing is done then: there are no steps").help(ALLOW)))
+                Err((path.key("do"), Problem::new("`do` is empty, so the trigger has no effect").help(ALLOW)))
             }
             false => Ok(()),
         }

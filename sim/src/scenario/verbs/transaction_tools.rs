@@ -1,4 +1,4 @@
-//! How an operator looks at transactions, and ends one (`kafka-transactions.sh`). The story tells what the tool prints.
+//! The verbs for `kafka-transactions.sh`, which inspects and aborts transactions. The story shows the tool's output.
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::partition_at;
@@ -13,10 +13,11 @@ use kafka::command::Command;
 use kafka::messages::ApiKey;
 use kafka::transaction::records::TransactionState;
 
-/// Whether a release has the tool.
+/// Checks that the release has `kafka-transactions.sh`.
 fn has_tool(cluster: &Cluster<'_>) -> Result<(), Problem> {
-    let instead = "it comes with 3.0 (KIP-664); the conditions `transaction` and `open_transactions` work in every release";
-    needs_api((ApiKey::ListTransactions, 0), cluster, "is no kafka-transactions.sh", instead)
+    let instead = "the tool was added in 3.0 (KIP-664); the conditions `transaction` and `open_transactions` work \
+         in every release";
+    needs_api((ApiKey::ListTransactions, 0), cluster, "kafka-transactions.sh does not exist yet", instead)
 }
 
 fn in_words<'a>(ids: impl Iterator<Item = (&'a str, TransactionState)>) -> String {
@@ -92,7 +93,7 @@ impl Verb<Partition> for verb::AbortTransaction {
     }
 
     fn act(of: &Partition, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let text = format!("end the oldest open transaction in {}", of.0);
+        let text = format!("abort the oldest open transaction in {}", of.0);
         run.order(&text, Command::AbortTransaction(of.0), None, at)
     }
 }

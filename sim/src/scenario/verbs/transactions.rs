@@ -1,4 +1,5 @@
-//! What applications ask of transactional producers. A call only begins here: what comes of it is told later, and `told` waits for it.
+//! The verbs for transactional producers. A step only starts the call. The result arrives later, and the `told`
+//! condition waits for it.
 
 use super::{Verb, verb};
 use crate::scenario::check::effects::{ALLOW, Whole};
@@ -18,51 +19,53 @@ use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Offsets of a group that are committed with a transaction: those of a consumer, or these.
+/// The group offsets to commit in a transaction: the positions of a consumer, or explicit offsets.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct SendOffsets {
-    /// Which producer.
+    /// The name of the transactional producer.
     pub by: String,
-    /// The consumer whose positions they are. The coordinator of its group is told which member it is, and of which generation.
+    /// The consumer whose current positions are committed. Its member id and generation are sent to the group
+    /// coordinator.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub of: Option<String>,
-    /// Instead of `of`: the group, without a word about who commits.
+    /// Instead of `of`: the group id. No member id or generation is sent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// With `group`: partition to the next offset to read.
+    /// With `group`: a map from partition to the next offset to read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offsets: Option<Table<i64>>,
 }
 
-/// An application that reads a topic and writes another, exactly once.
+/// An exactly-once application that reads one topic and writes another.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Transform {
-    /// Its instances: a consumer, and the producer beside it.
+    /// The instances of the application: a map from each consumer to its transactional producer.
     pub by: Table<String>,
-    /// The topic that it reads.
+    /// The input topic.
     pub from: String,
-    /// The partition or topic that it writes.
+    /// The output partition or topic.
     pub to: Destination,
 }
 
 objects!(SendOffsets, Transform);
 
-/// Whether a client of this name has a `transactional.id`.
+/// Returns whether the client with this name has a `transactional.id`.
 fn is_transactional(names: &Names, name: &str) -> bool {
     let mut clients = names.clients.iter();
     clients.any(|client| client.name == name && client.spec.settings.get("transactional.id").is_some())
 }
 
-/// Whether a producer exists, and can have transactions.
+/// Checks that the producer exists and has a `transactional.id`.
 pub(in crate::scenario) fn transactional(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     names.declared(name, ClientKind::Producer, path)?;
     if is_transactional(names, name) {
         return Ok(());
     }
-    let problem = Problem::new(format!("{name} has no `transactional.id`, and so no transactions"));
-    let help = format!("as in {{\"clients\": {{\"{name}\": {{\"transactional.id\": \"a\"}}}}}}");
+    let problem = Problem::new(format!("{name} has no `transactional.id`, so it cannot use transactions"));
+    let help =
+        format!("set one in `cluster`: {{\"clients\": {{\"{name}\": {{\"transactional.id\": \"a\"}}}}}}");
     Err((path.clone(), problem.help(help)))
 }
 
@@ -70,7 +73,7 @@ fn all_transactional(names: &Names, by: &Many<String>, path: &Path) -> Result<()
     by.0.iter().enumerate().try_for_each(|(index, name)| transactional(names, name, &path.index(index)))
 }
 
-/// What a step is to the transactions of a producer.
+/// The transaction call that a step makes for a producer.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Turn {
     Inits,
@@ -90,10 +93,10 @@ fn turn(step: &Step, name: &str) -> Option<Turn> {
     by.0.iter().any(|one| one == name).then_some(turn)
 }
 
-/// Whether `wanted` can have happened to a producer, and nothing since has ended it, when the step at `path` is carried out. What
-/// triggers do happens at a moment that nobody knows before.
+/// Returns whether the producer can have made the call `wanted`, with no later call that ends it, when the step at
+/// `path` runs. Steps in triggers may run at any time.
 fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
-    /// `steps`, and the number of the step.
+    /// The path length of a top-level step: `steps` and an index.
     const AT_THE_TOP: usize = 2;
     let in_trigger = |path: &Path| path.segments().len() > AT_THE_TOP;
     let number = |path: &Path| match path.segments().get(AT_THE_TOP - 1) {
@@ -104,7 +107,7 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
     let end = whole.steps.partition_point(|(_, of)| number(of) <= number(path));
     let is_here = |of: &Path| path.segments().starts_with(of.segments());
     let here =
-        whole.steps[..end].iter().rposition(|(_, of)| is_here(of)).expect("the path is that of a step");
+        whole.steps[..end].iter().rposition(|(_, of)| is_here(of)).expect("the path belongs to a step");
     let (step, of) = &whole.steps[here];
     let is_wanted = |(step, _): &(&Step, Path)| turn(step, name) == Some(wanted);
     if in_trigger(of) {
@@ -114,7 +117,7 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
     if wanted != Turn::Begins {
         return before.iter().any(is_wanted);
     }
-    // A commit may throw: then it is made again, or the transaction is aborted.
+    // A commit may throw, after which the application retries the commit or aborts the transaction.
     let ends = matches!(turn(step, name), Some(Turn::Commits | Turn::Aborts));
     let decides = |(step, of): &&(&Step, Path)| match turn(step, name) {
         Some(Turn::Begins) => true,
@@ -126,13 +129,14 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
         || before.iter().any(|earlier| is_wanted(earlier) && in_trigger(&earlier.1))
 }
 
-/// Whether a producer that has a `transactional.id` can have begun a transaction for what the step at `path` does with it.
+/// Checks that a transactional producer can be in a transaction when the step at `path` runs.
 pub(in crate::scenario) fn in_transaction(whole: &Whole<'_>, name: &str, path: &Path) -> Result<(), Found> {
     if !is_transactional(whole.names, name) || can_have(whole, name, Turn::Begins, path) {
         return Ok(());
     }
-    let problem = Problem::new(format!("{name} has a `transactional.id`, and is in no transaction here"));
-    let help = format!("`begin` one before: {{\"begin\": \"{name}\"}}");
+    let problem =
+        Problem::new(format!("{name} has a `transactional.id`, but is not in a transaction at this step"));
+    let help = format!("add a `begin` step before this one: {{\"begin\": \"{name}\"}}");
     Err((path.clone(), problem.help(help).help(ALLOW)))
 }
 
@@ -140,17 +144,18 @@ fn all_in_transaction(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Resu
     by.0.iter().try_for_each(|name| in_transaction(whole, name, path))
 }
 
-/// A producer begins nothing before it has its id.
+/// Checks that each producer can have called `init` before it begins a transaction.
 fn all_ready(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
     let Some(name) = by.0.iter().find(|name| !can_have(whole, name, Turn::Inits, path)) else {
         return Ok(());
     };
     let problem = Problem::new(format!("{name} cannot begin a transaction before its `init`"));
-    let help = format!("{{\"init\": \"{name}\"}}, and wait until it is told that this is done");
+    let help =
+        format!("add {{\"init\": \"{name}\"}} first, and wait for its result with the `told` condition");
     Err((path.clone(), problem.help(help).help(ALLOW)))
 }
 
-/// These producers are asked for something.
+/// Starts a transaction call in each of these producers.
 fn call(
     command: &TransactionCommand,
     by: &Many<String>,
@@ -168,7 +173,8 @@ fn call(
     Ok(())
 }
 
-/// The calls without an argument: what they need before them, and what one or several producers do then.
+/// Implements `Verb` for the transaction calls without arguments. Each row has the check for the call's precondition,
+/// and the singular and plural story text.
 macro_rules! calls {
     ($($call:ident after $before:ident: $one:literal, $several:literal;)*) => {$(
         impl Verb<Many<String>> for verb::$call {
@@ -191,19 +197,19 @@ macro_rules! calls {
     )*};
 }
 
-/// Nothing has to be before it.
+/// The precondition check for `init`, which has no precondition.
 fn anything(_: &Whole<'_>, _: &Many<String>, _: &Path) -> Result<(), Found> {
     Ok(())
 }
 
 calls! {
-    Init after anything: "takes its transactional id", "take their transactional ids";
+    Init after anything: "initializes transactions", "initialize transactions";
     Begin after all_ready: "begins a transaction", "begin a transaction each";
-    Commit after all_in_transaction: "wants to commit", "want to commit";
-    Abort after all_in_transaction: "wants to abort", "want to abort";
+    Commit after all_in_transaction: "calls commitTransaction", "call commitTransaction";
+    Abort after all_in_transaction: "calls abortTransaction", "call abortTransaction";
 }
 
-/// An offset as an application commits it: the next one to read, and nothing beside it.
+/// Builds the commit entry for the next offset to read, without a leader epoch or metadata.
 pub(in crate::scenario) fn next_to_read(
     (partition, offset): (TopicPartition, Offset),
 ) -> OffsetCommitPartition {
@@ -211,11 +217,11 @@ pub(in crate::scenario) fn next_to_read(
 }
 
 impl SendOffsets {
-    /// The group and its offsets, as the application has them at this moment; none if its consumer reads nothing.
+    /// Returns the group metadata and the offsets to send at this point. `None` if the consumer has not subscribed.
     fn offsets(&self, run: &Runner<'_>) -> Option<(ConsumerGroupMetadata, Vec<OffsetCommitPartition>)> {
         let (group, offsets) = match (&self.of, &self.group) {
             (Some(consumer), _) => {
-                let node = run.world.nodes.find(consumer).expect("clients are nodes");
+                let node = run.world.nodes.find(consumer).expect("every client is a node");
                 run.to_commit(node)?
             }
             (None, group) => {
@@ -246,14 +252,14 @@ impl Verb<SendOffsets> for verb::SendOffsets {
                     let of = Partition::parse(name).map_err(|what| (path.name(name), Problem::new(what)))?;
                     partition_at(names, of.0, &path.name(name))?;
                     if *offset < 0 {
-                        return Err((path.key(name), Problem::new("an offset is 0 or more")));
+                        return Err((path.key(name), Problem::new("an offset must be 0 or more")));
                     }
                 }
                 Ok(())
             }
             _ => {
-                let problem = Problem::new("whose offsets? Expected `of`, or `group` and `offsets`");
-                let help = "`\"of\": \"consumer-1\"` are those of a consumer as it has them at that moment";
+                let problem = Problem::new("expected either `of`, or both `group` and `offsets`");
+                let help = "`\"of\": \"consumer-1\"` sends the current positions of that consumer";
                 Err((path.clone(), problem.help(help)))
             }
         }
@@ -299,30 +305,38 @@ impl Verb<Transform> for verb::Transform {
         if transform.by.is_empty() {
             return Err((
                 by,
-                Problem::new("somebody has to do it: expected {\"consumer-1\": \"producer-1\"}"),
+                Problem::new(
+                    "`by` is empty; expected a consumer and its producer: {\"consumer-1\": \"producer-1\"}",
+                ),
             ));
         }
         for (consumer, producer) in &transform.by.0 {
             member(names, consumer, &by.name(consumer))?;
             transactional(names, producer, &by.key(consumer))?;
             if transform.by.0.iter().any(|(other, same)| other != consumer && same == producer) {
-                let problem = Problem::new(format!("{producer} stands beside two consumers"));
+                let problem = Problem::new(format!("{producer} is paired with two consumers"));
                 return Err((
                     by.key(consumer),
-                    problem.help("a producer has one transaction at a time: give each instance its own"),
+                    problem.help(
+                        "a producer has one transaction at a time: give each consumer its own producer",
+                    ),
                 ));
             }
             let client = names.clients.iter().find(|client| client.name == *consumer);
             let commits = client.and_then(|client| client.spec.settings.get("enable.auto.commit"));
             if commits.is_none_or(|Setting(value)| !value.trim().eq_ignore_ascii_case("false")) {
-                let problem = Problem::new(format!("{consumer} would commit by itself what is not done yet"));
-                return Err((by.name(consumer), problem.help("give it `\"enable.auto.commit\": false`")));
+                let problem =
+                    Problem::new(format!("{consumer} would auto-commit offsets outside the transaction"));
+                return Err((
+                    by.name(consumer),
+                    problem.help("set `\"enable.auto.commit\": false` for this consumer"),
+                ));
             }
         }
         topic(names, &transform.from, &path.key("from"))?;
         if transform.to.0.topic.name() == transform.from {
-            let problem = Problem::new("the application would read its own results, for ever");
-            return Err((path.key("to"), problem.help("expected another topic than `from`")));
+            let problem = Problem::new("the application would read its own output in an endless loop");
+            return Err((path.key("to"), problem.help("`to` must be a different topic than `from`")));
         }
         destination(names, transform.to, &path.key("to"))
     }
@@ -358,7 +372,7 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    /// What is wrong with these steps of a producer that has a `transactional.id`; nothing if they can be.
+    /// Returns the validation error for these steps of a transactional producer, or an empty string if they are valid.
     fn refused(steps: &str) -> String {
         let text = format!(
             r#"{{ "title": "t", "steps": [{steps}, {{ "run_for": "1s" }}], "verdicts": {{ "2.8": "holds" }}, "cluster": {{
@@ -380,7 +394,10 @@ mod tests {
         assert_eq!(refused(&[INIT, BEGIN, &m1, &m2, COMMIT]), "");
         for steps in [&[&*m1][..], &[INIT, &m1, BEGIN], &[INIT, BEGIN, &m1, COMMIT, &m2], &[INIT, COMMIT]] {
             let problem = refused(steps);
-            assert!(problem.contains("in no transaction here") && problem.contains("`begin`"), "{problem}");
+            assert!(
+                problem.contains("not in a transaction at this step") && problem.contains("`begin`"),
+                "{problem}"
+            );
         }
         assert_eq!(
             refused(&[INIT, BEGIN, &m1, COMMIT, r#"{ "abort": "producer-1" }"#]),
@@ -390,13 +407,17 @@ mod tests {
         assert!(refused(&[BEGIN]).contains("before its `init`"));
         let perhaps = format!(r#"{{ "when": {{ "acked": "m2", "do": [{BEGIN}] }} }}"#);
         let other = m2.replace("\"to\"", "\"by\": \"producer-2\", \"to\"");
-        assert_eq!(refused(&[INIT, &perhaps, &other, &m1]), "", "nobody knows when a trigger begins one");
+        assert_eq!(
+            refused(&[INIT, &perhaps, &other, &m1]),
+            "",
+            "a trigger may begin a transaction at any time"
+        );
         let meant = m1.replace(" } }", " }, \"may_miss\": true }");
         assert_eq!(refused(&[&meant]), "");
     }
 
     #[test]
-    fn only_who_has_an_id_has_transactions() {
+    fn transaction_steps_validate_their_arguments() {
         let in_transaction = |offsets: &str| {
             refused(&format!(
                 r#"{{ "init": "producer-1" }}, {{ "begin": "producer-1" }}, {{ "send_offsets": {{ "by": "producer-1"{offsets} }} }}"#
@@ -405,8 +426,8 @@ mod tests {
         assert!(refused(r#"{ "init": "producer-2" }"#).contains("producer-2 has no `transactional.id`"));
         assert_eq!(in_transaction(r#", "of": "consumer-1""#), "");
         assert_eq!(in_transaction(r#", "group": "other", "offsets": { "orders-0": 5 }"#), "");
-        assert!(in_transaction("").contains("whose offsets?"));
-        assert!(in_transaction(r#", "of": "consumer-1", "group": "g""#).contains("whose offsets?"));
+        assert!(in_transaction("").contains("expected either `of`"));
+        assert!(in_transaction(r#", "of": "consumer-1", "group": "g""#).contains("expected either `of`"));
         assert!(in_transaction(r#", "group": "g", "offsets": { "orders-7": 5 }"#).contains("orders-7"));
         let told = |error: &str| {
             refused(&format!(
