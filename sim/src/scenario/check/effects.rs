@@ -1,10 +1,13 @@
-//! Steps of which nothing can come, as far as that is known before a run: it would pass, and would have tested nothing.
+//! Finds steps that cannot have an effect, as far as that is known before a run. Such a scenario would pass without
+//! testing anything.
 //!
-//! Time has to pass after the last step that does something. What else a step needs, its verb knows (`Verb::effect`): what is held
-//! has to be a request that the releases of the verdicts have, what is undone was done, and members subscribe at some time.
+//! Time must pass after the last step that does something. Each verb checks its other requirements in `Verb::effect`: a
+//! held API must exist in a release of the verdicts, a fault that is ended must have been injected, and group members
+//! must subscribe at some point.
 //!
-//! `may_miss` beside a step allows it. What only a run can tell is told there (`run/in_vain.rs`). Two things are never allowed,
-//! since Kafka refuses them: a consumer that subscribes is not assigned partitions, and the other way round.
+//! `may_miss` next to a step allows it to have no effect. Steps that turn out to have no effect during a run are
+//! reported by the `run` module. Two things are never allowed, because Kafka rejects them: assigning partitions to a
+//! consumer that subscribes, and subscribing a consumer that has assigned partitions.
 
 use crate::scenario::condition::Condition;
 use crate::scenario::eras::of_node;
@@ -19,10 +22,11 @@ use crate::scenario::words::{Partition, Setting};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
 
-/// How to allow a step of which nothing comes.
-pub const ALLOW: &str = "if that is meant, say so: `\"may_miss\": true` beside the verb";
+/// The help line that explains how to allow a step without effect.
+pub const ALLOW: &str = "if this is intended, add `\"may_miss\": true` next to the verb";
 
-/// Checks all steps, for the eras of the verdicts. A step without effect is accepted in a file that expects a violation and gets it.
+/// Checks all steps, for the releases of the verdicts. A step without effect is accepted if the file expects a
+/// violation and the run produces it.
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
     let whole = Whole::of(scenario, names, eras);
     who_reads(&whole)?;
@@ -33,7 +37,7 @@ pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Fou
     }
 }
 
-/// The first step that cannot have an effect and has no `may_miss`.
+/// Returns the first step that cannot have an effect and has no `may_miss`.
 pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Option<Found> {
     if may_miss(scenario) {
         return None;
@@ -47,22 +51,23 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
 }
 
 fn gets_its_violation(scenario: &Scenario) -> bool {
-    // `Ready::of` does not call this check again: it is only for scenarios that have a text.
+    // This does not recurse: `Ready::of` has no source text, and the effect check runs only for scenarios that have
+    // one.
     let ready = Ready::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
 
-/// All that a step can be held against: the other steps, those of triggers too, and who there is.
+/// The context for checking whether a step can have an effect: all steps, including those of triggers, and all names.
 pub struct Whole<'a> {
-    /// The scenario.
+    /// The scenario being checked.
     pub scenario: &'a Scenario,
     /// The names of the scenario.
     pub names: &'a Names,
-    /// The eras of the verdicts.
+    /// The releases of the verdicts.
     pub eras: &'a [Era],
-    /// Every step, and where it stands.
+    /// Every step, with its path in the file.
     pub steps: Vec<(&'a Step, Path)>,
-    /// The consumers that subscribe at some time.
+    /// The consumers that subscribe at some point in the scenario.
     pub subscribers: BTreeSet<&'a str>,
 }
 
@@ -82,7 +87,7 @@ impl<'a> Whole<'a> {
         Whole { scenario, names, eras, steps, subscribers }
     }
 
-    /// The releases that brokers have in a run of this era.
+    /// Returns the release of each broker in a run of this era.
     pub fn releases(&self, era: &Era) -> impl Iterator<Item = Release> {
         self.names.brokers.iter().map(|broker| of_node(self.scenario, era, &broker.name).release)
     }
@@ -98,11 +103,10 @@ fn collect<'a>(steps: &'a [Step], path: &Path, all: &mut Vec<(&'a Step, Path)>) 
     }
 }
 
-/// Subscription and assignment exclude each other (`IllegalStateException`).
+/// Checks that no consumer both subscribes and is assigned partitions. Kafka throws `IllegalStateException` for that.
 fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
     let names = whole.names;
-    let help =
-        "in Kafka subscription and assignment exclude each other: let another consumer do it, with `by`";
+    let help = "in Kafka, subscription and manual assignment are mutually exclusive: use a different consumer in `by`";
     let group = |name: &str| {
         let client = names.clients.iter().find(|client| client.name == name);
         let group = client.and_then(|client| client.spec.settings.get("group.id"));
@@ -118,7 +122,7 @@ fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
                 if whole.subscribers.contains(by) {
                     let of: Vec<String> = consume.from.0.iter().map(Partition::to_string).collect();
                     let what = format!(
-                        "{by} is a member{}, which deals out its partitions: it cannot be told to read {}",
+                        "{by} is a member{}, so the group assigns its partitions: it cannot be assigned {} manually",
                         group(by),
                         of.join(", ")
                     );
@@ -128,7 +132,7 @@ fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
             }
             Step::Subscribe(subscribe) => {
                 if let Some((index, by)) = subscribe.by.0.iter().enumerate().find(|(_, by)| assigned(by)) {
-                    let what = format!("{by} is assigned partitions in its entry: it cannot subscribe, too");
+                    let what = format!("{by} has `assign` in its entry, so it cannot also subscribe");
                     return Err((
                         path.key("subscribe").key("by").index(index),
                         Problem::new(what).help(help),
@@ -141,7 +145,8 @@ fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
     Ok(())
 }
 
-/// Results are those of a record that is sent: of another one there are none, which may be just what a step expects.
+/// Checks that every `results` condition names a record that is produced. With a misspelled name, an expected count of
+/// 0 would always hold.
 fn results_of_somebody(whole: &Whole<'_>) -> Result<(), Found> {
     let keys = whole.steps.iter().filter_map(|(step, _)| match step.bare() {
         Step::Produce(produce) => produce.key.as_deref(),
@@ -166,7 +171,7 @@ fn results_of_somebody(whole: &Whole<'_>) -> Result<(), Found> {
     Ok(())
 }
 
-/// Time passes after the last step that does something.
+/// Checks that time passes after the last step that does something.
 fn time_passes(steps: &[Step]) -> Result<(), Found> {
     let lets_pass = |step: &Step| matches!(step.kind(), Kind::Operator | Kind::Time);
     let last = steps.iter().rposition(lets_pass).map_or(0, |last| last + 1);
@@ -177,8 +182,8 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
         .skip(last)
         .find(|(_, step)| !matches!(step, Step::MayMiss(_)) && waits(step));
     let Some((index, step)) = found else { return Ok(()) };
-    let problem = Problem::new(format!("the run ends here, and nothing comes of `{}`", step.verb()));
-    let help =
-        "let time pass after it: {\"run_for\": \"10s\"}, or {\"run_until\": ...} with what is to come of it";
+    let problem = Problem::new(format!("the run ends before `{}` can have an effect", step.verb()));
+    let help = "add a step that advances time after it: {\"run_for\": \"10s\"}, or {\"run_until\": ...} \
+             with the expected result";
     Err((Path::default().key("steps").index(index), problem.help(help)))
 }

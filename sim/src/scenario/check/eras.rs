@@ -1,4 +1,4 @@
-//! The eras of a scenario: those of its verdicts, each read once, with the rules it overrides.
+//! Resolves the releases of a scenario's verdicts and nodes, and applies its rule overrides.
 
 use crate::scenario::cluster::ControllerKind;
 use crate::scenario::file::Scenario;
@@ -8,13 +8,13 @@ use crate::scenario::words::Table;
 use kafka::era::{Era, RELEASES, Release, WhyUnknown};
 use kafka::rules::{Rules, UnknownRule};
 
-/// One rule decided otherwise: its name and its value.
+/// A rule override: the name of the rule and its new value.
 pub type Override = (String, String);
 
-/// Reads `NAME=VALUE`.
+/// Parses a rule override of the form `NAME=VALUE`.
 ///
 /// # Errors
-/// What was expected.
+/// A message with the expected form, if the text has no `=`.
 pub fn read_override(text: &str) -> Result<Override, String> {
     let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, as in truncation=to-epoch-end")?;
     let mut given = (name.trim().to_owned(), value.trim().to_owned());
@@ -22,7 +22,8 @@ pub fn read_override(text: &str) -> Result<Override, String> {
     Ok(given)
 }
 
-/// Puts a rule and its value into lower case if they exist that way. Unknown names stay as they were typed, for the error.
+/// Converts a rule name and its value to lower case if both exist in that form. Unknown names keep their spelling for
+/// the error message.
 pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
     let lower = (rule.to_ascii_lowercase(), value.to_ascii_lowercase());
     if Rules::of(RELEASES[0]).set(&lower.0, &lower.1).is_ok() {
@@ -30,14 +31,14 @@ pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
     }
 }
 
-/// Reads an era that can run here.
+/// Parses a release or a release line that Trial can run.
 ///
 /// # Errors
-/// If Kafka never made it, with the ladder.
+/// If Kafka has no such release. For an unknown version, the help lists all releases.
 pub fn read(text: &str) -> Result<Era, Problem> {
     if text.trim().is_empty() {
-        return Err(Problem::new("the era is empty").help(
-            "expected a release, such as `2.8.1`, or a line, such as `2.8`, which means its last release",
+        return Err(Problem::new("the release name is empty").help(
+            "expected a release such as `2.8.1`, or a release line such as `2.8`, which means its last patch release",
         ));
     }
     let era = Era::parse(text).map_err(|unknown| {
@@ -50,22 +51,22 @@ pub fn read(text: &str) -> Result<Era, Problem> {
     Ok(era)
 }
 
-/// Whether a run in this era has a quorum of controllers, and no ZooKeeper.
+/// Returns whether a run of the scenario in this release uses KRaft instead of ZooKeeper.
 pub fn has_quorum(scenario: &Scenario, era: &Era) -> bool {
     !era.has_zookeeper() || scenario.cluster.controller == ControllerKind::KRaft
 }
 
-/// The releases that can run, in the ladder's order.
+/// Returns the releases that Trial can run, oldest first.
 pub fn can_run() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied()
 }
 
-/// Those that have ZooKeeper, which the museum is about, and searches of the library begin with.
+/// Returns the releases that support ZooKeeper. The bug catalogue covers them, and library searches start with them.
 pub fn with_zookeeper() -> impl DoubleEndedIterator<Item = Release> + Clone {
     RELEASES.iter().copied().filter(|release| Era::of(*release).has_zookeeper())
 }
 
-/// All releases that can run, a line each branch.
+/// Formats all releases that Trial can run, with one row per release line.
 pub fn ladder() -> String {
     let mut lines: Vec<(String, Vec<String>)> = Vec::new();
     for release in can_run() {
@@ -75,23 +76,24 @@ pub fn ladder() -> String {
             _ => lines.push((line, vec![release.to_string()])),
         }
     }
-    let mut text = String::from("the ladder (a line alone means its last release):");
+    let mut text =
+        String::from("the supported releases (a release line alone means its last patch release):");
     for (line, releases) in lines {
         text += &format!("\n  {line:<7} {}", releases.join(" "));
     }
     text
 }
 
-/// Overrides rules of an era.
+/// Applies rule overrides to an era.
 ///
 /// # Errors
-/// The first that is unknown, or of a rule that an earlier one decides: its index and what is wrong.
+/// The index and the problem of the first override that is unknown, or that repeats the rule of an earlier override.
 pub fn override_rules(era: &mut Era, overrides: &[Override]) -> Result<(), (usize, Problem)> {
     for (index, (rule, value)) in overrides.iter().enumerate() {
         era.rules.set(rule, value).map_err(|unknown| (index, unknown_rule(&unknown)))?;
         if let Some((_, before)) = overrides[..index].iter().find(|(known, _)| known == rule) {
-            let problem = Problem::new(format!("rule `{rule}` is decided twice: `{before}` and `{value}`"));
-            return Err((index, problem.help("say it once")));
+            let problem = Problem::new(format!("rule `{rule}` is set twice: `{before}` and `{value}`"));
+            return Err((index, problem.help("remove one of the two")));
         }
     }
     Ok(())
@@ -116,10 +118,10 @@ fn unknown_rule(unknown: &UnknownRule) -> Problem {
     }
 }
 
-/// The eras of a scenario's verdicts, in order.
+/// Returns the releases of a scenario's verdicts, in order.
 ///
 /// # Errors
-/// An era that is unknown or stands there twice.
+/// If there is no verdict, or if a release is unknown or appears twice.
 pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
     let path = Path::default().key("verdicts");
     let mut eras: Vec<Era> = Vec::new();
@@ -132,16 +134,17 @@ pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
         eras.push(era);
     }
     if eras.is_empty() {
-        let problem = Problem::new("there is no verdict").help("say what comes out: {\"2.8\": \"holds\"}");
+        let problem = Problem::new("the scenario has no verdict")
+            .help("give the expected result for a release: {\"2.8\": \"holds\"}");
         return Err((path, problem));
     }
     Ok(eras)
 }
 
-/// An era with the scenario's overrides.
+/// Applies the scenario's rule overrides to an era.
 ///
 /// # Errors
-/// An override that cannot be.
+/// If an override is invalid.
 pub fn apply(era: &mut Era, rules: &Table<String>) -> Result<(), Found> {
     override_rules(era, &rules.0).map_err(|(index, problem)| {
         let (rule, path) = (&rules.0[index].0, Path::default().key("rules"));
@@ -150,7 +153,7 @@ pub fn apply(era: &mut Era, rules: &Table<String>) -> Result<(), Found> {
     })
 }
 
-/// Why a scenario cannot happen in an era, if its file says so.
+/// Returns the reason from `not_since` why the scenario cannot happen in this release, if there is one.
 pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     let since = |name: &str| {
         Release::line_range(name).map(|range| range.0).or_else(|| Some(Era::parse(name).ok()?.release))
@@ -160,10 +163,11 @@ pub fn why_not<'a>(scenario: &'a Scenario, era: &Era) -> Option<&'a str> {
     all.max_by_key(|(name, _)| since(name)).map(|(_, why)| why.as_str())
 }
 
-/// What stands under an era in a table of eras, else under the narrowest range that has it (`2.7.0..3.2`), else under `else`.
+/// Looks up a release in a table. Tries the release itself, then the narrowest range that contains it (`2.7.0..3.2`),
+/// then `else`.
 pub fn own<'a, T>(table: &'a Table<T>, era: &Era) -> Option<&'a T> {
     let release = |name: &str| Era::parse(name).ok().map(|era| era.release);
-    // `2.8.2` says more than `2.8`, which also means it.
+    // If both match, the more specific key wins: `2.8.2` over `2.8`.
     let own = table.0.iter().filter(|(name, _)| release(name) == Some(era.release));
     let own = own.max_by_key(|(name, _)| name.len());
     let in_range = || {
@@ -177,15 +181,16 @@ pub fn own<'a, T>(table: &'a Table<T>, era: &Era) -> Option<&'a T> {
     own.map(|(_, value)| value).or_else(in_range).or_else(|| table.get("else"))
 }
 
-/// These two releases and all between them; none if they stand in the wrong order.
+/// Returns the releases from `first` to `last`, inclusive. Empty if `first` is newer than `last`.
 pub fn between(first: Release, last: Release) -> Vec<Release> {
     can_run().filter(|release| (first..=last).contains(release)).collect()
 }
 
-/// The era that a node runs in a run of `base`: its own, that of its kind, or the run's.
+/// Returns the era of a node in a run of `base`: the node's entry in `cluster.eras`, else the entry for its node type,
+/// else `base`.
 ///
 /// # Panics
-/// If the releases of `cluster.eras` have not been checked.
+/// If `cluster.eras` has not been validated.
 pub fn of_node(scenario: &Scenario, base: &Era, node: &str) -> Era {
     let kind = match node.split_once('-') {
         Some(("broker", _)) => "brokers",
@@ -195,8 +200,8 @@ pub fn of_node(scenario: &Scenario, base: &Era, node: &str) -> Era {
     };
     let eras = &scenario.cluster.eras;
     let Some(own) = eras.get(node).or_else(|| eras.get(kind)) else { return base.clone() };
-    let mut era = read(own).expect("releases of single nodes are checked before");
-    apply(&mut era, &scenario.rules).expect("rules are checked before");
+    let mut era = read(own).expect("the releases of nodes were validated");
+    apply(&mut era, &scenario.rules).expect("the rule overrides were validated");
     era
 }
 
@@ -205,23 +210,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_rule_is_decided_twice() {
+    fn a_rule_cannot_be_set_twice() {
         let rules = |values: &[&str]| -> Vec<Override> {
             values.iter().map(|value| ("truncation".to_owned(), (*value).to_owned())).collect()
         };
         let mut era = read("2.8").unwrap();
         assert!(override_rules(&mut era, &rules(&["to-epoch-end"])).is_ok());
         for second in ["to-high-watermark", "to-epoch-end"] {
-            let (index, problem) =
-                override_rules(&mut era, &rules(&["to-epoch-end", second])).expect_err("it is decided twice");
+            let (index, problem) = override_rules(&mut era, &rules(&["to-epoch-end", second]))
+                .expect_err("the rule is set twice");
             assert_eq!(index, 1);
-            let said = format!("rule `truncation` is decided twice: `to-epoch-end` and `{second}`");
+            let said = format!("rule `truncation` is set twice: `to-epoch-end` and `{second}`");
             assert_eq!(problem.what, said);
         }
     }
 
     #[test]
-    fn an_unknown_era_brings_the_ladder() {
+    fn an_unknown_era_lists_all_releases() {
         let problem = read("7.7").unwrap_err();
         assert!(problem.help.last().unwrap().contains("\n  2.8     2.8.0 2.8.1 2.8.2"));
         assert!(problem.help.last().unwrap().contains("\n  4.0"));

@@ -1,13 +1,13 @@
 //! Settings given on the command line: `--set min.insync.replicas=1`, `--set orders.min.insync.replicas=1`,
 //! `--set broker-1.log.flush.interval.messages=1`.
 //!
-//! 1. What stands before the setting is a broker, a client or a topic of the scenario; with nothing before it the setting
-//!    is everybody's who has it: brokers, topics, producers, consumers.
-//!    Of an application on top of a consumer in a group its own words can be given: `--set consumer-1.threads=1`.
-//! 2. It takes the place of what the file says. The changed file is then checked like any other.
-//! 3. Such a run is not what the file's verdicts are about; nor is it held to what the file expects on its way.
+//! 1. A prefix before the setting names a broker, a client or a topic of the scenario. Without a prefix, the setting
+//!    applies to all brokers, topics, producers and consumers that have it. The application keys of a group member can
+//!    also be set: `--set consumer-1.threads=1`.
+//! 2. The value overrides the one in the file. The changed scenario is then validated like any other.
+//! 3. The file's verdicts and `expect` steps are not enforced for such a run.
 //!
-//! What is left out: settings that a `set` step changes later stay as that step says.
+//! Left out: a `set` step that changes the setting later is not overridden.
 
 use super::members::check_client;
 use crate::scenario::cluster::OF_APPLICATIONS;
@@ -22,13 +22,13 @@ use kafka::config::{self, BrokerConfig, ConfigError, ConfigKind, ConsumerConfig,
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 
-/// A setting and its value, as given: what stands before `=`, and after it.
+/// A `--set` argument: the text before the `=` and the text after it.
 pub type Given = (String, String);
 
-/// Reads `SETTING=VALUE`.
+/// Parses an argument of the form `SETTING=VALUE`.
 ///
 /// # Errors
-/// What was expected.
+/// A message with the expected form, if the text has no `=` or no setting name.
 pub fn read(text: &str) -> Result<Given, String> {
     const EXPECTED: &str = "expected SETTING=VALUE, as in min.insync.replicas=1";
     match text.split_once('=').map(|(name, value)| (name.trim(), value.trim())) {
@@ -37,20 +37,20 @@ pub fn read(text: &str) -> Result<Given, String> {
     }
 }
 
-/// Who is meant.
+/// The target of a `--set` argument.
 #[derive(Clone, PartialEq, Eq, Debug)]
 enum Whose {
-    /// Everybody who has such a setting.
+    /// Every broker, topic and client that has the setting.
     All,
     Broker(String),
     Client(String, ClientKind),
     Topic(String),
 }
 
-/// Puts settings in the place of those of the file. `eras`: where they must be known.
+/// Overrides the file's settings with those in `given`. Each setting must exist in all of `eras`.
 ///
 /// # Errors
-/// The first that cannot be.
+/// The first setting that is unknown or has an invalid value.
 pub fn apply(
     scenario: &mut Scenario,
     names: &mut Names,
@@ -81,7 +81,8 @@ pub fn apply(
             }
             everywhere.retain(|kind| here.contains(kind));
         }
-        // Brokers know `fetch.max.bytes` since 2.5 (KIP-541), consumers all the time.
+        // Apply the setting only to the kinds that have it in every release. For example, brokers have
+        // `fetch.max.bytes` only from 2.5 on (KIP-541), but consumers have it in all releases.
         let has = |kind: ConfigKind| everywhere.contains(&kind);
         match &whose {
             Whose::Broker(broker) => own_settings(scenario, broker, setting, value),
@@ -112,10 +113,10 @@ pub fn apply(
     Ok(())
 }
 
-/// Whether a scenario has anybody whom such a setting concerns: a broker, a topic, or a client of the kind.
+/// Checks that the scenario has a broker, topic or client to which this setting applies.
 ///
 /// # Errors
-/// If it has nobody.
+/// If the setting applies to nothing in the scenario.
 pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), Problem> {
     let (whose, setting) = whose(names, name);
     if OF_APPLICATIONS.contains(&setting) {
@@ -135,11 +136,13 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
         return Ok(());
     }
     let kinds: Vec<&str> = concerned.iter().map(|kind| kind.name()).collect();
-    let problem = Problem::new(format!("`--set {name}`: nobody in this scenario has such a setting"));
-    Err(problem.help(format!("it is a setting of a {}, and there is none", kinds.join(" or a "))))
+    let problem =
+        Problem::new(format!("`--set {name}`: no broker, topic or client in this scenario has this setting"));
+    Err(problem.help(format!("it is a setting of a {}, and the scenario has none", kinds.join(" or a "))))
 }
 
-/// Who a name speaks of, and the setting: the longest name of a node or topic that stands before a dot.
+/// Splits a `--set` name into its target and the setting. The target is the longest node or topic name that is followed
+/// by a dot.
 fn whose<'a>(names: &Names, name: &'a str) -> (Whose, &'a str) {
     let brokers =
         names.brokers.iter().map(|broker| (broker.name.clone(), Whose::Broker(broker.name.clone())));
@@ -151,7 +154,7 @@ fn whose<'a>(names: &Names, name: &'a str) -> (Whose, &'a str) {
     let all = brokers.chain(clients).chain(topics);
     let rest = |known: &str| name.strip_prefix(known).and_then(|rest| rest.strip_prefix('.'));
     let named = all.filter_map(|(known, whose)| Some((known.len(), whose, rest(&known)?)));
-    // A topic may be called like the beginning of a setting.
+    // A full setting name wins, because a topic name may equal the first part of a setting name.
     let is_setting = ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, name).is_some());
     match named.max_by_key(|(length, ..)| *length) {
         Some((_, whose, setting)) if !is_setting => (whose, setting),
@@ -159,8 +162,8 @@ fn whose<'a>(names: &Names, name: &'a str) -> (Whose, &'a str) {
     }
 }
 
-/// Of kinds that have a setting of this name those in which it does something here: `compression.type` is a producer's, though
-/// brokers and topics have one, too. All of them, if it does nothing anywhere.
+/// Returns the kinds for which Trial models this setting, or all of `kinds` if it models it for none. For example,
+/// `compression.type` selects only producers, although brokers and topics also have it.
 fn concerned(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
     let effective = kinds.iter().copied().filter(|kind| config::has_an_effect(*kind, setting));
     let effective: Vec<ConfigKind> = effective.collect();
@@ -177,7 +180,7 @@ fn kinds(whose: &Whose) -> &'static [ConfigKind] {
     }
 }
 
-/// Whether a release knows this setting, and this value of it.
+/// Checks that the release has this setting and accepts this value.
 fn check(kind: ConfigKind, era: &Era, setting: &str, value: &str) -> Result<(), ConfigError> {
     let one = [(setting.to_owned(), value.to_owned())];
     match kind {
@@ -209,7 +212,7 @@ fn problem(
         (NotInThisRelease { .. }, false) => {
             format!("`--set {name}`: Kafka {era} has no {} setting `{}`", kinds(whose)[0].name(), error.name)
         }
-        (BadValue { given, .. }, _) => format!("`--set {name}`: it cannot be `{given}`"),
+        (BadValue { given, .. }, _) => format!("`--set {name}`: `{given}` is not a valid value"),
     };
     let problem = Problem::new(what);
     match &error.problem {
@@ -217,7 +220,7 @@ fn problem(
             let nodes = names.brokers.iter().map(|broker| broker.name.as_str());
             let nodes = nodes.chain(names.clients.iter().map(|client| client.name.as_str()));
             let owners: Vec<&str> = nodes.chain(names.topics.keys().map(String::as_str)).collect();
-            // The setting may be right, and its owner not.
+            // The setting may be valid, and the prefix before it misspelled.
             let owner = name.split_once('.').filter(|(_, rest)| is_known(rest)).map(|(owner, _)| owner);
             let kinds = ConfigKind::ALL.into_iter();
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());
@@ -235,13 +238,16 @@ fn problem(
                     let other = || ConfigKind::ALL.iter().find_map(|kind| slips::setting(*kind, &error.name));
                     match crate::scenario::problem::near(&error.name, all).or_else(other) {
                         Some(near) => problem.help(format!("did you mean `{near}`?")),
-                        None => problem.help("expected a setting by Kafka's name, with a topic, broker or client before it if it is theirs alone: orders.min.insync.replicas=1"),
+                        None => problem.help(
+                            "expected a Kafka setting name, optionally prefixed with a topic, broker or \
+                             client: orders.min.insync.replicas=1",
+                        ),
                     }
                 }
             }
         }
         NotInThisRelease { known } => {
-            problem.help(format!("it is known in {known}")).help("with `--era` only that era is run")
+            problem.help(format!("the setting exists in {known}")).help("use `--era` to run only one release")
         }
         BadValue { expected, .. } => problem.help(format!("expected {expected}")),
     }
@@ -290,7 +296,7 @@ fn of_clients(names: &mut Names, of: &dyn Fn(&str, ClientKind) -> bool, setting:
     }
 }
 
-/// What the applications of consumers in groups do.
+/// Applies a `--set` of an application key, such as `threads`, to the group members that it targets.
 fn of_applications(names: &mut Names, whose: &Whose, name: &str, value: &str) -> Result<(), Problem> {
     let key = name.rsplit('.').next().unwrap_or(name);
     let is_meant = |client: &Client| match whose {
@@ -301,12 +307,16 @@ fn of_applications(names: &mut Names, whose: &Whose, name: &str, value: &str) ->
     let meant: Vec<usize> =
         (0..names.clients.len()).filter(|index| is_meant(&names.clients[*index])).collect();
     if meant.is_empty() {
-        let problem = Problem::new(format!("`--set {name}`: no consumer in a group is meant"));
-        return Err(problem.help("it is about the application of one: consumer-1.threads=1"));
+        let problem = Problem::new(format!("`--set {name}`: this matches no consumer in a group"));
+        return Err(
+            problem.help("this key applies to the application of a group member: consumer-1.threads=1")
+        );
     }
     for index in meant {
         let changed = names.clients[index].spec.change_application(key, value);
-        changed.map_err(|what| Problem::new(format!("`--set {name}`: it cannot be `{value}`: {what}")))?;
+        changed.map_err(|what| {
+            Problem::new(format!("`--set {name}`: `{value}` is not a valid value: {what}"))
+        })?;
         let Client { name: client, spec, .. } = &names.clients[index];
         let checked = check_client(names, client, spec, &Path::default());
         checked.map_err(|(_, problem)| Problem {
@@ -317,7 +327,7 @@ fn of_applications(names: &mut Names, whose: &Whose, name: &str, value: &str) ->
     Ok(())
 }
 
-/// A `produce` names the `acks` of its producer again: where they are others now, it says nothing of them.
+/// Removes `acks` from each `produce` step whose producer has a different value after `--set`.
 fn forget_acks(steps: &mut [Step], names: &Names, path: &Path) {
     for (index, step) in steps.iter_mut().enumerate() {
         let path = path.index(index);

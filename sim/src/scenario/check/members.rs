@@ -1,4 +1,4 @@
-//! Members of groups, as steps and entries of clients name them.
+//! Validates the references to consumer groups and their members in steps and client entries.
 
 use super::mentions::{self, partition_at};
 use crate::limits::THREADS;
@@ -14,17 +14,17 @@ fn group_of<'a>(names: &'a Names, consumer: &str) -> Option<&'a str> {
     client.spec.settings.get("group.id").map(|Setting(group)| group.as_str())
 }
 
-/// Whether a consumer exists and is in a group.
+/// Checks that the consumer exists and has a `group.id`.
 pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     let mut consumers = names.clients.iter().filter(|client| client.kind == ClientKind::Consumer);
     if !consumers.clone().any(|client| client.name == name) {
         let problem = Problem::new(format!("there is no consumer `{name}`"))
             .near_or_list(name, consumers.by_ref().map(|client| client.name.as_str()))
-            .help("consumers in groups are declared in `cluster.clients`");
+            .help("declare group members in `cluster.clients`");
         return Err((path.clone(), problem));
     }
     if group_of(names, name).is_none() {
-        let problem = Problem::new(format!("{name} is in no group"));
+        let problem = Problem::new(format!("{name} is not in a consumer group"));
         return Err((
             path.clone(),
             problem.help("give it a `group.id`, in its entry or in `cluster.consumers`"),
@@ -33,12 +33,12 @@ pub fn member(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     Ok(())
 }
 
-/// Whether all of them do.
+/// Checks that each of these consumers exists and has a `group.id`.
 pub fn members(names: &Names, many: &Many<String>, path: &Path) -> Result<(), Found> {
     many.0.iter().enumerate().try_for_each(|(index, name)| member(names, name, &path.index(index)))
 }
 
-/// Whether any consumer is in a group of this name, or a producer commits its offsets.
+/// Checks that a consumer belongs to this group, or that a producer commits offsets for it.
 pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     let groups = names.clients.iter().filter_map(|client| group_of(names, &client.name));
     let mut groups: Vec<&str> = groups.chain(names.groups.iter().map(String::as_str)).collect();
@@ -47,15 +47,15 @@ pub fn group(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     if groups.contains(&name) {
         return Ok(());
     }
-    let problem = Problem::new(format!("no consumer is in a group `{name}`"));
+    let problem = Problem::new(format!("no consumer belongs to group `{name}`"));
     let problem = match groups.is_empty() {
-        true => problem.help("a consumer's group is its `group.id`"),
+        true => problem.help("set `group.id` on a consumer to put it in a group"),
         false => problem.near_or_list(name, groups),
     };
     Err((path.clone(), problem))
 }
 
-/// Checks what an entry of a client says of its group.
+/// Validates the group-related keys of a client entry.
 pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -> Result<(), Found> {
     let given = [
         ("subscribe", spec.subscribe.is_some()),
@@ -68,12 +68,12 @@ pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -
     ];
     let Some((key, _)) = given.into_iter().find(|(_, given)| *given) else { return Ok(()) };
     if spec.assign.is_some() && spec.subscribe.is_some() {
-        let problem = Problem::new("a consumer is assigned partitions, or it subscribes to topics, not both");
+        let problem = Problem::new("a consumer can have `assign` or `subscribe`, but not both");
         return Err((path.name("subscribe"), problem));
     }
     member(names, name, &path.name(key))?;
     if spec.threads.is_some_and(|threads| threads > THREADS) {
-        let problem = Problem::new(format!("an application has at most {THREADS} threads"));
+        let problem = Problem::new(format!("an application can have at most {THREADS} threads"));
         return Err((path.key("threads"), problem));
     }
     if let Some(OwnAssignor::Fixed(table)) = &spec.assignor {
@@ -87,9 +87,9 @@ pub fn check_client(names: &Names, name: &str, spec: &ClientSpec, path: &Path) -
     }
     for (index, topic) in spec.subscribe.iter().flat_map(|many| &many.0).enumerate() {
         if topic.contains(['*', '+', '?', '(', '[', '|', '^', '$']) {
-            let problem = Problem::new(format!("`{topic}` is a pattern; expected names of topics here"));
+            let problem = Problem::new(format!("`{topic}` is a pattern; expected topic names here"));
             let help =
-                "patterns are subscribed to by a step: { \"subscribe\": { \"by\": …, \"pattern\": … } }";
+                "use a step to subscribe to a pattern: { \"subscribe\": { \"by\": …, \"pattern\": … } }";
             return Err((path.key("subscribe").index(index), problem.help(help)));
         }
         mentions::topic(names, topic, &path.key("subscribe").index(index))?;

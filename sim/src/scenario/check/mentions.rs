@@ -1,4 +1,4 @@
-//! Whom and what steps and conditions mention: nodes, topics, partitions, records and eras that must exist.
+//! Checks that the nodes, topics, partitions, records and releases which steps and conditions refer to exist.
 
 use crate::scenario::eras;
 use crate::scenario::names::Names;
@@ -9,20 +9,20 @@ use crate::scenario::step::Sentence;
 use crate::scenario::words::{Destination, Many, Partition, Role};
 use kafka::ids::TopicPartition;
 
-/// Which nodes a verb can be about.
+/// The kinds of nodes that a verb or condition accepts.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum Whom {
-    /// Brokers.
+    /// Only brokers.
     Brokers,
-    /// Brokers, and the controllers of a quorum: what has a disk of its own.
+    /// Brokers and KRaft controllers, which are the nodes with a disk.
     Controllers,
-    /// Brokers, controllers and clients: what has a process of its own.
+    /// Brokers, controllers and clients, which are the nodes with a process that can be stopped.
     Processes,
-    /// Those, and ZooKeeper.
+    /// Brokers, controllers, clients and ZooKeeper.
     Nodes,
 }
 
-/// A sentence is not empty, and the eras it speaks of exist.
+/// Checks that a sentence is not empty, and that the releases it lists exist.
 pub fn sentence(sentence: &Sentence, path: &Path) -> Result<(), Found> {
     let texts = match sentence {
         Sentence::Always(text) => vec![(text, path.clone())],
@@ -34,7 +34,10 @@ pub fn sentence(sentence: &Sentence, path: &Path) -> Result<(), Found> {
         }
     };
     if texts.is_empty() {
-        return Err((path.clone(), Problem::new("nothing is said: expected a text, or eras and texts")));
+        return Err((
+            path.clone(),
+            Problem::new("the object is empty: expected a string, or a map from release to string"),
+        ));
     }
     match texts.into_iter().find(|(text, _)| text.trim().is_empty()) {
         Some((_, path)) => Err((path, Problem::new("the text is empty"))),
@@ -42,7 +45,7 @@ pub fn sentence(sentence: &Sentence, path: &Path) -> Result<(), Found> {
     }
 }
 
-/// Whether a topic exists.
+/// Checks that a topic exists.
 pub fn topic(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     if names.topics.contains_key(name) {
         return Ok(());
@@ -51,7 +54,7 @@ pub fn topic(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem.near_or_list(name, names.topics.keys().map(String::as_str))))
 }
 
-/// Whether a partition exists.
+/// Checks that a partition exists.
 pub fn partition_at(names: &Names, of: TopicPartition, path: &Path) -> Result<(), Found> {
     topic(names, of.topic.name(), path)?;
     let count = names.topics[of.topic.name()];
@@ -59,12 +62,12 @@ pub fn partition_at(names: &Names, of: TopicPartition, path: &Path) -> Result<()
         return Ok(());
     }
     let last = TopicPartition { partition: count - 1, ..of };
-    let problem =
-        Problem::new(format!("there is no partition `{of}`")).help(format!("the last one is `{last}`"));
+    let problem = Problem::new(format!("there is no partition `{of}`"))
+        .help(format!("the topic's last partition is `{last}`"));
     Err((path.clone(), problem))
 }
 
-/// Whether a partition exists, or a topic that chooses one.
+/// Checks that the destination partition or topic exists.
 pub fn destination(names: &Names, to: Destination, path: &Path) -> Result<(), Found> {
     match to.0.is_known() {
         true => partition_at(names, to.0, path),
@@ -72,7 +75,7 @@ pub fn destination(names: &Names, to: Destination, path: &Path) -> Result<(), Fo
     }
 }
 
-/// Whether all of them exist.
+/// Checks that each of these partitions exists.
 pub fn partitions(names: &Names, many: &Many<Partition>, path: &Path) -> Result<(), Found> {
     for (index, partition) in many.0.iter().enumerate() {
         partition_at(names, partition.0, &path.index(index))?;
@@ -80,18 +83,18 @@ pub fn partitions(names: &Names, many: &Many<Partition>, path: &Path) -> Result<
     Ok(())
 }
 
-/// Whether a broker exists.
+/// Checks that a broker exists.
 pub fn broker_at(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
     if names.brokers.iter().any(|broker| broker.name == name) {
         return Ok(());
     }
     let known: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
-    let problem =
-        Problem::new(format!("there is no broker `{name}`")).help(format!("there are {}", list(&known)));
+    let problem = Problem::new(format!("there is no broker `{name}`"))
+        .help(format!("the brokers are {}", list(&known)));
     Err((path.clone(), problem))
 }
 
-/// Whether a node exists, or a role that somebody can play.
+/// Checks that a node exists and is of an accepted kind, or that the partition of a role exists.
 pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), Found> {
     let name = match role {
         Role::Controller => return Ok(()),
@@ -121,9 +124,11 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
         return Ok(());
     }
     if is_client || name == "zookeeper" || controllers.iter().any(|controller| controller == name) {
-        let problem = Problem::new(format!("`{name}` is not {what}, and this is only for {what}"));
+        let problem = Problem::new(format!("expected {what}, but `{name}` is not one"));
         let problem = match name {
-            "zookeeper" => problem.help("zookeeper stands for a whole ensemble: it can be paused or cut off"),
+            "zookeeper" => {
+                problem.help("`zookeeper` represents a whole ensemble: it can be paused or cut off")
+            }
             _ => problem,
         };
         return Err((path.clone(), problem));
@@ -144,10 +149,10 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
         true => problem.help("in this cluster a broker is the controller").near_or_list(name, known),
         false => problem.near_or_list(name, known),
     };
-    Err((path.clone(), problem.help("or a role: `controller`, `leader of orders-0`")))
+    Err((path.clone(), problem.help("or use a role: `controller`, `leader of orders-0`")))
 }
 
-/// Whether a value is produced.
+/// Checks that some step produces a record with this value.
 pub fn value(names: &Names, value: &str, path: &Path) -> Result<(), Found> {
     let of_result = value.strip_suffix(RESULT).filter(|_| names.has_results);
     if names.values.contains(value) || of_result.is_some_and(|record| names.values.contains(record)) {
@@ -157,12 +162,15 @@ pub fn value(names: &Names, value: &str, path: &Path) -> Result<(), Found> {
     Err((path.clone(), problem.near_or_list(value, names.values.iter().map(String::as_str))))
 }
 
-/// A name in a table of eras.
+/// Checks a key of a per-release table: a release, a range of releases, or `else`.
 pub fn era_or_else(era: &str, path: &Path) -> Result<(), Found> {
     let read = |name| eras::read(name).map(|read| read.release).map_err(|problem| (path.name(era), problem));
     if let Some((first, last)) = era.split_once("..") {
         if eras::between(read(first)?, read(last)?).is_empty() {
-            return Err((path.name(era), Problem::new("a range of releases begins with the older one")));
+            return Err((
+                path.name(era),
+                Problem::new("a range of releases must start with the older release"),
+            ));
         }
     } else if era != "else" {
         read(era)?;
@@ -170,10 +178,10 @@ pub fn era_or_else(era: &str, path: &Path) -> Result<(), Found> {
     Ok(())
 }
 
-/// Whether a factor is one that can be.
+/// Checks that a slowdown factor is within its limits.
 pub fn factor(factor: u32, path: &Path) -> Result<(), Found> {
     if (1..=1_000_000).contains(&factor) {
         return Ok(());
     }
-    Err((path.clone(), Problem::new("a factor is 1 (normal) to 1000000")))
+    Err((path.clone(), Problem::new("the factor must be between 1 (normal speed) and 1000000")))
 }

@@ -1,5 +1,5 @@
-//! All that can be known of a scenario before it runs: names, settings, assignments, eras, rules, sizes, and whether anything can
-//! come of each step. [`validate`] asks for it in order.
+//! The checks that run before a scenario starts: names, settings, assignments, releases, rules, sizes, and whether each
+//! step can have an effect. [`validate`] runs them in order.
 
 pub(in crate::scenario) mod effects;
 pub mod eras;

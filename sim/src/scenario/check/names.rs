@@ -1,8 +1,8 @@
-//! The names of a scenario: which nodes, topics and values there are, so that every mention can be checked.
+//! Collects the nodes, topics and record values of a scenario, so that every reference to them can be validated.
 //!
-//! Producers and consumers need not be declared. A `produce` without `by` goes to the first producer with its `acks`, and
-//! makes one if there is none: `producer-1`, `producer-2` in order of appearance. A `consume` without `by` is
-//! `consumer-1`'s, a `workload` without `by` `producer-1`'s.
+//! Producers and consumers need not be declared. A `produce` without `by` uses the first producer with matching `acks`,
+//! and creates one if there is none: `producer-1`, `producer-2` in order of appearance. Without `by`, `consume` uses
+//! `consumer-1` and `workload` uses `producer-1`.
 
 use crate::record_name;
 use crate::scenario::cluster::{ClientSpec, TopicSpec, broker_id};
@@ -16,23 +16,23 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A broker of the scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerName {
-    /// Its name.
+    /// The node name, such as `broker-1`.
     pub name: String,
-    /// Its id.
+    /// The broker id.
     pub id: i32,
 }
 
-/// Producer or consumer.
+/// Whether a client is a producer or a consumer.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ClientKind {
-    /// It writes.
+    /// The client is a producer.
     Producer,
-    /// It reads.
+    /// The client is a consumer.
     Consumer,
 }
 
 impl ClientKind {
-    /// What a name says: `producer-1`, `consumer-2`.
+    /// Returns the kind of client for a name such as `producer-1` or `consumer-2`. `None` if the name is invalid.
     pub fn of(name: &str) -> Option<ClientKind> {
         let number = |prefix: &str| {
             name.strip_prefix(prefix).is_some_and(|number| {
@@ -49,73 +49,73 @@ impl ClientKind {
     }
 }
 
-/// A client, declared or implied.
+/// A client that the file declares, or that a step creates implicitly.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Client {
-    /// Its name.
+    /// The node name, such as `producer-1`.
     pub name: String,
-    /// What it is.
+    /// Whether the client is a producer or a consumer.
     pub kind: ClientKind,
-    /// What the file says of it.
+    /// The client's entry in the file, completed with the defaults.
     pub spec: ClientSpec,
 }
 
-/// A verb that somebody has to do.
+/// A map from the path of a step to the client that performs the step.
 #[derive(Clone, Debug, Default)]
 pub struct Doers(BTreeMap<String, String>);
 
 impl Doers {
-    /// Somebody does the step at `path`.
+    /// Records that the client `doer` performs the step at `path`.
     pub(in crate::scenario) fn add(&mut self, path: &Path, doer: String) {
         self.0.insert(path.to_string(), doer);
     }
 
-    /// Who does the step at `path`.
+    /// Returns the name of the client that performs the step at `path`.
     pub fn of(&self, path: &Path) -> &str {
         &self.0[&path.to_string()]
     }
 }
 
-/// All names of a scenario.
+/// All names that a scenario defines.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
-    /// Brokers, in order.
+    /// The brokers, in order.
     pub brokers: Vec<BrokerName>,
-    /// The controllers of a quorum, if the release has one.
+    /// The names of the separate KRaft controllers. They exist only in runs that use KRaft.
     pub controllers: Vec<String>,
-    /// Clients, in order.
+    /// The clients, in order.
     pub clients: Vec<Client>,
-    /// Topics, with how many partitions; of the cluster and of `create_topic`.
+    /// The partition count of each topic in `cluster.topics` or in a `create_topic` step.
     pub topics: BTreeMap<String, i32>,
-    /// Those of them that are deleted: their names can be used again.
+    /// The topics that a step has deleted. Their names can be used again.
     pub deleted: BTreeSet<String>,
-    /// Values that are produced.
+    /// The values of all named records that steps produce.
     pub values: BTreeSet<String>,
-    /// Whether any step sends records that have no name.
+    /// Whether any step sends generated records, which have no names.
     pub sends_nameless: bool,
-    /// Names of holds, delays and drops.
+    /// The names that `hold`, `delay` and `drop` steps define with `as`.
     pub message_rules: BTreeSet<String>,
-    /// Groups whose offsets producers commit by their names.
+    /// The groups that `send_offsets` steps name in their `group` key.
     pub groups: BTreeSet<String>,
-    /// Whether applications write results: each has the name of its record, and a mark.
+    /// Whether a `transform` step writes result records. A result's name is that of its input record plus a suffix.
     pub has_results: bool,
-    /// What consumers have that are made on their way.
+    /// The defaults (`cluster.consumers`) for consumers that steps create implicitly.
     consumers: ClientSpec,
-    /// `num.partitions` and `default.replication.factor`, where `cluster.settings` gives them.
+    /// The values of `num.partitions` and `default.replication.factor`, if `cluster.settings` has them.
     pub(in crate::scenario) topic_defaults: (Option<i32>, Option<i16>),
-    /// Whether a run of the scenario has a quorum of controllers: only then do messages offer their names.
+    /// Whether any run of the scenario uses KRaft. Error messages suggest controller names only in that case.
     pub(in crate::scenario) has_quorum: bool,
-    /// Who does each `produce`, `consume` and `workload`.
+    /// The client that performs each `produce`, `consume` and `workload` step.
     pub doers: Doers,
 }
 
 impl Names {
-    /// Collects all names.
+    /// Collects all names that the scenario defines.
     ///
     /// # Errors
-    /// The first thing that is named twice, or a client that cannot be.
+    /// The first name that is defined twice, or the first invalid client.
     pub fn of(scenario: &Scenario) -> Result<Names, Found> {
-        // A value that cannot be read is refused when the settings are checked.
+        // An unparsable value is ignored here and rejected later, when the settings are validated.
         let setting = |name: &str| scenario.cluster.settings.get(name).map(|Setting(value)| value.trim());
         let mut names = Names {
             consumers: scenario.cluster.consumers.clone(),
@@ -127,14 +127,14 @@ impl Names {
             ..Names::default()
         };
         for name in scenario.cluster.brokers.0.names() {
-            let id = broker_id(name).expect("names of brokers are checked when read");
+            let id = broker_id(name).expect("broker names were validated during parsing");
             names.brokers.push(BrokerName { name: name.to_owned(), id });
         }
         let cluster = Path::default().key("cluster");
         for (name, spec) in &scenario.cluster.clients.0 {
             let path = cluster.key("clients").name(name);
             let Some(kind) = ClientKind::of(name) else {
-                let problem = Problem::new(format!("`{name}` is not a name for a client"))
+                let problem = Problem::new(format!("`{name}` is not a valid client name"))
                     .help("expected `producer-` or `consumer-` and a number from 1: `producer-1`");
                 return Err((path, problem));
             };
@@ -152,8 +152,7 @@ impl Names {
         Ok(names)
     }
 
-    /// A topic with the brokers' defaults for the number of partitions and the replication factor, where it gives none
-    /// itself.
+    /// Returns the topic with the brokers' defaults filled in for a missing partition count or replication factor.
     pub(crate) fn with_defaults(&self, spec: &TopicSpec) -> TopicSpec {
         let mut spec = spec.clone();
         if spec.assignment.is_none() {
@@ -163,12 +162,12 @@ impl Names {
         spec
     }
 
-    /// Collects what these steps name.
+    /// Collects the names that these steps define.
     pub(in crate::scenario) fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.names(self, &path.index(index)))
     }
 
-    /// A client does the step at `path`: the one that is named, or the first of its kind.
+    /// Records which client performs the step at `path`: the client `by`, or by default the first client of this kind.
     pub(in crate::scenario) fn done_by(
         &mut self,
         by: Option<&str>,
@@ -183,28 +182,29 @@ impl Names {
         Ok(())
     }
 
-    /// A record is produced.
+    /// Validates and registers the value of a produced record.
     pub(in crate::scenario) fn value(&mut self, value: &str, path: &Path) -> Result<(), Found> {
         if !record_name::is_name(value) || value.contains('@') {
             let problem = Problem::new(format!(
-                "a value is the name of its record: 1 to {} printable characters, no @",
+                "a record value is used as the record's name: it must have 1 to {} printable characters and no @",
                 record_name::LONGEST
             ));
             return Err((path.clone(), problem));
         }
         if Batches::parse(value).is_some() {
-            let problem = Problem::new(format!("`{value}` is how a verdict speaks of a workload's batches"));
-            return Err((path.clone(), problem.help("give the record another name")));
+            let problem =
+                Problem::new(format!("`{value}` is reserved: verdicts use it to count a workload's batches"));
+            return Err((path.clone(), problem.help("give the record a different value")));
         }
         if !self.values.insert(value.to_owned()) {
             let problem = Problem::new(format!("`{value}` is produced twice"))
-                .help("a value is the name of its record in the story; every record needs its own");
+                .help("the story uses a value as the name of its record, so every value must be unique");
             return Err((path.clone(), problem));
         }
         Ok(())
     }
 
-    /// Messages are held, late or lost, perhaps by a name.
+    /// Validates and registers the optional name (`as`) of a `hold`, `delay` or `drop` step.
     pub(in crate::scenario) fn message_rule(
         &mut self,
         name: Option<&String>,
@@ -213,15 +213,23 @@ impl Names {
         let Some(name) = name else { return Ok(()) };
         let path = path.key("as");
         if name == "all" {
-            return Err((path, Problem::new("`all` releases everything, and cannot be a name")));
+            return Err((
+                path,
+                Problem::new(
+                    "`all` cannot be used as a name: `release` uses it to end every `hold`, `delay` and `drop`",
+                ),
+            ));
         }
         if !self.message_rules.insert(name.clone()) {
-            return Err((path, Problem::new(format!("two message rules have the name `{name}`"))));
+            return Err((
+                path,
+                Problem::new(format!("two `hold`, `delay` or `drop` steps have the name `{name}`")),
+            ));
         }
         Ok(())
     }
 
-    /// The client of this name.
+    /// Checks that a client of this kind with this name exists, and returns the name.
     pub(in crate::scenario) fn declared(
         &self,
         name: &str,
@@ -235,7 +243,7 @@ impl Names {
         let what = if kind == ClientKind::Producer { "producer" } else { "consumer" };
         let problem = Problem::new(format!("there is no {what} `{name}`"))
             .near_or_list(name, known.map(|client| client.name.as_str()))
-            .help("clients are declared in `cluster.clients`, those that need no settings with {}");
+            .help("declare clients in `cluster.clients`; write {} for a client without settings");
         Err((path.clone(), problem))
     }
 
@@ -243,7 +251,7 @@ impl Names {
         let prefix = if kind == ClientKind::Producer { "producer" } else { "consumer" };
         let name = (1..).map(|number| format!("{prefix}-{number}"));
         let name = name.into_iter().find(|name| self.clients.iter().all(|client| client.name != *name));
-        let name = name.expect("there is always another number");
+        let name = name.expect("the range of numbers is unbounded");
         let spec = match kind {
             ClientKind::Producer => ClientSpec { settings, ..ClientSpec::default() },
             ClientKind::Consumer => ClientSpec { settings, ..ClientSpec::default() }.over(&self.consumers),
@@ -259,7 +267,7 @@ impl Names {
         }
     }
 
-    /// The first producer with these `acks`, or a new one.
+    /// Returns the first producer with this `acks` value, and creates one if there is none.
     pub(in crate::scenario) fn producer_with(&mut self, acks: Option<AcksWord>) -> String {
         let Some(acks) = acks else { return self.first_or_new(ClientKind::Producer) };
         let mut producers = self.clients.iter().filter(|client| client.kind == ClientKind::Producer);
@@ -272,7 +280,7 @@ impl Names {
         }
     }
 
-    /// A step says of its producer what is so.
+    /// Checks that the `acks` of a step matches the `acks` setting of its producer.
     pub(in crate::scenario) fn agree_on_acks(
         &self,
         name: &str,
@@ -280,18 +288,19 @@ impl Names {
         path: &Path,
     ) -> Result<(), Found> {
         let Some(acks) = acks else { return Ok(()) };
-        let client = self.clients.iter().find(|client| client.name == name).expect("it was just found");
+        let client =
+            self.clients.iter().find(|client| client.name == name).expect("the producer is registered");
         if acks_of(client) == Some(acks.text()) {
             return Ok(());
         }
         let has = client.spec.settings.get("acks").map_or("the release's default", |Setting(acks)| acks);
         let problem = Problem::new(format!("{name} has acks={has}, not {}", acks.text()))
-            .help("`acks` is a setting of a producer; use another one, or set it in `cluster.clients`");
+            .help("`acks` is a producer setting; use a different producer, or set it in `cluster.clients`");
         Err((path.key("acks"), problem))
     }
 }
 
-/// A producer's `acks` as the file sets it, in the newer of its spellings.
+/// Returns a producer's `acks` setting from the file, with `-1` normalized to `all`.
 fn acks_of(client: &Client) -> Option<&str> {
     client
         .spec

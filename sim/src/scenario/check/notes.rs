@@ -1,7 +1,6 @@
-//! Notes for the author of a scenario: what the file says that has no effect, and what Trial has chosen where the file
-//! is silent.
+//! Notes for the author of a scenario: parts of the file that have no effect, and defaults that Trial has chosen.
 //!
-//! None of this is an error. Notes are computed on demand, so that random plans do not pay for them.
+//! Notes are not errors. They are computed on demand, so that they do not slow down generated plans.
 
 use super::settings::all_of_broker;
 use super::validate::Ready;
@@ -16,7 +15,7 @@ use kafka::metadata::features::{ELR_FEATURE, of_new_cluster};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
-/// Broker settings that decide what the KRaft controller does. A broker's own value does not change that.
+/// Broker settings that the KRaft controller reads. Setting them on a single broker does not affect the controller.
 const READ_BY_CONTROLLERS: [&str; 11] = [
     "auto.leader.rebalance.enable",
     "broker.session.timeout.ms",
@@ -35,8 +34,8 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
 
 impl Ready {
-    /// What the author should know before trusting a result: one sentence for each part of the file that has no effect,
-    /// and for each choice that Trial has made in the author's place.
+    /// Returns one sentence for each part of the file that has no effect, and for each choice that Trial has made for
+    /// the author.
     pub fn notes(&self) -> Vec<String> {
         let eras = self.asked.as_ref().map_or(&self.eras[..], std::slice::from_ref);
         let mut notes = self.unused_settings();
@@ -76,15 +75,15 @@ impl Ready {
         let (of_plugins, others): (Vec<&str>, Vec<&str>) =
             self.unused.iter().map(String::as_str).partition(is_for_plugins);
         let others = (!others.is_empty())
-            .then(|| format!("nothing here depends on {}: not modelled in this cluster", others.join(", ")));
+            .then(|| format!("no effect from {}: not modelled in this cluster", others.join(", ")));
         let of_plugins = of_plugins
             .iter()
             .map(|name| format!("{name} has no effect here: listeners and plugins are not simulated"));
         others.into_iter().chain(of_plugins).collect()
     }
 
-    /// The size of the buffer in which groups are loaded decides something only where that buffer cannot grow (rule
-    /// `load-buffer`).
+    /// Returns a note if `offsets.load.buffer.size` is set but has no effect. It matters only in releases whose load
+    /// buffer cannot grow (rule `load-buffer`).
     fn unused_load_buffer(&self, eras: &[Era]) -> Option<String> {
         const BUFFER: &str = "offsets.load.buffer.size";
         let (scenario, brokers) = (self.scenario(), &self.names.brokers);
@@ -96,10 +95,10 @@ impl Ready {
         };
         eras.iter()
             .all(grows)
-            .then(|| format!("nothing here depends on {BUFFER}: from 2.0.1 on the buffer grows"))
+            .then(|| format!("{BUFFER} has no effect: from 2.0.1 on, the buffer grows as needed"))
     }
 
-    /// The first broker that has a value of its own for this setting, other than that of `cluster.settings`.
+    /// Returns the first broker whose own value for this setting differs from the one in `cluster.settings`.
     fn broker_with(&self, setting: &str) -> Option<&str> {
         let cluster = &self.scenario().cluster;
         let differs = |own: Option<&Setting>| own.is_some() && own != cluster.settings.get(setting);
@@ -107,7 +106,7 @@ impl Ready {
         brokers.find(|(_, own)| differs(own.get(setting))).map(|(name, _)| name.as_str())
     }
 
-    /// Keys that describe a KRaft quorum, in a file whose runs all have ZooKeeper.
+    /// Returns a note for each KRaft-only key in a file whose runs all use ZooKeeper.
     fn quorum_keys_with_zookeeper(&self) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let keys = [
@@ -128,14 +127,16 @@ impl Ready {
         keys.into_iter().filter(|(_, is_given)| *is_given).map(|(key, _)| note(key)).collect()
     }
 
-    /// What follows from controllers that are not brokers. `always`: whether no run of the file has ZooKeeper.
+    /// Returns the notes for a cluster whose KRaft controllers are separate nodes. `always` is true if no run of the
+    /// file uses ZooKeeper.
     fn separate_controllers(&self, always: bool) -> Vec<String> {
         let cluster = &self.scenario().cluster;
         let mut notes = Vec::new();
         if cluster.controllers.clone().unwrap_or_default().apart() != self.names.controllers {
             let names = self.names.controllers.join(", ");
-            notes
-                .push(format!("the controllers are {names}, because brokers have the usual ids from 101 on"));
+            notes.push(format!(
+                "the controllers are {names}, because brokers use the default controller ids from 101 on"
+            ));
         }
         if always && let Some(broker) = &cluster.controller_at {
             notes.push(format!(

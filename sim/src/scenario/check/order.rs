@@ -1,15 +1,17 @@
-//! The order of what stands in an object: one that does not hang on the order of its keys, which an editor or a program may
-//! change.
+//! Sorts the entries of a scenario's JSON objects, so that a run does not depend on the order of keys, which editors
+//! and tools may change.
 //!
-//! - Brokers by id (a list keeps its own order: [`crate::scenario::cluster::Brokers`]).
-//! - Topics by name, Kafka's own last. In this order they are made.
-//! - Clients by kind and number: `producer-1`, `producer-2`, `consumer-1`, `consumer-10`. In this order they start.
-//! - Verdicts by release, but for one, which comes first: it is told, and `sees` is about it. The file names it (`told`, or
-//!   the first of `trace`); else it is the newest release in which something breaks, or the newest of all.
-//! - Partitions that are reassigned by topic and number.
-//! - Settings that `what_if` gives: those of everybody before those of somebody, which take their place.
+//! - Brokers are sorted by id. A list of brokers keeps its order ([`crate::scenario::cluster::Brokers`]).
+//! - Topics are sorted by name, with `__consumer_offsets` last. They are created in this order.
+//! - Clients are sorted by kind and number: `producer-1`, `producer-2`, `consumer-1`, `consumer-10`. They start in this
+//!   order.
+//! - Verdicts are sorted by release, except that the release whose story is shown, and to which `sees` applies, comes
+//!   first. That is the release in `told` or the first in `trace`, else the newest release with a violation or a loss,
+//!   else the newest release.
+//! - Reassigned partitions are sorted by topic and number.
+//! - In `what_if`, settings without a prefix come before settings for one node or topic, which override them.
 //!
-//! Everything else in a scenario that has names has no order: it is looked up.
+//! All other objects are only used for lookups, so their order does not matter.
 
 use crate::scenario::cluster::{ClientSpec, OF_APPLICATIONS, TopicSpec};
 use crate::scenario::file::{Scenario, Verdict};
@@ -21,7 +23,7 @@ use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 
-/// Puts everything in its order.
+/// Sorts the entries of the scenario into their canonical order.
 pub fn settle(scenario: &mut Scenario) {
     topics(&mut scenario.cluster.topics);
     clients(&mut scenario.cluster.clients);
@@ -33,7 +35,7 @@ pub fn settle(scenario: &mut Scenario) {
     }
 }
 
-/// The verdict whose era is told first, by its name in the file.
+/// Returns the key in `verdicts` of the release whose story is shown.
 pub fn told_first(scenario: &Scenario) -> Option<&str> {
     let verdicts = &scenario.verdicts.0;
     let named = scenario.told.iter().chain(scenario.trace.iter().flatten()).next();
@@ -89,7 +91,7 @@ mod tests {
     use serde_json::Value;
     use std::path::{Path, PathBuf};
 
-    /// The same JSON with the keys of every object in another order.
+    /// Returns the JSON value with the keys of every object reordered by `order`.
     fn ordered(value: &Value, order: &dyn Fn(&mut Vec<&String>)) -> Value {
         match value {
             Value::Array(all) => all.iter().map(|one| ordered(one, order)).collect(),
@@ -116,11 +118,11 @@ mod tests {
     }
 
     fn ready(text: &str) -> Ready {
-        let parsed = parse(Source::of("x.json", text)).expect("it can be read");
-        validate(parsed, None, &[]).expect("it can be run")
+        let parsed = parse(Source::of("x.json", text)).expect("the scenario parses");
+        validate(parsed, None, &[]).expect("the scenario is valid")
     }
 
-    /// All that a run begins with, in the order of the eras, and all that follows in it.
+    /// Describes the initial plan for each release, the order of topics, and the first expected verdict.
     fn planned(ready: &Ready) -> String {
         let eras = ready.eras.iter().map(|era| format!("{era}: {:?}", plan(ready, era)));
         let cluster = &ready.scenario().cluster;
@@ -128,9 +130,9 @@ mod tests {
         format!("{:?} {topics:?} {:?}", eras.collect::<Vec<_>>(), ready.verdict(first_era(ready)))
     }
 
-    /// What a run comes to.
+    /// Runs the scenario, and returns its hash, event count, verdict and the `sees` notes that did not occur.
     fn came(ready: &Ready) -> (u64, u64, Verdict, Vec<String>) {
-        let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("it can be run");
+        let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
         (result.hash, result.events, result.verdict, result.unseen)
     }
 
@@ -139,7 +141,7 @@ mod tests {
         let mut all = Vec::new();
         files(&Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios"), &mut all);
         all.sort();
-        assert!(all.len() > 40, "the scenarios are where they are looked for");
+        assert!(all.len() > 40, "the scenarios directory has too few files");
         for (index, file) in all.iter().enumerate() {
             let text = std::fs::read_to_string(file).expect("the file can be read");
             let value: Value = serde_json::from_str(&text).expect("scenarios are JSON");
@@ -150,7 +152,7 @@ mod tests {
             for other in &others {
                 assert_eq!(planned(other), planned(&as_found), "{}", file.display());
             }
-            // That this is all there is to it, some of them show.
+            // Run a sample of the scenarios, to confirm that equal plans give equal results.
             if index % 12 == 5 {
                 let wanted = came(&as_found);
                 for other in &others {
@@ -161,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_that_breaks_is_told_unless_the_file_names_one() {
+    fn the_newest_failing_release_is_shown_unless_the_file_names_one() {
         let told = |rest: &str| {
             let text = format!(
                 r#"{{ "title": "t", "cluster": {{ "brokers": 1 }}, "steps": [{{ "run_for": "1s" }}], {rest} }}"#
@@ -182,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn names_have_one_order() {
+    fn names_are_sorted_canonically() {
         let ready = ready(
             r#"{ "title": "t", "steps": [{ "run_for": "1s" }], "verdicts": { "2.8": "holds" }, "cluster": {
                 "brokers": { "broker-10": {}, "broker-9": { "broker.rack": "a" } },

@@ -1,7 +1,7 @@
-//! Settings of brokers, topics and clients, checked in every era that will run.
+//! Validates the settings of brokers, topics and clients in every release that will run.
 //!
-//! Kafka's own definitions ([`kafka::config`]) say what is wrong; here it gets its place in the file and its era. A
-//! name that Kafka knows but nothing here depends on is allowed, and said aloud.
+//! Kafka's own definitions ([`kafka::config`]) find the errors, and this module adds the position in the file and the
+//! release. A valid Kafka setting that Trial does not model is accepted and reported in a note.
 
 use super::worlds::is_of_others;
 use crate::scenario::cluster::Controllers;
@@ -19,19 +19,20 @@ use kafka::era::Era;
 use kafka::ids::BrokerId;
 use std::collections::BTreeSet;
 
-/// Settings as Kafka's configurations take them.
+/// Converts settings to the name-value pairs that the config constructors take.
 pub fn pairs(settings: &Table<Setting>) -> Vec<(String, String)> {
     settings.0.iter().map(|(name, Setting(value))| (name.clone(), value.clone())).collect()
 }
 
-/// A broker's settings in an era. Those of clusters of the other kind are left out.
+/// Returns a broker's settings in a release, without those that belong only to the other cluster type (ZooKeeper or
+/// KRaft).
 pub fn of_broker(scenario: &Scenario, era: &Era, broker: &str) -> Vec<(String, String)> {
     let mut settings = all_of_broker(scenario, broker);
     settings.retain(|(name, _)| !is_of_others(scenario, era, name));
     settings
 }
 
-/// A broker's settings as the file has them: the cluster's, and then its own.
+/// Returns all of a broker's settings in the file: `cluster.settings`, overridden by the broker's own entry.
 pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)> {
     let mut settings = pairs(&scenario.cluster.settings);
     let own = scenario.cluster.brokers.0.get(broker).map_or(Vec::new(), pairs);
@@ -40,17 +41,17 @@ pub fn all_of_broker(scenario: &Scenario, broker: &str) -> Vec<(String, String)>
     settings
 }
 
-/// Reads the settings of one broker after the other. Mostly all have the same, and there are a hundred.
+/// Builds broker configs and caches the last one, because a cluster can have a hundred brokers with identical settings.
 #[derive(Default)]
 pub(in crate::scenario) struct BrokerConfigs {
-    /// What the last one was given.
+    /// The settings from which the cached config was built.
     given: Vec<(String, String)>,
-    /// What it runs, and what came of that.
+    /// The release and the config of the previous broker.
     last: Option<(Era, BrokerConfig)>,
 }
 
 impl BrokerConfigs {
-    /// Those of a broker, or of a controller, that runs `era`.
+    /// Returns the config of a broker or controller that runs `era`.
     pub fn of(
         &mut self,
         scenario: &Scenario,
@@ -60,7 +61,7 @@ impl BrokerConfigs {
     ) -> Result<BrokerConfig, ConfigError> {
         let mut settings = of_broker(scenario, era, name);
         if Controllers::id(name).is_some() {
-            // A controller has an id of its own, and ignores what only the release of the brokers knows.
+            // A controller has its own id, and ignores settings that exist only in the brokers' release.
             let is_known = |name: &str| config::default_of(ConfigKind::Broker, era, name).is_some();
             settings.retain(|(name, _)| name != "broker.id" && is_known(name));
         }
@@ -78,10 +79,10 @@ impl BrokerConfigs {
     }
 }
 
-/// Checks all settings in one era of the run. `unused` collects names that have no effect.
+/// Validates all settings for a run in the release `base`. Adds the names of settings without effect to `unused`.
 ///
 /// # Errors
-/// The first setting that cannot be.
+/// The first setting that is unknown or has an invalid value.
 pub fn check(
     scenario: &Scenario,
     names: &Names,
@@ -116,7 +117,7 @@ pub fn check(
     }
     for name in names.controllers.iter().filter(|_| has_quorum(scenario, base)) {
         let era = of_node(scenario, base, name);
-        let id = BrokerId(Controllers::id(name).expect("names of controllers are checked when read"));
+        let id = BrokerId(Controllers::id(name).expect("controller names were validated during parsing"));
         let config = configs.of(scenario, &era, name, id);
         config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &cluster.key("settings")))?;
     }
@@ -149,25 +150,28 @@ pub fn check(
     Ok(())
 }
 
-/// Settings of clients that ask for a protocol which is not built: name, value, the protocol, and the value that runs.
+/// Client settings that select a protocol which Trial does not implement: the name, the value, the protocol, and the
+/// supported value.
 const LEFT_OUT: [(&str, &str, &str, &str); 2] = [
     ("group.protocol", "consumer", "the group protocol of KIP-848", "classic"),
     ("transaction.two.phase.commit.enable", "true", "two-phase commit (KIP-939)", "false"),
 ];
 
-/// A run with another protocol than the one that was asked for would say nothing about it.
+/// Rejects settings that select an unimplemented protocol. Running a different protocol instead would give a misleading
+/// result.
 fn left_out(settings: &Table<Setting>) -> Result<(), (&'static str, Problem)> {
     for (name, value, protocol, other) in LEFT_OUT {
         if settings.get(name).is_some_and(|Setting(given)| given.trim().eq_ignore_ascii_case(value)) {
             let problem =
-                Problem::new(format!("`{name}={value}` asks for {protocol}, which Trial does not have"));
+                Problem::new(format!("`{name}={value}` selects {protocol}, which Trial does not implement"));
             return Err((name, problem.help(format!("expected `{other}`"))));
         }
     }
     Ok(())
 }
 
-/// The settings of brokers that say nothing in this era, since its clusters are of the other kind.
+/// Describes the broker settings that have no effect in this release, because they belong to the other cluster type
+/// (ZooKeeper or KRaft).
 pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
     let all = names.brokers.iter().flat_map(|broker| all_of_broker(scenario, &broker.name));
     let is_ignored = |name: &str| {
@@ -178,14 +182,14 @@ pub fn of_others(scenario: &Scenario, names: &Names, era: &Era) -> Vec<String> {
     others.map(|(name, _)| with_counterpart(&name, era, has_quorum(scenario, era))).collect()
 }
 
-/// A setting that says nothing in an era, and what is set there instead.
+/// Describes a setting that has no effect in a release, and names its equivalent for the cluster type if there is one.
 fn with_counterpart(name: &str, era: &Era, has_quorum: bool) -> String {
     let control_plane = if has_quorum { "KRaft" } else { "ZooKeeper" };
     match config::counterpart(name) {
         Some(other) if !other.is_empty() => {
-            format!("{name} in era {era} with {control_plane} (there it is {other})")
+            format!("{name} in release {era} with {control_plane} (the equivalent is {other})")
         }
-        _ => format!("{name} in era {era} with {control_plane}"),
+        _ => format!("{name} in release {era} with {control_plane}"),
     }
 }
 
@@ -215,32 +219,32 @@ impl Check<'_> {
             }
             ConfigProblem::NotInThisRelease { known } => {
                 let problem = Problem::new(format!("Kafka {era} has no {kind} setting `{name}`"))
-                    .label("not in this era")
-                    .help(format!("it is known in {known}"));
+                    .label("not in this release")
+                    .help(format!("the setting exists in {known}"));
                 (path.name(name), problem)
             }
             ConfigProblem::BadValue { given, expected } => {
-                let problem = Problem::new(format!("`{name}` cannot be `{given}`"))
+                let problem = Problem::new(format!("`{given}` is not a valid value for `{name}`"))
                     .label("bad value")
                     .help(format!("expected {expected}"));
                 (path.key(name), problem)
             }
         };
         let elsewhere = *era != *self.base;
-        (path, if elsewhere { problem.help(format!("in a run of era {}", self.base)) } else { problem })
+        (path, if elsewhere { problem.help(format!("in a run of release {}", self.base)) } else { problem })
     }
 }
 
-/// Settings of topics, with the defaults of a cluster's first broker.
+/// Validates topic settings, using the topic defaults of the cluster's first broker.
 pub(in crate::scenario) struct OfTopics<'a> {
     check: Check<'a>,
-    /// What that broker runs.
+    /// The release of the cluster's first broker.
     pub era: Era,
     defaults: TopicConfig,
 }
 
 impl OfTopics<'_> {
-    /// Checks settings of one topic.
+    /// Validates the settings of one topic.
     pub fn settings(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
         let OfTopics { check, era, defaults } = self;
         let result = defaults.with(era, settings);
@@ -249,14 +253,14 @@ impl OfTopics<'_> {
         Ok(())
     }
 
-    /// Checks settings that brokers are given while they run.
+    /// Validates dynamic broker settings.
     pub fn of_brokers(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
         let OfTopics { check, era, .. } = self;
         let result = BrokerConfig::new(era, BrokerId(0), settings);
         result.map(drop).map_err(|error| check.found(ConfigKind::Broker, era, &error, path))
     }
 
-    /// Checks those that these steps give.
+    /// Validates the settings that these steps give.
     pub fn steps(&mut self, steps: &[Step], path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.settings(self, &path.index(index)))
     }

@@ -1,6 +1,6 @@
-//! How much a scenario asks for in all: refused before it runs if that is more than there may be ([`crate::limits`]).
+//! Checks the total size of a scenario against [`crate::limits`] before it runs.
 //!
-//! Numbers that may be too large by themselves are refused where they stand; here are those that add up.
+//! Single numbers are checked by the step or entry that contains them. This module checks the sums.
 
 use crate::limits::{BYTES, CLIENTS, PARTITIONS, RECORDS, REPLICAS};
 use crate::scenario::cluster::TopicSpec;
@@ -15,7 +15,7 @@ use crate::scenario::words::{Setting, Table};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
-/// What has been counted so far.
+/// The running totals of partitions, replicas, records and bytes in a scenario.
 #[derive(Default)]
 pub struct Size {
     partitions: u64,
@@ -24,7 +24,8 @@ pub struct Size {
     bytes: u64,
 }
 
-/// An interval of 0 after which a member of a group does the same again. Kafka takes it, and spends a processor on it.
+/// Returns the name of a group member's heartbeat or auto-commit interval if it is 0. Kafka accepts 0, but the consumer
+/// then busy-loops.
 fn without_pause(settings: &Table<Setting>) -> Option<&'static str> {
     let given = |name: &str| settings.get(name).map(|Setting(value)| value.trim());
     let is_zero = |name: &&str| given(name).is_some_and(|value| value.parse::<u64>() == Ok(0));
@@ -34,10 +35,10 @@ fn without_pause(settings: &Table<Setting>) -> Option<&'static str> {
     given("group.id").and_then(|_| matter.find(is_zero))
 }
 
-/// Adds up what all topics and steps ask for.
+/// Adds up the sizes of all topics and steps, and checks them against the limits.
 ///
 /// # Errors
-/// Where it becomes too much.
+/// The entry or step at which a total exceeds its limit.
 pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     let cluster = Path::default().key("cluster");
     if names.clients.len() > CLIENTS {
@@ -52,8 +53,7 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
             true => cluster.key("clients").key(&client.name),
             false => cluster.key("consumers"),
         };
-        let problem =
-            Problem::new(format!("with an interval of 0 {} would do nothing else for ever", client.name));
+        let problem = Problem::new(format!("with an interval of 0, {} would busy-loop forever", client.name));
         return Err((place.key(interval), problem.help("expected at least 1")));
     }
     let mut size = Size::default();
@@ -64,7 +64,7 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     size.steps(&scenario.steps, names, &Path::default().key("steps"))
 }
 
-/// The topics of groups and of transactions, as brokers make them.
+/// Adds the partitions of `__consumer_offsets` and `__transaction_state`, as the brokers would create them.
 fn internal_topics(scenario: &Scenario, names: &Names, size: &mut Size, cluster: &Path) -> Result<(), Found> {
     let all = [
         (
@@ -103,21 +103,21 @@ fn add(sum: &mut u64, more: u64, most: u64, what: &str, path: &Path) -> Result<(
         return Ok(());
     }
     let problem = if *sum == more {
-        Problem::new(format!("these are {more} {what}; there may be at most {most}"))
+        Problem::new(format!("{more} {what} exceed the limit of {most}"))
     } else {
-        Problem::new(format!("with these there are {sum} {what}; there may be at most {most} in all"))
+        Problem::new(format!("this brings the total to {sum} {what}, which exceeds the limit of {most}"))
     };
     Err((path.clone(), problem))
 }
 
 impl Size {
-    /// Adds partitions with so many replicas each.
+    /// Adds `count` partitions with `factor` replicas each.
     pub fn partitions(&mut self, count: u64, factor: u64, path: &Path) -> Result<(), Found> {
         add(&mut self.partitions, count, PARTITIONS as u64, "partitions", path)?;
-        add(&mut self.replicas, count.saturating_mul(factor), REPLICAS, "replicas of partitions", path)
+        add(&mut self.replicas, count.saturating_mul(factor), REPLICAS, "partition replicas", path)
     }
 
-    /// Adds those of a topic.
+    /// Adds the partitions and replicas of a topic.
     pub fn topic(&mut self, spec: &TopicSpec, path: &Path) -> Result<(), Found> {
         let (factor, key) = match &spec.assignment {
             Some(assignment) => (assignment.first().map_or(0, Vec::len), "assignment"),
@@ -126,13 +126,13 @@ impl Size {
         self.partitions(spec.partition_count().max(0) as u64, factor as u64, &path.key(key))
     }
 
-    /// Adds records that are sent.
+    /// Adds produced records and their bytes.
     pub fn sent(&mut self, records: u64, bytes: u64, path: &Path) -> Result<(), Found> {
-        add(&mut self.records, records, RECORDS, "records that are sent", path)?;
-        add(&mut self.bytes, bytes, BYTES, "bytes that are sent", path)
+        add(&mut self.records, records, RECORDS, "produced records", path)?;
+        add(&mut self.bytes, bytes, BYTES, "produced bytes", path)
     }
 
-    /// Adds what these steps ask for.
+    /// Adds the sizes of these steps.
     pub fn steps(&mut self, steps: &[Step], names: &Names, path: &Path) -> Result<(), Found> {
         steps.iter().enumerate().try_for_each(|(index, step)| step.size(self, names, &path.index(index)))
     }
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn what_adds_up_to_too_much_is_refused() {
+    fn totals_over_the_limit_are_rejected() {
         let wait = r#"{ "run_for": "1s" }"#;
         let group = r#""consumer-1": { "group.id": "g", "subscribe": "t" }"#;
         for (cluster, steps, wanted) in [
@@ -165,19 +165,19 @@ mod tests {
             (
                 r#""topics": { "t": { "partitions": 15000 }, "u": { "partitions": 5001 } }"#.to_owned(),
                 wait.to_owned(),
-                "with these there are 20001 partitions; there may be at most 20000 in all",
+                "this brings the total to 20001 partitions, which exceeds the limit of 20000",
             ),
             (
                 format!(
                     r#""settings": {{ "offsets.topic.num.partitions": 50000000 }}, "topics": {{ "t": {{}} }}, "clients": {{ {group} }}"#
                 ),
                 wait.to_owned(),
-                "these are 50000000 partitions; there may be at most 20000",
+                "50000000 partitions exceed the limit of 20000",
             ),
             (
                 r#""topics": { "t": {} }"#.to_owned(),
                 [r#"{ "produce": { "to": "t-0", "count": 1000000, "size": 10 } }"#; 6].join(", "),
-                "with these there are 6000000 records that are sent; there may be at most 5000000 in all",
+                "this brings the total to 6000000 produced records, which exceeds the limit of 5000000",
             ),
         ] {
             assert_eq!(refused(&cluster, &steps), wanted);

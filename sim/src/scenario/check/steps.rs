@@ -1,4 +1,4 @@
-//! The steps of a scenario, checked one by one, as their verbs want it.
+//! Validates the steps of a scenario one by one, by calling the check of each verb.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::names::Names;
@@ -7,25 +7,29 @@ use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step};
 use crate::scenario::verbs::author;
 
-/// Checks all steps.
+/// Validates all steps of the scenario.
 pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     let path = Path::default().key("steps");
     steps(names, &scenario.steps, &path, false)?;
     author::questions(&scenario.steps, &path)
 }
 
-/// Checks these steps. In a trigger no time passes.
+/// Validates a list of steps. If `in_trigger` is true, steps that advance time, `ask` and `answer` are rejected.
 pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Result<(), Found> {
     for (index, step) in steps.iter().enumerate() {
         let path = path.index(index);
         if in_trigger && step.kind() == Kind::Time {
-            let problem =
-                Problem::new("a trigger's steps happen at one moment: no `run_for`, no `run_until`");
-            return Err((path, problem.help("the steps after `when` let time pass")));
+            let problem = Problem::new(
+                "`run_for` and `run_until` are not allowed in `when`: a trigger's steps all run at one instant",
+            );
+            return Err((path, problem.help("advance time in the steps after the `when`")));
         }
         if in_trigger && matches!(step, Step::Ask(_) | Step::Answer(_)) {
-            let problem = Problem::new("a question and its answer stand among the steps, not in a trigger");
-            return Err((path, problem.help("a trigger may never fire, and then nobody would answer")));
+            let problem = Problem::new("`ask` and `answer` are not allowed in `when`");
+            return Err((
+                path,
+                problem.help("a trigger may never fire, which would leave the question unanswered"),
+            ));
         }
         check_step(names, step, &path)?;
     }
@@ -34,8 +38,8 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
 
 fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
     if matches!(step, Step::MayMiss(_)) && step.kind() == Kind::Words {
-        let problem = Problem::new("`may_miss` says nothing of a sentence or an expectation");
-        let help = "it stands beside a step that does something, or waits for something";
+        let problem = Problem::new("`may_miss` cannot be used with `say`, `ask`, `answer` or `expect`");
+        let help = "use it on a step that performs an action or waits for a condition";
         return Err((path.name("may_miss"), problem.help(help)));
     }
     step.check(names, path)

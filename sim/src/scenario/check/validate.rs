@@ -1,13 +1,14 @@
-//! Whether a scenario can be: everything that can be known before it runs, so that a run never stumbles over its own
-//! file.
+//! Validates everything that can be known about a scenario before it runs, so that errors in the file do not surface
+//! during the run.
 //!
-//! 1. Eras and rules: known, able to run, none twice.
-//! 2. Names: brokers, topics, clients, values, properties, facts; each mention must have its owner.
-//! 3. The cluster: assignments that Kafka would accept.
-//! 4. Steps (`steps`): who is asked to do what, to what.
-//! 5. Settings, in every era of the verdicts and in the one asked for ([`crate::scenario::settings`]).
+//! 1. Releases and rules: they are known, can run, and appear only once.
+//! 2. Names: every broker, topic, client, record value, property and note that is mentioned exists.
+//! 3. The cluster: Kafka would accept the replica assignments.
+//! 4. Steps (`steps`): each verb's arguments are valid.
+//! 5. Settings: they are valid in every release of the verdicts and in the requested release
+//!    ([`crate::scenario::settings`]).
 //!
-//! Left to the run: roles that nobody holds when they are asked for, and conditions that are never met.
+//! Only the run can detect a role that no node has when it is used, or a condition that is never met.
 
 use super::effects;
 use super::members::check_client;
@@ -36,47 +37,47 @@ use kafka::note::{
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A scenario that can run.
+/// A validated scenario that is ready to run.
 #[derive(Clone, Debug)]
 pub struct Ready {
-    /// The scenario, its text and its places.
+    /// The parsed scenario with its source text and positions.
     pub parsed: Parsed,
-    /// Its names.
+    /// The names that the scenario defines.
     pub names: Names,
-    /// The eras of its verdicts, in order, with the rules it overrides.
+    /// The releases of the verdicts, in order, with the rule overrides applied.
     pub eras: Vec<Era>,
-    /// The era asked for, with the rules that the scenario and the asker override.
+    /// The release that the caller requested, with the rule overrides of the scenario and of the caller applied.
     pub asked: Option<Era>,
-    /// Settings that took the place of those of the file: its verdicts are not about such a run.
+    /// The `--set` overrides, as `name=value`. If there are any, the file's verdicts do not apply to the run.
     pub set: Vec<String>,
-    /// Whether the asker decides settings or rules otherwise: then steps may come to nothing.
+    /// Whether the caller overrides settings or rules. If so, steps are allowed to have no effect.
     pub is_changed: bool,
-    /// Settings that Kafka knows and nothing here depends on.
+    /// Valid Kafka settings in the file that have no effect in the simulation.
     pub unused: Vec<String>,
 }
 
 impl Ready {
-    /// A scenario that stands in no file, checked. `name` is what its problems are said of.
+    /// Validates a scenario that has no source file. Error messages use `name` as the file name.
     ///
     /// # Errors
-    /// The first problem there is.
+    /// The first problem in the scenario.
     pub fn of(scenario: Scenario, name: &str) -> Result<Ready, Problem> {
         let (source, positions) = (Source::of(name, ""), Arc::new(Positions::of("")));
         validate(Parsed { scenario: Arc::new(scenario), source, positions }, None, &[])
     }
 
-    /// The scenario.
+    /// Returns the scenario.
     pub fn scenario(&self) -> &Scenario {
         &self.parsed.scenario
     }
 
-    /// The verdict demanded for an era, if one is.
+    /// Returns the expected verdict for a release, if the file has one.
     pub fn verdict(&self, era: &Era) -> Option<&Verdict> {
         let index = self.eras.iter().position(|known| known.release == era.release)?;
         Some(&self.scenario().verdicts.0[index].1)
     }
 
-    /// A problem of the run, with its place in the file.
+    /// Adds the position in the file to a problem that was found during the run.
     pub fn place(&self, (path, problem): Found) -> Problem {
         place(&self.parsed, (path, problem))
     }
@@ -86,18 +87,19 @@ fn place(parsed: &Parsed, (path, problem): Found) -> Problem {
     problem.at(&parsed.source, parsed.positions.find(&path))
 }
 
-/// Checks a scenario, for its own eras and the one `asked` for. Overrides of the asker hold for all of them.
+/// Validates a scenario for the releases of its verdicts and for the release `asked`. The rule `overrides` apply to all
+/// of them.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the scenario.
 pub fn validate(parsed: Parsed, asked: Option<&Era>, overrides: &[Override]) -> Result<Ready, Problem> {
     validate_with(parsed, asked, overrides, &[])
 }
 
-/// The same, with settings that take the place of those of the file.
+/// Like [`validate`], with settings in `given` that override those of the file.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the scenario or in the given settings.
 pub fn validate_with(
     mut parsed: Parsed,
     asked: Option<&Era>,
@@ -126,7 +128,7 @@ pub fn validate_with(
         Problem::first_of(all.into_iter().map(fail))
     })?;
     size::check(&scenario, &names).map_err(fail)?;
-    // What stands in no file was drawn.
+    // A scenario without source text is a generated plan, whose steps need not have an effect.
     if !parsed.source.text.is_empty() {
         effects::check(&scenario, &names, &known).map_err(fail)?;
     }
@@ -149,7 +151,7 @@ pub fn validate_with(
         size::check(&changed, &names)
             .map_err(|(_, problem)| problem.help("with the settings given by `--set`"))?;
         for era in run {
-            // What is wrong now stands nowhere in the file.
+            // This error comes from `--set`, so it has no position in the file.
             let checked = settings::check(&changed, &names, era, &mut unused);
             checked.map_err(|(_, problem)| problem.help("with the settings given by `--set`"))?;
         }
@@ -157,7 +159,8 @@ pub fn validate_with(
     }
     let set = given.iter().map(|(name, value)| format!("{name}={value}")).collect();
     let is_changed = !given.is_empty() || !overrides.is_empty();
-    // Only of the era that is told: a file for both kinds of clusters has settings for both.
+    // Report these only for the release that is shown: a file that covers both ZooKeeper and KRaft has settings for
+    // both.
     if let Some(told) = asked.as_ref().or(known.first()) {
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
@@ -165,8 +168,8 @@ pub fn validate_with(
     Ok(Ready { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
-/// Counts the partitions of topics again, and checks the file again, if settings from the command line have changed the
-/// defaults of new topics.
+/// Recounts the partitions of topics and validates the scenario again, if `--set` has changed the defaults for new
+/// topics.
 fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     let counted = Names::of(changed)?;
     if counted.topic_defaults == names.topic_defaults {
@@ -177,28 +180,29 @@ fn topics_with(changed: &Scenario, names: &mut Names) -> Result<(), Found> {
     steps::check(changed, names)
 }
 
-/// Whether a controller that the file names has the id of a broker: in KRaft both are a `node.id`.
+/// Checks that no controller has the id of a broker. In KRaft both use `node.id`.
 fn node_ids(parsed: &Parsed, names: &Names) -> Result<(), Found> {
     let Some(controllers) = parsed.scenario.cluster.controllers.as_ref().filter(|_| names.has_quorum) else {
         return Ok(());
     };
     let path = Path::default().key("cluster").key("controllers");
-    // A list of the usual names is read as their number is: only the text tells them apart.
+    // A list of the default names parses to the same value as their count, so only the source text shows which form was
+    // used.
     let is_list =
         parsed.source.text.get(parsed.positions.find(&path)).is_some_and(|text| text.starts_with('['));
     let named = if is_list { controllers.apart() } else { &names.controllers };
     for (index, name) in named.iter().enumerate() {
         if let Some(broker) = names.brokers.iter().find(|broker| Some(broker.id) == Controllers::id(name)) {
             let problem = Problem::new(format!("{name} and {} have the same `node.id`", broker.name))
-                .help("give the controllers ids that no broker has, or only their number")
-                .help("for nodes that are broker and controller write \"controllers\": \"combined\"");
+                .help("give the controllers ids that no broker has, or give only the number of controllers")
+                .help("for nodes that are both broker and controller, write \"controllers\": \"combined\"");
             return Err((path.index(index), problem));
         }
     }
     Ok(())
 }
 
-/// Whether the numbers of clients are small enough. What else their names must be is checked when they are collected.
+/// Checks that the numbers in client names are within the limit. `Names::of` checks the rest of each name.
 fn client_names(scenario: &Scenario) -> Result<(), Found> {
     for name in scenario.cluster.clients.names() {
         let number = name.strip_prefix("producer-").or_else(|| name.strip_prefix("consumer-"));
@@ -207,14 +211,14 @@ fn client_names(scenario: &Scenario) -> Result<(), Found> {
         {
             let problem = Problem::new(format!("the number of `{name}` is too large"));
             let path = Path::default().key("cluster").key("clients").name(name);
-            return Err((path, problem.help(format!("clients have numbers from 1 to {CLIENT_NUMBER}"))));
+            return Err((path, problem.help(format!("client numbers go from 1 to {CLIENT_NUMBER}"))));
         }
     }
     Ok(())
 }
 
-/// Whether all brokers write one message format in a run of `era`: logs are compared byte by byte. What clients send and
-/// read is converted.
+/// Checks that all brokers write the same message format in a run of `era`, because logs are compared byte by byte.
+/// Clients may differ: their records are converted.
 fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     let format = |name: &str| MessageFormat::of(&eras::of_node(scenario, era, name));
     let nodes: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
@@ -222,16 +226,16 @@ fn one_message_format(scenario: &Scenario, names: &Names, era: &Era) -> Result<(
     let Some(other) = other else { return Ok(()) };
     let release = |name: &str| eras::of_node(scenario, era, name).release;
     let what = format!(
-        "{} runs {} and {other} {}: releases before 0.11 write message format v1, later ones v2",
+        "{} runs {} and {other} runs {}: releases before 0.11 write message format v1, later ones v2",
         nodes[0],
         release(nodes[0]),
         release(other)
     );
-    let help = "replicas of a partition are the same bytes here: let all brokers run releases of one side";
+    let help = "Trial needs byte-identical replicas: run all brokers on releases before 0.11, or all on 0.11 or later";
     Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)))
 }
 
-/// Names of all facts that `sees` may ask for.
+/// Returns the names of all notes that `sees` can list.
 pub fn note_names() -> impl Iterator<Item = &'static str> {
     let all = [
         ReplicaNote::NAMES,
@@ -253,7 +257,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
     }
     for (index, name) in scenario.sees.iter().enumerate() {
         if !note_names().any(|note| note == name) {
-            let problem = Problem::new(format!("there is no fact `{name}`"));
+            let problem = Problem::new(format!("there is no note `{name}`"));
             let problem = problem.near_or_list(name, note_names());
             return Err((root.key("sees").index(index), problem));
         }
@@ -264,7 +268,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
     for (name, key, path) in told.chain(traced) {
         let era = eras::read(name).map_err(|problem| (path.clone(), problem))?;
         if !known.iter().any(|known| known.release == era.release) {
-            let problem = Problem::new(format!("`{key}` asks for {era}, which has no verdict"));
+            let problem = Problem::new(format!("`{key}` names release {era}, which has no verdict"));
             return Err((path, problem.near_or_list(name, scenario.verdicts.names())));
         }
     }
@@ -272,7 +276,10 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
         let path = root.key("not_since");
         eras::read(era).map_err(|problem| (path.name(era), problem))?;
         if why.trim().is_empty() {
-            return Err((path.key(era), Problem::new("it is not said why it cannot happen")));
+            return Err((
+                path.key(era),
+                Problem::new("the reason is empty; say why the scenario cannot happen from this release on"),
+            ));
         }
     }
     for (era, verdict) in &scenario.verdicts.0 {
@@ -281,7 +288,7 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
         for (index, name) in verdict.violates.iter().enumerate() {
             property(name, path.key("violates").index(index))?;
             if !seen.insert(name) {
-                let problem = Problem::new(format!("`{name}` stands here twice"));
+                let problem = Problem::new(format!("`{name}` appears twice"));
                 return Err((path.key("violates").index(index), problem));
             }
         }
@@ -293,17 +300,17 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
                 None => produced(names, value, &path)?,
                 Some(_) if !names.sends_nameless => {
                     let problem =
-                        Problem::new(format!("no step sends anything of which `{value}` could be lost"));
+                        Problem::new(format!("`{value}` counts unnamed batches, but no step sends any"));
                     return Err((
                         path,
-                        problem.help("batches without a name come from `workload` and `count`"),
+                        problem.help("unnamed batches come from `workload`, and from `produce` with `count`"),
                     ));
                 }
                 Some(_) => {}
             }
-            // Batches have one number.
+            // A verdict can have only one batch count.
             if !lost.insert(if batches.is_some() { "batches" } else { value }) {
-                return Err((path, Problem::new(format!("`{value}` stands here twice"))));
+                return Err((path, Problem::new(format!("`{value}` appears twice"))));
             }
         }
     }
@@ -326,9 +333,10 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     for (topic, spec) in &scenario.cluster.topics.0 {
         topic_name(topic).map_err(|problem| (path.key("topics").name(topic), problem))?;
         if topic == METADATA_TOPIC {
-            let problem =
-                Problem::new(format!("`{topic}` is the name of the metadata log, and cannot be a topic"));
-            return Err((path.key("topics").name(topic), problem.help("give the topic another name")));
+            let problem = Problem::new(format!(
+                "`{topic}` is reserved for the metadata log, and cannot be a topic name"
+            ));
+            return Err((path.key("topics").name(topic), problem.help("give the topic a different name")));
         }
         check_topic(names, spec, &path.key("topics").key(topic))?;
     }
@@ -340,7 +348,7 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
             {
                 if given {
                     let problem = Problem::new(format!(
-                        "`{key}` is only for consumers, and {} is not one",
+                        "`{key}` is only for consumers, but {} is a producer",
                         client.name
                     ));
                     return Err((path.name(key), problem));
@@ -349,8 +357,10 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
         }
         check_client(names, &client.name, &client.spec, &path)?;
         if client.spec.from.is_some() && client.spec.assign.is_none() {
-            let problem = Problem::new("`from` says where a consumer starts, and it has no partitions");
-            return Err((path.name("from"), problem.help("give it some with `assign`")));
+            let problem = Problem::new(
+                "`from` sets a consumer's start position, but this consumer has no assigned partitions",
+            );
+            return Err((path.name("from"), problem.help("assign partitions with `assign`")));
         }
         let assigned = client.spec.assign.iter().flat_map(|many| &many.0);
         for (index, partition) in assigned.enumerate() {
@@ -373,17 +383,18 @@ fn cluster(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     Ok(())
 }
 
-/// Whether Kafka takes a topic of this name (`Topic.validate`).
+/// Checks that Kafka accepts this topic name (`Topic.validate`).
 pub fn topic_name(name: &str) -> Result<(), Problem> {
     let legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
     if name.is_empty() || name.len() > 249 || name == "." || name == ".." || !name.chars().all(legal) {
-        return Err(Problem::new(format!("`{name}` is not a name for a topic"))
-            .help("1 to 249 of: letters, digits, `.`, `_`, `-`; not `.` or `..`"));
+        return Err(Problem::new(format!("`{name}` is not a valid topic name")).help(
+            "expected 1 to 249 letters, digits, `.`, `_` or `-`; the names `.` and `..` are not allowed",
+        ));
     }
     Ok(())
 }
 
-/// Whether Kafka takes these replicas (`AdminUtils`).
+/// Checks that Kafka accepts the topic's partition count and replica assignment (`AdminUtils`).
 pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), Found> {
     if let Some(assignment) = &spec.assignment {
         for (key, given) in [
@@ -397,31 +408,37 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
         }
         let path = path.key("assignment");
         if assignment.is_empty() || assignment.len() as i32 > MOST_PARTITIONS {
-            let problem = Problem::new(format!("a topic has 1 to {MOST_PARTITIONS} partitions"));
-            return Err((path, problem.help("each is a list of broker ids: [[0, 1, 2]]")));
+            let problem = Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions"));
+            return Err((path, problem.help("give a list of broker ids for each partition: [[0, 1, 2]]")));
         }
         for (index, replicas) in assignment.iter().enumerate() {
             replica_list(names, replicas, &path.index(index))?;
             if replicas.len() != assignment[0].len() {
-                let problem = Problem::new("all partitions of a new topic have the same number of replicas")
-                    .help(format!("partition 0 has {}, this one {}", assignment[0].len(), replicas.len()));
+                let problem = Problem::new(
+                    "all partitions of a new topic must have the same number of replicas",
+                )
+                .help(format!(
+                    "partition 0 has {}, but this partition has {}",
+                    assignment[0].len(),
+                    replicas.len()
+                ));
                 return Err((path.index(index), problem));
             }
         }
         return Ok(());
     }
     let with_defaults = names.with_defaults(spec);
-    // The number may stand in `cluster.settings`, and not in the topic.
+    // The invalid number may come from `cluster.settings` instead of the topic's entry.
     let explained = |problem: Problem, is_own: bool, setting: &str| match is_own {
         true => problem,
-        false => {
-            problem.help(format!("the topic gives no number, so it gets `{setting}` of `cluster.settings`"))
-        }
+        false => problem.help(format!(
+            "the topic does not set this number, so it uses `{setting}` from `cluster.settings`"
+        )),
     };
     let partitions = with_defaults.partition_count();
     if !(1..=MOST_PARTITIONS).contains(&partitions) {
         let problem =
-            Problem::new(format!("a topic has 1 to {MOST_PARTITIONS} partitions, not {partitions}"));
+            Problem::new(format!("a topic must have 1 to {MOST_PARTITIONS} partitions, not {partitions}"));
         return Err((
             path.key("partitions"),
             explained(problem, spec.partitions.is_some(), "num.partitions"),
@@ -430,24 +447,25 @@ pub fn check_topic(names: &Names, spec: &TopicSpec, path: &Path) -> Result<(), F
     let factor = with_defaults.replication_factor.unwrap_or(1);
     let brokers = names.brokers.len();
     if factor < 1 || factor as usize > brokers {
-        let problem =
-            Problem::new(format!("there are {brokers} brokers for a replication factor of {factor}"));
+        let problem = Problem::new(format!(
+            "the replication factor must be between 1 and the number of brokers ({brokers}), not {factor}"
+        ));
         let problem = explained(problem, spec.replication_factor.is_some(), "default.replication.factor");
         return Err((path.key("replication-factor"), problem));
     }
     Ok(())
 }
 
-/// Whether these broker ids can hold a partition.
+/// Checks that a replica list is not empty, and has only existing brokers, each once.
 pub fn replica_list(names: &Names, replicas: &[i32], path: &Path) -> Result<(), Found> {
     if replicas.is_empty() {
-        return Err((path.clone(), Problem::new("a partition has at least one replica")));
+        return Err((path.clone(), Problem::new("a partition must have at least one replica")));
     }
     for (index, id) in replicas.iter().enumerate() {
         if !names.brokers.iter().any(|broker| broker.id == *id) {
             let ids: Vec<String> = names.brokers.iter().map(|broker| broker.id.to_string()).collect();
             let problem = Problem::new(format!("there is no broker {id}")).help(format!(
-                "expected an id of a broker (0 to {LARGEST_BROKER_ID}): here {}",
+                "expected a broker id (0 to {LARGEST_BROKER_ID}); this cluster has {}",
                 ids.join(", ")
             ));
             return Err((path.index(index), problem));

@@ -1,4 +1,4 @@
-//! Warnings about a file that runs, and that its author should still update.
+//! Warnings about a file that can run, but that its author should update.
 
 use super::effects::first_idle_step;
 use crate::scenario::eras::has_quorum;
@@ -9,13 +9,14 @@ use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
 
 impl Ready {
-    /// Lines for the author of the file: that it was read in an older format, or that a step or a rule cannot have an effect.
+    /// Returns warnings for the author: that the file was read in an older format, or that a step or a rule cannot have
+    /// an effect.
     pub fn warnings(&self) -> Vec<String> {
         migration_note(&self.parsed).into_iter().chain(self.idle_step()).chain(self.ignored_rule()).collect()
     }
 
     fn idle_step(&self) -> Option<String> {
-        // A random plan has no text, and its steps are not checked for their effect.
+        // A generated plan has no source text, and its steps are not checked for their effect.
         if self.parsed.source.text.is_empty() {
             return None;
         }
@@ -30,7 +31,8 @@ impl Ready {
             .iter()
             .find(|era| has_quorum(self.scenario(), era) && era.rules.isr_writer != IsrWriter::WITH_KRAFT)?;
         Some(format!(
-            "warning: {}: rule {}={} has no effect in {era}: with KRaft, leaders always ask the controller",
+            "warning: {}: rule {}={} has no effect in {era}: with KRaft, leaders always send ISR \
+                 changes to the controller",
             self.parsed.source.name,
             IsrWriter::NAME,
             era.rules.isr_writer

@@ -1,11 +1,11 @@
-//! What exists only in clusters with ZooKeeper, or only in those with a quorum of controllers.
+//! Checks that a scenario uses only what its release and its cluster type (ZooKeeper or KRaft) support.
 //!
-//! 1. Steps that cannot be in a release, or in a cluster of its kind, are refused, and the message names what is there instead. What
-//!    can be stands with each verb ([`Cluster`]).
-//! 2. Only brokers of 3.3.1 and later can be told by a quorum what to do, and only those before 4.0 by way of ZooKeeper.
-//! 3. Clients and brokers must have versions of the protocol in common.
-//! 4. A setting of the other kind of cluster says nothing if the file has a verdict for a release that knows it
-//!    ([`is_of_others`]); without such a verdict it is an error like any unknown setting.
+//! 1. A step that the release or the cluster type does not support is rejected, and the message names an alternative.
+//!    Each verb has its own check, which takes a [`Cluster`].
+//! 2. KRaft requires brokers of 3.3.1 or later, and ZooKeeper requires brokers before 4.0.
+//! 3. Clients and brokers must have protocol versions in common.
+//! 4. A setting of the other cluster type is ignored if the file has a verdict for a release that has the setting
+//!    ([`is_of_others`]). Without such a verdict it is an error, like any unknown setting.
 
 use crate::scenario::eras::{self, has_quorum, of_node};
 use crate::scenario::file::Scenario;
@@ -20,48 +20,49 @@ use kafka::messages::ApiKey;
 use kafka::metadata::features::{self, KRAFT_FEATURE};
 use kafka::metadata::version::MetadataVersion;
 
-/// Which kind of cluster a step, or a condition, is to be in.
+/// The release and cluster type against which a step or a condition is checked.
 #[derive(Copy, Clone)]
 pub struct Cluster<'a> {
-    /// What it runs.
+    /// The release of the run.
     pub era: &'a Era,
-    /// Whether a quorum of controllers runs it; else ZooKeeper is there.
+    /// Whether the cluster uses KRaft instead of ZooKeeper.
     pub has_quorum: bool,
-    /// The verb, or the condition.
+    /// The name of the verb or condition, for error messages.
     pub word: &'a str,
 }
 
-/// Refuses what speaks of ZooKeeper where there is none.
+/// Checks that the cluster uses ZooKeeper.
 ///
 /// # Errors
-/// If there is none; `instead` says what is there.
+/// If the cluster uses KRaft. `instead` is the help line that names an alternative.
 pub fn needs_zookeeper(cluster: &Cluster<'_>, instead: &str) -> Result<(), Problem> {
     let Cluster { era, has_quorum, word } = cluster;
     if !has_quorum {
         return Ok(());
     }
-    let problem = Problem::new(format!("`{word}` is about ZooKeeper, and in era {era} there is none"));
+    let problem =
+        Problem::new(format!("`{word}` requires ZooKeeper, but the cluster uses KRaft in release {era}"));
     Err(problem.help(instead))
 }
 
-/// Refuses what speaks of a quorum of controllers where ZooKeeper is there.
+/// Checks that the cluster uses KRaft.
 ///
 /// # Errors
-/// If it is; `instead` says what is there.
+/// If the cluster uses ZooKeeper. `instead` is the help line that names an alternative.
 pub fn needs_quorum(cluster: &Cluster<'_>, instead: &str) -> Result<(), Problem> {
     let Cluster { era, has_quorum, word } = cluster;
     if *has_quorum {
         return Ok(());
     }
     let problem =
-        Problem::new(format!("`{word}` is about a quorum of controllers, and in era {era} there is none"));
+        Problem::new(format!("`{word}` requires KRaft, but the cluster uses ZooKeeper in release {era}"));
     Err(problem.help(instead))
 }
 
-/// Refuses what tools ask brokers for that do not know such a request, or only an older version of it.
+/// Checks that the release has an API in at least the given version.
 ///
 /// # Errors
-/// If they do not; `instead` says what operators did.
+/// If the release does not have that version. `cannot` says what is missing, and `instead` names an alternative.
 pub fn needs_api(
     (api, version): (ApiKey, i16),
     cluster: &Cluster<'_>,
@@ -72,13 +73,13 @@ pub fn needs_api(
     if api.newest_version(era.release).is_some_and(|newest| newest >= version) {
         return Ok(());
     }
-    Err(Problem::new(format!("`{word}` cannot be in era {era}: there {cannot}")).help(instead))
+    Err(Problem::new(format!("`{word}` is not available in release {era}: {cannot}")).help(instead))
 }
 
-/// Whether all of a scenario can be in this era.
+/// Checks that this release supports everything in the scenario.
 ///
 /// # Errors
-/// The first that cannot.
+/// The first node, feature, step or condition that is not supported.
 pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     clients(scenario, names, era)?;
     let has_quorum = has_quorum(scenario, era);
@@ -89,9 +90,9 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
     for server in servers.filter(|_| has_quorum) {
         let own = of_node(scenario, era, server);
         if MetadataVersion::supported_by(own.release).is_none() {
-            let what = format!("{server} runs {own}, which cannot do without ZooKeeper");
+            let what = format!("{server} runs {own}, which requires ZooKeeper");
             let help = format!(
-                "in era {era} a quorum of controllers takes its place: releases from 3.3.1 on know it"
+                "the cluster uses KRaft in release {era}, so its brokers and controllers need 3.3.1 or later"
             );
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
@@ -105,7 +106,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
     steps(&scenario.steps, era, has_quorum, &Path::default().key("steps")).map_err(why_not)
 }
 
-/// Whether every node can live with the features that the cluster was formatted with.
+/// Checks that every broker supports the feature levels that the cluster was formatted with.
 fn formatted(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     for (feature, Setting(text)) in &scenario.cluster.features.0 {
         let path = Path::default().key("cluster").key("features").name(feature);
@@ -120,24 +121,26 @@ fn formatted(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
                 });
                 let known = ranges.collect::<Vec<_>>().join(", ");
                 let problem = misspelt(feature).unwrap_or(problem);
-                return Err((path, problem.help(format!("it supports {known}"))));
+                return Err((path, problem.help(format!("this release supports {known}"))));
             }
         }
     }
     Ok(())
 }
 
-/// Whether the first voters are controllers, and can be chosen at all.
+/// Checks that `initial_controllers` names existing controllers, and that `kraft.version` allows a choice of voters.
 fn initial_controllers(scenario: &Scenario, names: &Names) -> Result<(), Found> {
     let path = Path::default().key("cluster").key("initial_controllers");
     let Some(initial) = &scenario.cluster.initial_controllers else { return Ok(()) };
     let kraft = scenario.cluster.features.0.iter().find(|(name, _)| name == KRAFT_FEATURE);
     if kraft.is_none_or(|(_, Setting(level))| level == "0") {
-        let problem = Problem::new("all controllers vote: voters that change need `kraft.version` 1");
+        let problem = Problem::new(
+            "`initial_controllers` requires `kraft.version` 1; without it, all controllers are voters",
+        );
         return Err((path, problem.help("write \"features\": { \"kraft.version\": 1 }")));
     }
     if initial.is_empty() {
-        return Err((path, Problem::new("a quorum has at least one voter")));
+        return Err((path, Problem::new("a quorum must have at least one voter")));
     }
     for (index, name) in initial.iter().enumerate() {
         if !names.controllers.contains(name) {
@@ -149,7 +152,7 @@ fn initial_controllers(scenario: &Scenario, names: &Names) -> Result<(), Found> 
     Ok(())
 }
 
-/// The level of a feature, as a file gives it.
+/// Parses the level of a feature from its text in a file.
 pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
     features::parse(feature, text).ok_or_else(|| {
         if let Some(problem) = misspelt(feature) {
@@ -158,12 +161,12 @@ pub fn level(feature: &str, text: &str) -> Result<i16, Problem> {
         let problem = Problem::new(format!("`{text}` is not a level of {feature}"));
         match feature == MetadataVersion::FEATURE_NAME {
             true => problem.help("expected a release line or a level: `3.7`, `3.7-IV4`, or its number"),
-            false => problem.help("expected a number: 0 is off"),
+            false => problem.help("expected a number; 0 disables the feature"),
         }
     })
 }
 
-/// The problem with the name of a feature that no release has.
+/// Returns a problem if the newest release has no feature with this name.
 fn misspelt(feature: &str) -> Option<Problem> {
     let known = features::supported_by(eras::can_run().next_back()?);
     let known = || known.iter().map(|supported| &*supported.name);
@@ -176,16 +179,17 @@ fn with_zookeeper(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), F
     for broker in &names.brokers {
         let own = of_node(scenario, era, &broker.name);
         if !own.has_zookeeper() {
-            let what = format!("{} runs {own}, which does not know ZooKeeper", broker.name);
-            let help =
-                format!("in era {era} this cluster has it, unless `controller` is `kraft` (3.3.1 and later)");
+            let what = format!("{} runs {own}, which does not support ZooKeeper", broker.name);
+            let help = format!(
+                "the cluster uses ZooKeeper in release {era}, unless `controller` is `kraft` (3.3.1 and later)"
+            );
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
     }
     Ok(())
 }
 
-/// Whether each client can speak with each broker.
+/// Checks that each client has Produce and Fetch versions in common with each broker.
 fn clients(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     for client in &names.clients {
         let own = of_node(scenario, era, &client.name);
@@ -195,7 +199,8 @@ fn clients(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
         };
         if let Some((broker, peer)) = peers.into_iter().find(stranger) {
             let (client, broker) = (&client.name, &broker.name);
-            let what = format!("{client} runs {own}, and cannot speak with {broker}, which runs {peer}");
+            let what =
+                format!("{client} runs {own}, which is not compatible with {broker}, which runs {peer}");
             let help = "4.0 and later have no version of Produce and Fetch in common with 0.10.2 (KIP-896)";
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
@@ -219,8 +224,8 @@ fn steps(all: &[Step], era: &Era, has_quorum: bool, path: &Path) -> Result<(), F
     Ok(())
 }
 
-/// Whether a broker's setting is unknown in this era, and known in one for which the file has a verdict: there the cluster is of
-/// the other kind.
+/// Returns whether a broker setting belongs to the other cluster type (ZooKeeper or KRaft): this release does not have
+/// it, but a release in the file's verdicts does.
 pub fn is_of_others(scenario: &Scenario, era: &Era, name: &str) -> bool {
     let is_known = |era: &Era| config::default_of(ConfigKind::Broker, era, name).is_some();
     config::counterpart(name).is_some()

@@ -1,18 +1,18 @@
-//! Editing steps by the names they mention: a node, a topic or a partition goes, or is called otherwise.
+//! Edits steps by the names that they mention: removes or renames a node, a topic or a partition.
 //!
-//! Works on the JSON of a step, where a name is a text or a key wherever it stands: `broker-1`, `t-0`, `leader of t-0`. Ids
-//! of brokers stand as numbers in few places, which are known.
+//! The functions work on the JSON of a step, where a name is a string or a key: `broker-1`, `t-0`, `leader of t-0`.
+//! Broker ids appear as numbers only under a few known keys.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::step::Step;
 use serde_json::{Map, Value};
 
-/// The names that a text mentions: `leader of t-0` mentions `t-0`.
+/// Returns the name that a string refers to: `t-0` for `leader of t-0`, otherwise the string itself.
 fn mentioned(text: &str) -> &str {
     text.split_once(" of ").map_or(text, |(_, of)| of)
 }
 
-/// Whether a step mentions a name for which `is` holds.
+/// Returns whether a step mentions a name that matches the predicate `is`.
 pub fn mentions(step: &Step, is: &dyn Fn(&str) -> bool) -> bool {
     fn walk(value: &Value, is: &dyn Fn(&str) -> bool) -> bool {
         match value {
@@ -25,7 +25,8 @@ pub fn mentions(step: &Step, is: &dyn Fn(&str) -> bool) -> bool {
     walk(&json(step), is)
 }
 
-/// Steps without what mentions such a name: in a list only the mention goes, if something is left.
+/// Returns the steps without those that mention a name which matches `is`. If the name is in a list with other
+/// elements, only that element is removed.
 pub fn without(steps: &[Step], is: &dyn Fn(&str) -> bool) -> Vec<Step> {
     fn trim(value: &Value, is: &dyn Fn(&str) -> bool) -> Option<Value> {
         match value {
@@ -50,7 +51,8 @@ pub fn without(steps: &[Step], is: &dyn Fn(&str) -> bool) -> Vec<Step> {
     trimmed.filter_map(|value| serde_json::from_value(value).ok()).collect()
 }
 
-/// A scenario in which names are called otherwise, and broker ids are others. `None` if that makes no scenario.
+/// Returns the scenario with names mapped by `name` and broker ids mapped by `id`. `None` if the result cannot be
+/// parsed as a scenario.
 pub fn renamed(
     scenario: &Scenario,
     name: &dyn Fn(&str) -> Option<String>,
@@ -92,7 +94,7 @@ fn rename(
 }
 
 fn json(step: &Step) -> Value {
-    serde_json::to_value(step).expect("a step is JSON")
+    serde_json::to_value(step).expect("a step serializes to JSON")
 }
 
 #[cfg(test)]
@@ -104,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_mentions_a_name_goes_and_lists_keep_the_rest() {
+    fn removing_a_name_drops_its_steps_and_list_elements() {
         let all = steps(
             r#"[{"kill": "broker-1"}, {"kill": "leader of t-0"}, {"cut": {"from": "broker-0", "to": ["broker-1", "broker-2"]}},
                {"run_until": {"isr": {"of": "t-0", "is": ["broker-1"]}}}, {"run_for": "1s"}]"#,

@@ -6,10 +6,10 @@
 //! | 2 | the message is lost and its connection breaks |
 //!
 //! A [`Scenario`] in memory always has the current format: reading a file of format 1 replaces each `drop` with a step that has
-//! the same effect, and writing always gives the current number.
+//! the same effect, and writing always uses the current format number.
 //!
-//! Both formats were released before files had a number. A file without one that uses `drop` is therefore run, and is read as
-//! format 1 if it ends as written only that way.
+//! Both formats were released before files had a format number. A file that has no number and uses `drop` is therefore
+//! run in both formats, and is read as format 1 if only that format gives the expected verdicts.
 
 use super::parse::Parsed;
 use super::tagged;
@@ -35,7 +35,8 @@ const CURRENT: u64 = 2;
 /// The key of the format number.
 pub(super) const KEY: &str = "format";
 
-/// Refuses a file of a newer format. This comes before all other checks, because such a file may have words that are unknown here.
+/// Rejects a file with a newer format. This check comes first, because such a file may have keys that this version does
+/// not know.
 pub(super) fn check(source: &Arc<Source>, text: &str, positions: &Positions) -> Result<(), Problem> {
     let Some(place) = positions.exactly(&Path::default().key(KEY)) else { return Ok(()) };
     match text.get(place.clone()).and_then(|number| number.trim_matches('"').parse().ok()) {
@@ -51,7 +52,7 @@ fn unknown(number: u64) -> String {
     format!("this file has format {number}, and Trial {version} reads formats 1 to {CURRENT}")
 }
 
-/// Calls `visit` on every step, including those of triggers, without its `may_miss`.
+/// Calls `visit` on every step, including the steps of triggers, with the `may_miss` wrapper removed.
 pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
     for step in steps {
         match step.bare_mut() {
@@ -189,7 +190,7 @@ impl<'de> de::Deserialize<'de> for Scenario {
     }
 }
 
-/// The entries of a file, except for the format number, which is no field of [`Scenario`] and is kept here.
+/// The entries of a file without the format number. The number is not a field of [`Scenario`], so it is stored here.
 struct WithoutNumber<A> {
     map: A,
     number: Option<u64>,

@@ -1,7 +1,7 @@
-//! Several mistakes of a file told at once.
+//! Reports several errors of one file at once.
 //!
-//! Behind the first mistake others may be found if what is wrong is left out. That must not make new ones: only whole steps
-//! and settings are left out, and whoever looks again knows all names of the file as it is.
+//! Further errors are found by removing the invalid part and checking again. The removal must not cause new errors, so
+//! only whole steps or sections are removed, and each check uses the names of the original file.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
@@ -10,10 +10,10 @@ use crate::scenario::step::Step;
 use crate::scenario::words::Span;
 use kafka::time::Micros;
 
-/// So many are told at most.
+/// The maximum number of errors that are reported for one file.
 const MOST: usize = 10;
 
-/// The first mistake, and those that `check` finds when everything is left out that is known to be wrong.
+/// Returns the first error, and the errors that `check` finds after each invalid step is removed in turn.
 pub fn all(
     mut scenario: Scenario,
     first: Found,
@@ -29,11 +29,11 @@ pub fn all(
     found
 }
 
-/// Puts a step that does nothing in the place of one that is wrong.
+/// Replaces the invalid step at `path` with a step that does nothing. Returns whether it was replaced.
 fn leave_out(scenario: &mut Scenario, path: &Path) -> bool {
     let [Segment::Key(steps), Segment::Index(index), ..] = path.segments() else { return false };
     let Some(step) = scenario.steps.get_mut(*index).filter(|_| steps == "steps") else { return false };
-    // Without a question its answer would be wrong.
+    // Removing an `ask` or an `answer` would make its counterpart invalid.
     if matches!(step, Step::Ask(_) | Step::Answer(_)) {
         return false;
     }
@@ -41,8 +41,8 @@ fn leave_out(scenario: &mut Scenario, path: &Path) -> bool {
     true
 }
 
-/// The first mistake in the grammar of a text, and those that `read` finds when everything is left out that is known to be
-/// wrong. Places stay what they are: what is left out leaves as many bytes and lines.
+/// Returns the first parse error, and the errors that `read` finds after each invalid part is blanked out in turn.
+/// Blanking keeps the number of bytes and lines, so positions stay valid.
 pub fn in_grammar(
     text: &str,
     first: (Path, Problem),
@@ -65,7 +65,7 @@ pub fn in_grammar(
         let blank = text[bytes.clone()].bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' });
         let blank: String = blank.collect();
         let room = " ".repeat(instead.len());
-        // Where there is no room for it, or it stands there already, no more can be known.
+        // Stop if the placeholder does not fit, or if the part is already the placeholder.
         if !blank.contains(&room) || text[bytes.clone()].trim() == instead {
             break;
         }
@@ -89,18 +89,18 @@ mod tests {
              \"verdicts\": {{ \"3.9\": \"holds\" }}, \"steps\": [\n{steps}\n] }}"
         );
         let checked = parse(Source::of("x.json", &text)).and_then(|parsed| validate(parsed, None, &[]));
-        let problem = checked.expect_err("something is wrong");
+        let problem = checked.expect_err("the scenario is invalid");
         std::iter::once(&problem)
             .chain(&problem.more)
             .map(|one| {
-                let place = one.place.as_ref().expect("it has a place");
+                let place = one.place.as_ref().expect("the error has a position");
                 format!("{}: {}", place.source.line_and_column(place.bytes.start).0, one.what)
             })
             .collect()
     }
 
     #[test]
-    fn mistakes_of_grammar_are_told_together() {
+    fn parse_errors_are_reported_together() {
         let steps = r#"{ "kil": "broker-0" },
             { "kill": "broker-0" },
             {
@@ -113,15 +113,15 @@ mod tests {
             told(steps),
             [
                 "3: there is no verb `kil`",
-                "6: invalid type: integer `5`, expected a span of time such as \"500ms\", \"10s\" or \"2m\"",
-                "8: `7` is not a value of acks; expected \"all\", 1 or 0",
+                "6: invalid type: integer `5`, expected a duration such as \"500ms\", \"10s\" or \"2m\"",
+                "8: `7` is not a valid value of acks; expected \"all\", 1 or 0",
                 "10: there is no verb `stop`",
             ]
         );
     }
 
     #[test]
-    fn mistakes_in_steps_are_told_together_and_make_no_others() {
+    fn invalid_steps_are_reported_together_without_follow_up_errors() {
         let steps = r#"{ "produce": { "to": "u-0", "value": "m1" } },
             { "ask": "Is m1 there?" },
             { "run_until": { "acked": "m1" } },

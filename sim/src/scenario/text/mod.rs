@@ -1,9 +1,10 @@
-//! A scenario file as text: its places, its errors, and back into text.
+//! The text of scenario files: parsing, error positions and messages, and writing.
 //!
-//! [`source`] reads it within limits, [`parse`] makes a scenario of it; `tagged` reads `{"verb": argument}`, `strict` keeps out
-//! what serde would also take. `mistakes`, `numbers` and `slips` put errors as a person would. `serialize` and
-//! [`mod@write`] go the other way: what a random run did becomes a file. [`edit`] takes names out of steps, or changes them.
-//! `spelling` accepts comments and other ordinary spellings; `format` has the format number and migrates older files.
+//! [`source`] reads a file within size limits, and [`parse`] turns it into a scenario. `tagged` reads `{"verb":
+//! argument}`, and `strict` rejects extra forms that serde would accept. `mistakes`, `numbers` and `slips` make parse
+//! errors readable. `serialize` and [`mod@write`] write a scenario, such as a generated plan, to a file. [`edit`]
+//! removes or renames names in steps. `spelling` accepts comments and other common spellings. `format` handles the
+//! format number and migrates older files.
 
 pub mod edit;
 pub(in crate::scenario) mod format;

@@ -1,11 +1,11 @@
-//! Which whole numbers may stand at a place of a scenario file, as its schema has them: an error names them, and not the types
-//! of a programming language.
+//! Looks up in the schema which integers are valid at a position of a scenario file, so that an error can give the
+//! range instead of a Rust type name.
 
 use crate::scenario::file::strict_schema;
 use crate::scenario::source::{Path, Segment};
 use serde_json::Value;
 
-/// What is expected at a place where a number of this type is read; none if the type is no whole number.
+/// Describes the valid range at `path` for the Rust type `kind`. `None` if `kind` is not an integer type.
 pub fn expected(path: &Path, kind: &str) -> Option<String> {
     let (least, most) = bounds(kind)?;
     let schema = strict_schema();
@@ -40,7 +40,8 @@ fn bounds(kind: &str) -> Option<(i128, i128)> {
     })
 }
 
-/// A schema and all that it may be instead, each once: schemas refer to each other.
+/// Returns a schema and all of its alternatives (`$ref`, `anyOf`, `oneOf`, `allOf`). Each is returned once, because
+/// references can form cycles.
 pub(super) fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     let mut found = vec![schema];
     let mut next = 0;
@@ -59,7 +60,7 @@ pub(super) fn forms<'a>(root: &'a Value, schema: &'a Value) -> Vec<&'a Value> {
     found
 }
 
-/// The schema of one entry or element of a value.
+/// Returns the schema of one key or list element within `form`.
 pub(super) fn part<'a>(form: &'a Value, segment: &Segment) -> Option<&'a Value> {
     match segment {
         Segment::Key(key) => {

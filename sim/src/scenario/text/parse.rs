@@ -1,10 +1,10 @@
-//! From text to a [`Scenario`]: serde's errors, put as a person would.
+//! Parses text into a [`Scenario`], and turns serde's errors into readable messages.
 //!
-//! 1. Comments are removed. An empty file and a file of a newer format are named as such.
-//! 2. serde_json reads the text into the types; `serde_path_to_error` keeps the way to where it stopped. If that
-//!    fails, it reads the text again with other spellings corrected.
-//! 3. What serde says is taken apart into what is wrong, the near miss, and what was expected, and the place is marked.
-//! 4. What has been read is checked as a whole ([`crate::scenario::validate`]).
+//! 1. Comments are removed. An empty file and a file with a newer format get their own errors.
+//! 2. serde_json deserializes the text, and `serde_path_to_error` records the path of an error. If parsing fails, it is
+//!    retried with alternative spellings normalized.
+//! 3. serde's message is split into the error, a suggested name and the expected values, and its position is marked.
+//! 4. The parsed scenario is validated as a whole ([`crate::scenario::validate`]).
 
 use super::{format, mistakes, numbers, slips, spelling};
 use crate::scenario::file::Scenario;
@@ -13,29 +13,29 @@ use crate::scenario::source::{Path, Positions, Source};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// A scenario, its text, and where things stand in it.
+/// A parsed scenario with its source text and the position of each value.
 #[derive(Clone, Debug)]
 pub struct Parsed {
-    /// The scenario.
+    /// The parsed scenario.
     pub scenario: Arc<Scenario>,
-    /// Its text.
+    /// The text that the scenario was parsed from.
     pub source: Arc<Source>,
-    /// Where everything stands in the text.
+    /// The position of each value in the text.
     pub positions: Arc<Positions>,
 }
 
-/// Reads the text of a scenario. A file that uses `drop` and has no format number is also run, to find out which format it has;
-/// [`Ready::warnings`](crate::scenario::validate::Ready::warnings) says if that is the older one.
+/// Parses the text of a scenario. A file that uses `drop` and has no format number is also run, to detect its format.
+/// [`Ready::warnings`](crate::scenario::validate::Ready::warnings) reports if that is the older format.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the text.
 pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
     let text = spelling::without_comments(&source.text).map_err(|start| {
         Problem::new("this comment is never closed").at(&source, start..start + 2).help("end it with `*/`")
     })?;
     if text.trim().is_empty() {
         return Err(Problem::new(format!("{} is empty; expected a scenario", source.name))
-            .help("`trial new NAME` writes one to begin with"));
+            .help("`trial new NAME` creates an example scenario"));
     }
     let positions = Positions::of(&text);
     format::check(&source, &text, &positions)?;
@@ -54,7 +54,7 @@ pub fn parse(source: Arc<Source>) -> Result<Parsed, Problem> {
     Ok(format::migrated(Parsed { scenario: Arc::new(scenario), source, positions: Arc::new(positions) }))
 }
 
-/// Reads a text that stands where the source's own does.
+/// Deserializes `text`, which must have the same byte positions as the text of `source`.
 fn grammar(source: &Arc<Source>, text: &str) -> Result<Scenario, (Path, Problem)> {
     let mut json = serde_json::Deserializer::from_str(text);
     let scenario = serde_path_to_error::deserialize(&mut json).map_err(|error| {
@@ -75,10 +75,10 @@ fn path_of(path: &serde_path_to_error::Path) -> Path {
     })
 }
 
-/// Reads a scenario file and checks it for its own eras and the one `asked` for.
+/// Reads a scenario file, and validates it for the releases of its verdicts and for the release `asked`.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the file.
 pub fn read(
     path: &std::path::Path,
     asked: Option<&kafka::era::Era>,
@@ -87,10 +87,10 @@ pub fn read(
     read_with(path, asked, overrides, &[])
 }
 
-/// The same, with settings that take the place of those of the file.
+/// Like [`read`], with settings in `given` that override those of the file.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the file or in the given settings.
 pub fn read_with(
     path: &std::path::Path,
     asked: Option<&kafka::era::Era>,
@@ -100,10 +100,10 @@ pub fn read_with(
     read_text(Source::read(path)?, asked, overrides, given)
 }
 
-/// The same of a text that is in no file.
+/// Like [`read_with`], for a text that is already in memory.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the text or in the given settings.
 pub fn read_text(
     source: Arc<Source>,
     asked: Option<&kafka::era::Era>,
@@ -113,36 +113,37 @@ pub fn read_text(
     crate::scenario::validate::validate_with(to_run(source)?, asked, overrides, given)
 }
 
-/// Reads the text of a scenario that is to be run: something must happen in it.
+/// Like [`parse`], but also requires at least one step, because the scenario is to be run.
 ///
 /// # Errors
-/// The first problem there is.
+/// The first problem in the text.
 pub fn to_run(source: Arc<Source>) -> Result<Parsed, Problem> {
     let parsed = parse(source)?;
     if parsed.scenario.steps.is_empty() {
         let place = parsed.positions.find(&Path::default().key("steps"));
-        let problem = Problem::new("nothing happens here: there are no steps").at(&parsed.source, place);
-        return Err(problem.help("`trial new NAME` writes a scenario to begin with"));
+        let problem = Problem::new("the scenario has no steps").at(&parsed.source, place);
+        return Err(problem.help("`trial new NAME` creates an example scenario"));
     }
     Ok(parsed)
 }
 
-/// What keeps a text from being JSON.
+/// Converts a JSON syntax error into a problem with its position.
 pub(crate) fn not_json(source: &Arc<Source>, error: &serde_json::Error) -> Problem {
     translate(source, &source.text, error, &Path::default())
 }
 
-/// What serde says, in our words. `json` is the text that serde has read: it has the positions of `source`, and no comments.
+/// Converts a serde error into a problem. `json` is the text that serde read: it has the byte positions of `source`,
+/// but no comments.
 fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: &Path) -> Problem {
     let said = error.to_string();
     let said = said.rsplit_once(" at line ").map_or(said.as_str(), |(said, _)| said);
     let end = source.byte_of(error.line(), error.column());
     let place = token_before(json, end);
     let problem = match parts(said) {
-        // The first keys of a recording.
+        // A recording starts with one of these keys.
         Said::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
-                .help(format!("play it with `trial compare {}`", source.name))
+                .help(format!("replay it with `trial compare {}`", source.name))
         }
         Said::Unknown { what, given, expected } => {
             let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");
@@ -159,30 +160,30 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         }
         Said::Plain(text) if error.is_eof() => {
             Problem::new(format!("the file ends too early: {}", lower_eof(text)))
-                .label("the end")
-                .help("is it truncated? every { and [ needs its } and ]")
+                .label("end of file")
+                .help("is the file truncated? Every { and [ needs a closing } or ]")
         }
-        Said::Plain("recursion limit exceeded") => Problem::new("this is nested too deeply").label("here"),
+        Said::Plain("recursion limit exceeded") => {
+            Problem::new("the JSON is nested too deeply").label("here")
+        }
         Said::Plain(text) if error.is_syntax() => {
             let mut at = if text == "expected ident" { place.start } else { end.saturating_sub(1) };
             while !source.text.is_char_boundary(at) {
                 at -= 1;
             }
             if let Some((problem, place)) = slips::almost_json(json, text, at, place.clone()) {
-                let what = format!("this is not JSON: {}", problem.what);
+                let what = format!("invalid JSON: {}", problem.what);
                 return Problem { what, ..problem }.at(source, place).label("here");
             }
-            let problem = Problem::new(format!("this is not JSON: {text}")).label("here");
+            let problem = Problem::new(format!("invalid JSON: {text}")).label("here");
             match source.name.ends_with(".json") {
                 true => problem,
-                false => {
-                    problem.help("a scenario is a .json file; `trial new NAME` writes one to begin with")
-                }
+                false => problem.help("a scenario is a .json file; `trial new NAME` creates an example"),
             }
         }
         Said::Plain(text) => Problem::new(in_our_words(text, path)),
     };
-    // The key itself has been named already.
+    // The message already names the unknown key, so the path omits it.
     let whole = path.to_string();
     let around = match parts(said) {
         Said::Unknown { given, .. } => whole.strip_suffix(given).unwrap_or(&whole).trim_end_matches('.'),
@@ -205,7 +206,7 @@ enum Said<'a> {
     Plain(&'a str),
 }
 
-/// Takes "unknown variant `kil`, expected one of `say`, `kill`" apart.
+/// Splits a serde message such as "unknown variant `kil`, expected one of `say`, `kill`" into its parts.
 fn parts(said: &str) -> Said<'_> {
     for (prefix, what) in [("unknown variant `", "choice"), ("unknown field `", "key")] {
         let Some(rest) = said.strip_prefix(prefix) else { continue };
@@ -221,7 +222,7 @@ fn parts(said: &str) -> Said<'_> {
     Said::Plain(said)
 }
 
-/// serde names our types; whoever writes a file knows objects and words.
+/// Rewrites a serde message to use JSON terms (object, list, number range) instead of Rust type names.
 fn in_our_words(text: &str, path: &Path) -> String {
     if let Some(field) = text.strip_prefix("missing field ") {
         return format!("{field} is missing");
@@ -240,20 +241,20 @@ fn lower_eof(text: &str) -> String {
     text.replace("EOF while parsing", "in the middle of")
 }
 
-/// serde_json stops behind what is wrong, and sometimes behind what closes it: then the last token before that is marked
-/// which the message names.
+/// Returns the bytes to mark for a data error. serde_json stops after the invalid value, sometimes at the `}`, `]` or
+/// `,` that follows it. In that case this finds the preceding token that the message names.
 fn what_is_wrong(text: &str, path: &Path, said: &str, place: Range<usize>) -> Range<usize> {
     if !matches!(text.get(place.clone()), Some("}" | "]" | ",")) {
         return place;
     }
-    // A value that is wrong by itself stands where the way to it leads.
+    // If the path leads to a scalar, that scalar is the invalid value.
     let value = Positions::of(text).find(path);
     if !path.segments().is_empty() && !text[value.clone()].starts_with(['{', '[']) {
         return value;
     }
     let quoted = |mark: char| said.split(mark).nth(1).filter(|named| !named.is_empty());
     let Some(named) = quoted('`').or_else(|| quoted('"')) else { return place };
-    // Not further back than the object or list that is being closed.
+    // Search backwards from the closing token, but only on its line.
     let before = &text[..place.start];
     let (string, bare) = (format!("\"{named}\""), named);
     let found = before.rfind(&string).map(|start| start..start + string.len());
@@ -266,7 +267,7 @@ fn what_is_wrong(text: &str, path: &Path, said: &str, place: Range<usize>) -> Ra
     found.filter(near).unwrap_or(place)
 }
 
-/// The token that ends at `end`, which is where serde_json stops, or what stands there.
+/// Returns the bytes of the token that ends at `end`, the position at which serde_json stopped.
 fn token_before(text: &str, end: usize) -> Range<usize> {
     let bytes = text.as_bytes();
     let mut end = end.min(bytes.len());
@@ -295,7 +296,7 @@ fn token_before(text: &str, end: usize) -> Range<usize> {
     while !text.is_char_boundary(end) {
         end += 1;
     }
-    // A string that began on another line is no token to mark.
+    // Do not mark a string that starts on an earlier line.
     if text[start..end].contains('\n') { end..end } else { start..end }
 }
 
@@ -310,7 +311,7 @@ mod tests {
     const REST: &str = r#""title": "t", "cluster": {"brokers": 1}, "verdicts": {"2.0": "holds"}"#;
 
     #[test]
-    fn errors_name_place_near_miss_and_expectation() {
+    fn errors_give_position_suggestion_and_expected_value() {
         let said = problem(&format!("{{{REST},\n\"steps\": [{{\"kil\": \"broker-0\"}}]}}"));
         assert_eq!(said, "x.json:2:12: there is no verb `kil`; did you mean `kill`?; in `steps[0]`");
         let said = problem(&format!("{{{REST}, \"steps\": [{{\"kill\": 5}}]}}"));
@@ -318,7 +319,7 @@ mod tests {
         let said = problem(&format!("{{{REST}, \"steps\": [{{\"kill\": \"broker-0\", \"say\": \"x\"}}]}}"));
         assert!(said.contains("`say` does not belong here: a step is one verb"), "{said}");
         let said = problem(&format!("{{{REST}, \"steps\": [{{}}]}}"));
-        assert!(said.contains("there is nothing here: a step is one verb"), "{said}");
+        assert!(said.contains("a key is missing: a step is one verb"), "{said}");
         let said = problem(&format!("{{{REST}, \"stepps\": []}}"));
         assert!(said.contains("there is no key `stepps`; did you mean `steps`?"), "{said}");
         let said = problem(&format!("{{{REST}}}"));
@@ -326,14 +327,14 @@ mod tests {
         let said = problem(&format!("{{{REST}"));
         assert!(said.contains("ends too early: in the middle of an object"), "{said}");
         let said = problem(&format!("{{{REST}, \"steps\": []}} {{"));
-        assert!(said.contains("this is not JSON: trailing characters"), "{said}");
+        assert!(said.contains("invalid JSON: trailing characters"), "{said}");
         assert!(problem(&"[".repeat(100_000)).starts_with("x.json:1:1: "));
         assert!(problem(&format!("{{\"steps\": {}", "[".repeat(100_000))).contains("x.json:1:"));
         assert!(problem(" \n").contains("is empty"));
     }
 
     #[test]
-    fn a_condition_may_stand_beside_other_keys_only_where_it_may() {
+    fn a_condition_accepts_only_the_extra_keys_of_its_verb() {
         let steps = r#"[
             {"run_until": {"within": "5s", "acked": "m1"}},
             {"when": {"alive": "broker-0", "do": [{"kill": "broker-0"}]}},
@@ -342,11 +343,8 @@ mod tests {
         ]"#;
         assert!(parse(Source::of("x.json", &format!("{{{REST}, \"steps\": {steps}}}"))).is_ok());
         for (steps, expected) in [
-            (
-                r#"[{"run_until": {"acked": "a", "within": "5s", "within": "5s"}}]"#,
-                "`within` stands here twice",
-            ),
-            (r#"[{"run_until": {"within": "5s"}}]"#, "there is nothing here: a condition is one claim"),
+            (r#"[{"run_until": {"acked": "a", "within": "5s", "within": "5s"}}]"#, "`within` appears twice"),
+            (r#"[{"run_until": {"within": "5s"}}]"#, "a key is missing: a condition is one name"),
             (r#"[{"when": {"acked": "m1"}}]"#, "`do` is missing"),
             (r#"[{"expect": []}]"#, "the list is empty"),
             (r#"[{"expect": {"acked": "a", "failed": "b"}}]"#, "`failed` does not belong here"),

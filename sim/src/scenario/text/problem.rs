@@ -1,7 +1,7 @@
-//! What is wrong with an input: one problem, where it stands, what was expected, the near miss.
+//! An error in the user's input, with its position, the expected values and a suggested correction.
 //!
-//! Bad input ends with exit code 2 and exactly one of these; it is never a panic. Printed with the line it stands on,
-//! marked, unless that line is too long to help anybody.
+//! Invalid input never causes a panic: the program prints exactly one [`Problem`] and exits with code 2. The message
+//! shows and marks the offending line, unless that line is too long.
 
 use crate::scenario::source::Source;
 use crate::trace::layout::wrapped;
@@ -10,73 +10,73 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// One problem of an input.
+/// An error in the user's input.
 #[derive(Clone, Debug)]
 pub struct Problem {
-    /// What is wrong, in a sentence.
+    /// One sentence that says what is wrong.
     pub what: String,
-    /// Short text for the marked place.
+    /// A short label for the marked position.
     pub label: Option<&'static str>,
-    /// What was expected, a near miss, what to do.
+    /// Help lines: the expected values, a suggested name, or how to fix the error.
     pub help: Vec<String>,
-    /// Where it stands.
+    /// The position of the error in its file.
     pub place: Option<Place>,
-    /// What else is wrong in the same file.
+    /// Further errors in the same file.
     pub more: Box<[Problem]>,
 }
 
-/// A place in a file.
+/// A range of bytes in a source file.
 #[derive(Clone, Debug)]
 pub struct Place {
-    /// The file.
+    /// The source file.
     pub source: Arc<Source>,
-    /// Byte positions; empty at the end of a file.
+    /// The byte range, which is empty at the end of the file.
     pub bytes: Range<usize>,
 }
 
-/// Lines longer than this are not shown.
+/// Source lines longer than this are not shown in an error message.
 const LONGEST_LINE: usize = 200;
-/// As many characters a line of a message has.
+/// The maximum width of an error message, in characters.
 const WIDTH: usize = 110;
 
 impl Problem {
-    /// A problem that stands nowhere in particular.
+    /// Creates a problem without a position.
     pub fn new(what: impl Into<String>) -> Problem {
         Problem { what: what.into(), label: None, help: Vec::new(), place: None, more: Box::default() }
     }
 
-    /// With a place.
+    /// Sets the position of the problem.
     #[must_use]
     pub fn at(mut self, source: &Arc<Source>, bytes: Range<usize>) -> Problem {
         self.place = Some(Place { source: source.clone(), bytes });
         self
     }
 
-    /// With a word on the place.
+    /// Sets the label of the marked position.
     #[must_use]
     pub fn label(mut self, label: &'static str) -> Problem {
         self.label = Some(label);
         self
     }
 
-    /// With advice.
+    /// Adds a help line.
     #[must_use]
     pub fn help(mut self, help: impl Into<String>) -> Problem {
         self.help.push(help.into());
         self
     }
 
-    /// The first of several, with the others.
+    /// Returns the first problem, with the others attached in `more`.
     ///
     /// # Panics
-    /// If there is none.
+    /// If `problems` is empty.
     pub fn first_of(problems: impl IntoIterator<Item = Problem>) -> Problem {
         let mut problems = problems.into_iter();
-        let first = problems.next().expect("there is a problem");
+        let first = problems.next().expect("there is at least one problem");
         Problem { more: problems.collect(), ..first }
     }
 
-    /// With the nearest of the names there are, if one is near, and else with all of them.
+    /// Adds a help line that suggests the known name closest to `given`, or lists all known names if none is close.
     #[must_use]
     pub fn near_or_list<'a>(self, given: &str, known: impl IntoIterator<Item = &'a str>) -> Problem {
         let known: Vec<&str> = known.into_iter().collect();
@@ -87,7 +87,7 @@ impl Problem {
         }
     }
 
-    /// As text for a terminal, with a new line at its end.
+    /// Renders the problem for a terminal, with a trailing newline.
     pub fn render(&self, color: bool) -> String {
         let mut diagnostic = MietteDiagnostic::new(self.what.clone());
         let mut position = String::new();
@@ -106,7 +106,7 @@ impl Problem {
             diagnostic.message = format!("{position}: {}", self.what);
         }
         if !self.help.is_empty() {
-            // Wrapped here, at spaces alone: names with hyphens stay whole, to be copied.
+            // Wrap only at spaces, so that hyphenated names stay whole and can be copied.
             let lines = self.help.iter().flat_map(|help| help.split('\n'));
             let lines: Vec<String> = lines.flat_map(|line| wrapped(line, WIDTH - 12)).collect();
             diagnostic = diagnostic.with_help(lines.join("\n"));
@@ -120,7 +120,7 @@ impl Problem {
         let mut text = String::new();
         let rendered = handler.render_report(&mut text, report.as_ref());
         rendered.expect("writing to a string does not fail");
-        // One word that programs and people look for, in place of the sign.
+        // Replace miette's symbol with `error:`, which users and scripts search for.
         let text = text.replacen('×', "error:", 1);
         let text = text.trim_start();
         let lines: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
@@ -151,7 +151,7 @@ impl fmt::Display for Problem {
 
 impl std::error::Error for Problem {}
 
-/// The name that was probably meant: within a third of its length in typing errors.
+/// Returns the known name closest to `given`, if their edit distance is at most a third of that name's length.
 pub fn near<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let lower = given.to_lowercase();
     known
@@ -162,12 +162,12 @@ pub fn near<'a>(given: &str, known: impl IntoIterator<Item = &'a str>) -> Option
         .map(|(_, name)| name)
 }
 
-/// Names as a list for reading: `a`, `b`, `c`.
+/// Formats names as a list: `a`, `b`, `c`.
 pub fn list<T: AsRef<str>>(names: &[T]) -> String {
     names.iter().map(|name| format!("`{}`", name.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
-/// Names of which one is meant: `a`, `b` or `c`.
+/// Formats names as alternatives: `a`, `b` or `c`.
 pub fn either(names: &[&str]) -> String {
     let names: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
     match names.split_last() {
@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_near_miss_is_near() {
+    fn only_similar_names_are_suggested() {
         assert_eq!(near("kil", ["kill", "pause", "say"]), Some("kill"));
         assert_eq!(
             near("min.insync.replica", ["min.insync.replicas", "segment.bytes"]),

@@ -1,8 +1,8 @@
-//! How the words and forms of scenario files that are read by hand are written: each in the shortest form that reads as
-//! the same.
+//! Serializers for the scenario types that have hand-written deserializers. Each writes the shortest form that parses
+//! to the same value.
 //!
-//! Types with one form derive `Serialize`. These have several, or keys of two kinds; a setting that is a number or a truth
-//! value stands without quotes, one thing stands without a list.
+//! Types with a single form derive `Serialize`. The types here have several forms, or mix Trial's keys with Kafka
+//! settings. Numeric and boolean settings are written without quotes, and a list of one element without brackets.
 
 use crate::scenario::cluster::{Brokers, ClientSpec, TopicSpec};
 use crate::scenario::condition::{Reading, ReadingInFull};
@@ -12,7 +12,7 @@ use crate::scenario::words::{Destination, Jump, Many, Partition, Role, Setting, 
 use kafka::command::StartAt;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-/// Types that are written as they print.
+/// Implements `Serialize` for types that are written as their `Display` text.
 macro_rules! as_printed {
     ($($type:ident),*) => {$(
         impl Serialize for $type {
@@ -67,7 +67,7 @@ impl Serialize for Brokers {
     }
 }
 
-/// An entry, unless there is nothing to say.
+/// Writes a map entry if the value is present.
 fn entry<M: SerializeMap>(map: &mut M, key: &str, value: Option<&impl Serialize>) -> Result<(), M::Error> {
     value.map_or(Ok(()), |value| map.serialize_entry(key, value))
 }

@@ -1,15 +1,15 @@
-//! What people type who mean something else, where no distance between words finds it.
+//! Suggestions for common mistakes that edit distance cannot detect.
 //!
-//! 1. Texts that are almost JSON: comments, fences of Markdown, quotes of a word processor, a comma too many.
-//! 2. Verbs and conditions by other names.
-//! 3. Kafka's settings as Java, a shell or the image of a container spells them.
+//! 1. Text that is almost JSON: comments, Markdown code fences, typographic quotes, extra commas.
+//! 2. Synonyms of verbs and conditions.
+//! 3. Kafka settings in the spelling of Java code, environment variables or container images.
 
 use crate::scenario::problem::Problem;
 use kafka::config::{ConfigKind, Definition};
 use std::ops::Range;
 
-/// What a text has that JSON does not know, and where. `said` is what the parser said, `at` the character that it did not expect,
-/// `place` the token before that.
+/// Explains a common JSON syntax mistake, and returns the bytes to mark. `said` is the parser's message, `at` the
+/// position of the unexpected character, and `place` the token before it.
 pub fn almost_json(
     text: &str,
     said: &str,
@@ -24,63 +24,65 @@ pub fn almost_json(
     let (range, what, help) = match first {
         _ if said == "trailing comma" && last == Some(',') => (
             before.len() - 1..before.len(),
-            "there is a comma too many".to_owned(),
-            "in JSON a comma stands between two entries, and none behind the last".to_owned(),
+            "there is an extra comma".to_owned(),
+            "JSON allows a comma between two entries, but not after the last one".to_owned(),
         ),
         _ if said.starts_with("control character") => (
             place,
-            "a text ends on the line on which it begins".to_owned(),
-            "is a `\"` missing? A line break within a text is written \\n".to_owned(),
+            "a string must end on the line on which it starts".to_owned(),
+            "is a `\"` missing? Write a line break in a string as \\n".to_owned(),
         ),
         _ if said == "invalid escape" => (
             place,
-            "a backslash begins nothing that JSON knows".to_owned(),
-            "a backslash in a text is written \\\\".to_owned(),
+            "this is not a valid escape sequence".to_owned(),
+            "write a backslash in a string as \\\\".to_owned(),
         ),
         _ if rest.starts_with("```") => (
             here(3),
-            "this is a fence of Markdown and no JSON".to_owned(),
-            "remove the lines that begin with ```".to_owned(),
+            "this is a Markdown code fence".to_owned(),
+            "remove the lines that start with ```".to_owned(),
         ),
         Some('/' | '#') if !(before.is_empty() && first == Some('#')) => (
             here(1),
-            "a comment cannot begin here".to_owned(),
-            "in a scenario, a comment begins with `//` or stands between `/*` and `*/`; a recording has none"
+            "a comment cannot start here".to_owned(),
+            "in a scenario, a comment starts with `//` or is enclosed in `/*` and `*/`; a recording \
+                 cannot have comments"
                 .to_owned(),
         ),
         Some(quote @ ('\'' | '`' | '´' | '‘' | '’' | '‚' | '“' | '”' | '„' | '«' | '»' | '″')) => {
             (
                 here(quote.len_utf8()),
-                format!("a text stands in straight double quotes, not in {quote}"),
-                "as in \"orders\"; word processors change them, editors for code do not".to_owned(),
+                format!("a string needs straight double quotes, not {quote}"),
+                "for example \"orders\"; use a code editor, because word processors replace quotes"
+                    .to_owned(),
             )
         }
         Some(',') => (
             here(1),
-            "there is a comma too many".to_owned(),
-            "in JSON a comma stands between two entries".to_owned(),
+            "there is an extra comma".to_owned(),
+            "JSON separates two entries with one comma".to_owned(),
         ),
         Some(odd) if (odd.is_whitespace() && !odd.is_ascii()) || ('\u{200b}'..='\u{200f}').contains(&odd) => {
             (
                 here(odd.len_utf8()),
-                format!("here is a character that nobody sees: U+{:04X}", u32::from(odd)),
-                "put a space in its place".to_owned(),
+                format!("there is an invisible character here: U+{:04X}", u32::from(odd)),
+                "replace it with a space".to_owned(),
             )
         }
         Some(_) if said.starts_with("expected `,` or") && text[..at].ends_with('"') => (
             here(word.len().max(1)),
-            "the text before this has ended".to_owned(),
-            "a `\"` within a text is written \\\"".to_owned(),
+            "unexpected text after the end of a string".to_owned(),
+            "write a `\"` inside a string as \\\"".to_owned(),
         ),
         Some('"' | '{' | '[') if said.starts_with("expected `,` or") => (
             here(1),
             "a comma is missing before this".to_owned(),
-            "in JSON a comma stands between two entries".to_owned(),
+            "JSON separates two entries with one comma".to_owned(),
         ),
         Some('=') if said == "expected `:`" => (
             here(1),
-            "between a key and its value stands a colon".to_owned(),
-            "as in \"brokers\": 3".to_owned(),
+            "expected a colon between the key and its value".to_owned(),
+            "for example: \"brokers\": 3".to_owned(),
         ),
         Some(letter) if letter.is_alphabetic() && !before.is_empty() => {
             let literal = match word.to_ascii_lowercase().as_str() {
@@ -91,10 +93,10 @@ pub fn almost_json(
             };
             let (what, meant) = match literal {
                 _ if said == "key must be a string" => {
-                    ("a key stands in double quotes".to_owned(), format!("\"{word}\""))
+                    ("a key needs double quotes".to_owned(), format!("\"{word}\""))
                 }
-                Some(literal) => (format!("there is no `{word}` in it"), literal.to_owned()),
-                None => ("a text stands in double quotes".to_owned(), format!("\"{word}\"")),
+                Some(literal) => (format!("`{word}` is not a JSON value"), literal.to_owned()),
+                None => ("a string needs double quotes".to_owned(), format!("\"{word}\"")),
             };
             (here(word.len()), what, format!("did you mean {meant}?"))
         }
@@ -103,7 +105,7 @@ pub fn almost_json(
     Some((Problem::new(what).help(help), range))
 }
 
-/// Other names of verbs and conditions, and which of ours may be meant.
+/// Common synonyms, each with the verbs or conditions to suggest for it.
 const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("stop", &["shutdown", "kill", "pause"]),
     ("terminate", &["shutdown", "kill"]),
@@ -169,10 +171,10 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("down", &["not"]),
 ];
 
-/// What people name behind a verb, where it is its argument here: `kill_broker`.
+/// Suffixes that users add to a verb although they belong in its argument, as in `kill_broker`.
 const WHAT_IT_IS_DONE_TO: [&str; 6] = ["_broker", "_brokers", "_node", "_leader", "_consumer", "_network"];
 
-/// The names that are meant by one that nobody here has, if it is a usual word for them.
+/// Returns the names in `known` for which the unknown name `given` is a common synonym.
 pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
     let lower = snake_case(given);
     let verb = WHAT_IT_IS_DONE_TO.iter().find_map(|what| lower.strip_suffix(what)).unwrap_or(&lower);
@@ -181,7 +183,7 @@ pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
     own.chain(meant.iter().filter_map(|meant| known.iter().copied().find(|name| name == meant))).collect()
 }
 
-/// `beginTransaction` and `begin-transaction` as `begin_transaction`.
+/// Converts `beginTransaction` or `begin-transaction` to `begin_transaction`.
 fn snake_case(name: &str) -> String {
     let (mut snake, mut follows_lowercase) = (String::new(), false);
     for c in name.chars() {
@@ -194,10 +196,10 @@ fn snake_case(name: &str) -> String {
     snake
 }
 
-/// The words of ours that stand among Kafka's settings of a topic.
+/// The keys of a topic entry that belong to Trial and are not Kafka settings.
 const OF_TOPICS: [&str; 3] = ["assignment", "partitions", "replication-factor"];
 
-/// The setting that is meant by a name which Kafka does not know: `minInsyncReplicas`, `KAFKA_MIN_INSYNC_REPLICAS`.
+/// Returns the setting that an unknown name probably means, such as `minInsyncReplicas` or `KAFKA_MIN_INSYNC_REPLICAS`.
 pub fn setting(kind: ConfigKind, given: &str) -> Option<&'static str> {
     let letters = |name: &str| name.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "");
     let bare = letters(given);
@@ -205,7 +207,7 @@ pub fn setting(kind: ConfigKind, given: &str) -> Option<&'static str> {
     let ours = OF_TOPICS.into_iter().filter(|_| kind == ConfigKind::Topic);
     let known = || Definition::all(kind).iter().map(|definition| definition.name);
     let same = ours.chain(known()).find(|name| letters(name) == bare);
-    // A topic's setting has a longer name where it is the default of all topics.
+    // The broker-level default of a topic setting has a prefix, as in `log.retention.ms` for `retention.ms`.
     let longer = || {
         known().filter(|name| bare.len() > 8 && letters(name).ends_with(bare)).min_by_key(|name| name.len())
     };
@@ -217,7 +219,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn settings_are_known_by_the_names_of_other_tools() {
+    fn settings_are_recognized_in_other_spellings() {
         for (kind, given, meant) in [
             (ConfigKind::Topic, "minInsyncReplicas", Some("min.insync.replicas")),
             (ConfigKind::Topic, "replication.factor", Some("replication-factor")),
@@ -234,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_usual_word_names_what_is_there() {
+    fn synonyms_suggest_only_known_names() {
         assert_eq!(by_other_name("stop", &["kill", "pause", "shutdown"]), ["shutdown", "kill", "pause"]);
         assert_eq!(by_other_name("wait-until", &["run_until"]), ["run_until"]);
         assert!(by_other_name("stop", &["holds"]).is_empty());

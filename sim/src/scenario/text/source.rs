@@ -1,10 +1,11 @@
-//! The text of a scenario file and where things stand in it.
+//! The text of a scenario file, and the position of each value in it.
 //!
-//! 1. The file is looked at before it is read: no directory, not larger than [`LARGEST`]. Where there is none, one that the
-//!    binary carries may be meant.
-//! 2. Its bytes must be UTF-8, or UTF-16; the first that are not UTF-8 are named by position. A byte order mark is skipped.
-//! 3. [`Positions`] maps the path of every value (`steps[3].kill`) to its bytes, so that a problem found long after
-//!    parsing still has its line. It is made only of text that serde_json has accepted, and is forgiving otherwise.
+//! 1. Before it is read, the file is checked: it must not be a directory or larger than [`LARGEST`]. If it does not
+//!    exist, a built-in scenario with that name is used.
+//! 2. The file must be UTF-8 or UTF-16. The error for invalid UTF-8 gives the position of the first invalid byte. A
+//!    byte order mark is skipped.
+//! 3. [`Positions`] maps the path of every value (`steps[3].kill`) to its bytes, so that an error found after parsing
+//!    can show its line. It is meant for valid JSON, but tolerates any text.
 
 use crate::builtin;
 use crate::scenario::problem::{Problem, either, near};
@@ -14,34 +15,34 @@ use std::ops::Range;
 use std::path::Path as FilePath;
 use std::sync::{Arc, OnceLock};
 
-/// No scenario file is larger.
+/// The maximum size of a scenario file in bytes.
 pub use crate::limits::FILE_BYTES as LARGEST;
 
-/// A file's text.
+/// The name and text of an input file.
 #[derive(Debug)]
 pub struct Source {
-    /// Its name, as given on the command line.
+    /// The file name, as given on the command line.
     pub name: String,
-    /// What stands in it.
+    /// The contents of the file.
     pub text: String,
 }
 
 impl Source {
-    /// Reads a file.
+    /// Reads a scenario file.
     ///
     /// # Errors
-    /// If it cannot be read, is no file, too large, or not UTF-8.
+    /// If the file cannot be read, is a directory, is too large, or is not valid UTF-8 or UTF-16.
     pub fn read(path: &FilePath) -> Result<Arc<Source>, Problem> {
         Source::read_as(path, "scenario", LARGEST)
     }
 
-    /// Reads a file of some kind, of so many bytes at most.
+    /// Reads a file of at most `largest` bytes. `kind` names the type of file in error messages.
     ///
     /// # Errors
-    /// As [`Source::read`].
+    /// In the same cases as [`Source::read`].
     pub fn read_as(path: &FilePath, kind: &str, largest: u64) -> Result<Arc<Source>, Problem> {
         if path.as_os_str().is_empty() {
-            return Err(Problem::new("the name of a file is empty").help(format!("expected a {kind} file")));
+            return Err(Problem::new("the file name is empty").help(format!("expected a {kind} file")));
         }
         let path = &builtin::locate(path);
         let name = path.display().to_string();
@@ -60,16 +61,16 @@ impl Source {
         if metadata.len() > largest {
             let size = metadata.len();
             return Err(Problem::new(format!("{name} is too large for a {kind}: {size} bytes"))
-                .help(format!("at most {largest} bytes are read")));
+                .help(format!("the limit is {largest} bytes")));
         }
         let mut bytes = Vec::new();
-        // A pipe or device tells no size: the limit holds for what is read, too.
+        // A pipe or device reports no size, so the limit is also applied while reading.
         let file = std::fs::File::open(path).map_err(|error| cannot_read(&name, &error))?;
         std::io::Read::read_to_end(&mut std::io::Read::take(file, largest + 1), &mut bytes)
             .map_err(|error| cannot_read(&name, &error))?;
         if bytes.len() as u64 > largest {
             return Err(Problem::new(format!("{name} is too large for a {kind}"))
-                .help(format!("at most {largest} bytes are read")));
+                .help(format!("the limit is {largest} bytes")));
         }
         if let Some(units) = utf_16(&bytes) {
             let odd = (bytes.len() % 2 == 1).then_some(Err(()));
@@ -78,8 +79,8 @@ impl Source {
                 .chain(odd)
                 .collect::<Result<String, ()>>();
             return text.map(|text| Source::of(&name, &text)).map_err(|()| {
-                Problem::new(format!("{name} begins as UTF-16, and not all of it is"))
-                    .help("is it cut short? Save it as UTF-8")
+                Problem::new(format!("{name} starts as UTF-16, but is not valid UTF-16"))
+                    .help("is the file truncated? Save it as UTF-8")
             });
         }
         match String::from_utf8(bytes) {
@@ -91,7 +92,7 @@ impl Source {
                 let source = Source { name, text };
                 let (line, column) = source.line_and_column(valid);
                 Err(Problem::new(format!(
-                    "{}:{line}:{column}: byte {valid} (0x{:02x}) is not UTF-8",
+                    "{}:{line}:{column}: byte {valid} (0x{:02x}) is not valid UTF-8",
                     source.name, bytes[valid]
                 ))
                 .help(format!("a {kind} file is JSON, encoded in UTF-8 or UTF-16")))
@@ -99,18 +100,18 @@ impl Source {
         }
     }
 
-    /// A text that has been read. A byte order mark at its beginning is no part of it.
+    /// Creates a source from a text in memory. A leading byte order mark is removed.
     pub fn of(name: &str, text: &str) -> Arc<Source> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         Arc::new(Source { name: name.to_owned(), text: text.to_owned() })
     }
 
-    /// The hash by which runs name the file.
+    /// Returns the hash of the text, which identifies the file in the output of a run.
     pub fn hash(&self) -> u64 {
         xxhash_rust::xxh3::xxh3_64(self.text.as_bytes())
     }
 
-    /// Line and column, both from 1, columns in characters.
+    /// Returns the line and column of a byte position. Both start at 1, and columns count characters.
     pub fn line_and_column(&self, byte: usize) -> (usize, usize) {
         let mut byte = byte.min(self.text.len());
         while !self.text.is_char_boundary(byte) {
@@ -122,12 +123,13 @@ impl Source {
         (line, before[start..].chars().count() + 1)
     }
 
-    /// The text of a line, from 1.
+    /// Returns the text of a line. Line numbers start at 1.
     pub fn line(&self, number: usize) -> &str {
         self.text.lines().nth(number - 1).unwrap_or_default()
     }
 
-    /// The byte that serde_json calls so: lines from 1, columns in bytes, 0 before the first.
+    /// Converts a serde_json position to a byte offset. Lines start at 1, and columns count bytes, with 0 before the
+    /// first byte.
     pub fn byte_of(&self, line: usize, column: usize) -> usize {
         let start: usize =
             self.text.split_inclusive('\n').take(line.saturating_sub(1)).map(|line| line.len()).sum();
@@ -135,8 +137,8 @@ impl Source {
     }
 }
 
-/// The units of a text in UTF-16, as Windows saves it. Without a mark it is known by its first character, which in JSON is one
-/// of ASCII.
+/// Returns the code units if the bytes are UTF-16, as Windows tools often write it. Without a byte order mark, UTF-16
+/// is detected by the first character, which is ASCII in JSON.
 fn utf_16(bytes: &[u8]) -> Option<impl Iterator<Item = u16> + '_> {
     let big = match *bytes.first_chunk::<2>()? {
         [0xff, 0xfe] => false,
@@ -156,7 +158,7 @@ fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
     }
 }
 
-/// What may be meant by the name of a scenario that is nowhere.
+/// Returns the help line for a scenario that was not found. It suggests built-in scenarios with a similar name.
 fn near_by(name: &str) -> String {
     let bare = |path: &str| path.rsplit('/').next().unwrap_or(path).trim_end_matches(".json").to_owned();
     let all: Vec<(String, &str)> = builtin::scenarios().map(|(known, _)| (bare(known), known)).collect();
@@ -164,15 +166,15 @@ fn near_by(name: &str) -> String {
         Some(own) => {
             let meant: Vec<&str> =
                 all.iter().filter(|(known, _)| known == own).map(|(_, path)| *path).collect();
-            format!("did you mean {}, which is built in?", either(&meant))
+            format!("did you mean the built-in scenario {}?", either(&meant))
         }
         None => {
-            "`trial course` lists what is built in; `trial new NAME` writes a file to begin with".to_owned()
+            "`trial course` lists the built-in scenarios; `trial new NAME` creates an example file".to_owned()
         }
     }
 }
 
-/// One step on the way to a value.
+/// One segment of the path to a JSON value.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Segment {
     /// The value of a key.
@@ -181,11 +183,13 @@ pub enum Segment {
     Index(usize),
 }
 
-/// The way to a value in a file, or to the key of that value: no larger than a pointer, for it goes with every problem.
+/// The path to a value in a file, or to the key of that value. It has the size of a pointer, because every validation
+/// error carries one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Path(Arc<Way>);
 
-/// Checking a file makes a path for every value, and reads none unless there is a problem. So a path only points to the one before.
+/// A node of a path, linked to its parent. Validation builds a path for every value but reads it only for an error, so
+/// the segments are collected lazily.
 #[derive(Debug, Default)]
 struct Way {
     last: Option<(Path, Segment)>,
@@ -202,17 +206,17 @@ impl PartialEq for Way {
 impl Eq for Way {}
 
 impl Path {
-    /// The value of `key` in this.
+    /// Returns the path to the value of `key` in this object.
     pub fn key(&self, key: &str) -> Path {
         self.on(Segment::Key(key.to_owned()), false)
     }
 
-    /// The key `key` in this, where the key itself is wrong and not what stands under it.
+    /// Returns the path to the key itself, for errors about the key and not its value.
     pub fn name(&self, key: &str) -> Path {
         self.on(Segment::Key(key.to_owned()), true)
     }
 
-    /// The element `index` of this.
+    /// Returns the path to element `index` of this list.
     pub fn index(&self, index: usize) -> Path {
         self.on(Segment::Index(index), false)
     }
@@ -222,7 +226,7 @@ impl Path {
         Path(Arc::new(Way { last, segments: OnceLock::new(), of_key: of_key || self.0.of_key }))
     }
 
-    /// The way, step by step.
+    /// Returns the segments of the path, from the root.
     pub fn segments(&self) -> &[Segment] {
         let whole =
             |(before, last): &(Path, Segment)| [before.segments(), std::slice::from_ref(last)].concat();
@@ -242,14 +246,14 @@ impl fmt::Display for Path {
     }
 }
 
-/// A problem that was found, and the way to what it is about.
+/// A problem, with the path to the value that it is about.
 pub type Found = (Path, Problem);
 
-/// Where every value of a file stands.
+/// The byte range of every value in a JSON file.
 #[derive(Debug)]
 pub struct Positions(Spot);
 
-/// A value's bytes, and those of its parts.
+/// The byte ranges of a JSON value, its key and its children.
 #[derive(Debug, Default)]
 pub(super) struct Spot {
     pub key: Range<usize>,
@@ -258,19 +262,19 @@ pub(super) struct Spot {
 }
 
 impl Positions {
-    /// Of a text that is JSON.
+    /// Scans a JSON text for the positions of its values.
     pub fn of(text: &str) -> Positions {
         let mut scan = Scan { bytes: text.as_bytes(), at: 0, depth: 0 };
         Positions(scan.value())
     }
 
-    /// The bytes of what `path` leads to, or of the nearest value around it.
+    /// Returns the bytes of the value at `path`, or of the nearest enclosing value if it does not exist.
     pub fn find(&self, path: &Path) -> Range<usize> {
         let spot = self.spot(path);
         if path.0.of_key && !spot.key.is_empty() { spot.key.clone() } else { spot.value.clone() }
     }
 
-    /// The bytes of what `path` leads to, if the text has it.
+    /// Returns the bytes of the value at `path`, or `None` if it does not exist.
     pub(super) fn exactly(&self, path: &Path) -> Option<Range<usize>> {
         let mut spot = &self.0;
         for segment in path.segments() {
@@ -279,7 +283,7 @@ impl Positions {
         Some(if path.0.of_key { spot.key.clone() } else { spot.value.clone() })
     }
 
-    /// The outermost value.
+    /// Returns the outermost value.
     pub(super) fn root(&self) -> &Spot {
         &self.0
     }
@@ -289,7 +293,7 @@ impl Positions {
         for segment in path.segments() {
             match spot.parts.iter().find(|(part, _)| part == segment) {
                 Some((_, part)) => spot = part,
-                // A list of one may stand without its brackets.
+                // A list of one element may be written without brackets.
                 None if *segment == Segment::Index(0) => {}
                 None => break,
             }
@@ -304,7 +308,7 @@ struct Scan<'a> {
     depth: usize,
 }
 
-/// Nothing stands deeper: serde_json reads no further either.
+/// The maximum nesting depth that is scanned. serde_json has the same limit.
 const DEEPEST: usize = 128;
 
 impl Scan<'_> {
@@ -387,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_value_knows_where_it_stands() {
+    fn every_value_has_its_position() {
         let text = "{\n  \"a\": [1, {\"b\\\"c\": \"d\"}],\n  \"e\": {}\n}";
         let positions = Positions::of(text);
         let inner = Path::default().key("a").index(1).key("b\"c");
@@ -420,12 +424,12 @@ mod tests {
             }
             let cut = units(u16::to_le_bytes);
             let problem = read(&cut[..cut.len() - 1]).unwrap_err().to_string();
-            assert!(problem.contains("begins as UTF-16, and not all of it is"), "{problem}");
+            assert!(problem.contains("starts as UTF-16, but is not valid UTF-16"), "{problem}");
         }
     }
 
     #[test]
-    fn a_scan_of_anything_ends() {
+    fn scanning_invalid_json_terminates() {
         let deep = "[".repeat(100_000);
         for text in
             [&*deep, "", "{", "[", "[1,", "{\"a", "{\"a\":", "}", "]]", "{]", "[}", "\"\\", "{\"a\" 1}"]

@@ -1,4 +1,5 @@
-//! Other spellings of a scenario file: comments, trailing commas, numbers and booleans in quotes, and keywords in any case.
+//! Alternative spellings in a scenario file: comments, trailing commas, quoted numbers and booleans, and keywords in
+//! any case.
 //!
 //! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes and the line breaks,
 //! so a position in the rewritten text is also a position in the user's file.
@@ -51,7 +52,7 @@ pub(super) fn without_comments(text: &str) -> Result<String, usize> {
     Ok(String::from_utf8(plain).expect("only whole characters are replaced"))
 }
 
-/// The length of the JSON string that `bytes` starts with, including its quotes.
+/// Returns the length of the JSON string that `bytes` starts with, including its quotes.
 fn string_length(bytes: &[u8]) -> usize {
     let mut at = 1;
     while at < bytes.len() && bytes[at] != b'"' {
@@ -74,7 +75,7 @@ struct Rewriter<'a> {
 }
 
 impl<'a> Rewriter<'a> {
-    /// Rewrites a value and its parts. `allowed` are the alternatives that the schema has for the value.
+    /// Rewrites a value and its children. `allowed` are the alternatives that the schema has for the value.
     fn value(&mut self, spot: &Spot, allowed: &[&'a Value]) {
         if let Some(spelling) = self.string_at(&spot.value).and_then(|given| strict_spelling(given, allowed))
         {
@@ -88,7 +89,7 @@ impl<'a> Rewriter<'a> {
         }
     }
 
-    /// Corrects the case of a key, and returns the key as the schema has it.
+    /// Corrects the case of a key, and returns the key as the schema spells it.
     fn key(&mut self, bytes: &Range<usize>, allowed: &[&'a Value]) -> Option<String> {
         let given = self.string_at(bytes)?;
         let keys = allowed.iter().filter_map(|form| form.get("properties")?.as_object());
@@ -97,13 +98,14 @@ impl<'a> Rewriter<'a> {
         Some(key)
     }
 
-    /// What stands between the quotes, if these bytes are a string.
+    /// Returns the text between the quotes, if these bytes are a string.
     fn string_at(&self, bytes: &Range<usize>) -> Option<&str> {
         self.text.get(bytes.clone())?.strip_prefix('"')?.strip_suffix('"')
     }
 }
 
-/// The JSON that the string `given` means, as long as the string with its quotes. `None` if the string stays as it is.
+/// Returns the strict JSON for the string `given`, padded to the length of the quoted string. `None` if no rewrite is
+/// needed.
 fn strict_spelling(given: &str, allowed: &[&Value]) -> Option<String> {
     if let Some(word) =
         allowed.iter().flat_map(|form| keywords(form)).find(|word| word.eq_ignore_ascii_case(given))
@@ -121,7 +123,7 @@ fn strict_spelling(given: &str, allowed: &[&Value]) -> Option<String> {
     (is_meant && !allows("string")).then(|| format!(" {bare} "))
 }
 
-/// The strings that a schema lists with `const` or `enum`.
+/// Returns the strings that a schema lists with `const` or `enum`.
 fn keywords(form: &Value) -> impl Iterator<Item = &str> {
     let listed = form.get("enum").and_then(Value::as_array).into_iter().flatten();
     listed.chain(form.get("const")).filter_map(Value::as_str)
@@ -176,7 +178,7 @@ pub(in crate::scenario) fn widen(schema: &mut Schema) {
     }
 }
 
-/// A regular expression for a keyword in any case: JSON Schema has no flag for that.
+/// Returns a regular expression that matches a keyword in any case. JSON Schema has no case-insensitive flag.
 pub(in crate::scenario) fn any_case(word: &str) -> String {
     let letter = |c: char| match c.is_ascii_alphabetic() {
         true => format!("[{}{}]", c.to_ascii_lowercase(), c.to_ascii_uppercase()),

@@ -1,15 +1,15 @@
-//! What serde's derives accept beyond what is meant, and how it is refused.
+//! Deserializer wrappers that reject extra forms which serde's derives accept.
 //!
-//! A derived struct also takes a list of its fields in order, and a derived enum of words also takes `{"word":
-//! null}`. Nobody writes either on purpose, and the schema knows neither. The types of scenario files are therefore
-//! read through these two narrow doors.
+//! A derived struct also accepts a list of its fields in order, and a derived enum of keywords also accepts `{"word":
+//! null}`. Neither form is in the schema, and both are almost certainly mistakes. The types of scenario files are
+//! therefore deserialized through [`Object`] and [`Word`].
 
 use serde::de::value::StringDeserializer;
 use serde::de::{Deserializer, EnumAccess, Error, IntoDeserializer, VariantAccess, Visitor};
 use serde::forward_to_deserialize_any;
 use std::fmt;
 
-/// Gives types that derive `Serialize` with `remote = "Self"` the real one.
+/// Implements the `Serialize` trait for types that derive it with `remote = "Self"`.
 macro_rules! written {
     ($($type:ident),* $(,)?) => {$(
         impl serde::ser::Serialize for $type {
@@ -20,7 +20,8 @@ macro_rules! written {
     )*};
 }
 
-/// Gives structs that derive both with `remote = "Self"` the real ones: an object and nothing else.
+/// Implements `Serialize` and `Deserialize` for structs that derive them with `remote = "Self"`. Only a JSON object is
+/// accepted.
 macro_rules! objects {
     ($($type:ident),* $(,)?) => {$(
         $crate::scenario::strict::written!($type);
@@ -32,7 +33,8 @@ macro_rules! objects {
     )*};
 }
 
-/// Gives enums of words that derive both with `remote = "Self"` the real ones: a text and nothing else.
+/// Implements `Serialize` and `Deserialize` for keyword enums that derive them with `remote = "Self"`. Only a JSON
+/// string is accepted.
 macro_rules! words {
     ($($type:ident),* $(,)?) => {$(
         $crate::scenario::strict::written!($type);
@@ -46,12 +48,12 @@ macro_rules! words {
 
 pub(in crate::scenario) use {objects, words, written};
 
-/// Whether a value is what is meant when it is left out.
+/// Returns whether a value equals its default, so that it can be omitted from a file.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Reads a struct from an object only.
+/// A deserializer that reads a struct only from a JSON object.
 pub struct Object<D>(pub D);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for Object<D> {
@@ -67,7 +69,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Object<D> {
     }
 }
 
-/// Reads an enum of words from a text only.
+/// A deserializer that reads a keyword enum only from a JSON string.
 pub struct Word<D>(pub D);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for Word<D> {
@@ -89,7 +91,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Texts<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a word")
+        f.write_str("a keyword as a string")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<V::Value, E> {
@@ -118,19 +120,19 @@ impl<'de, E: Error> VariantAccess<'de> for Unit<E> {
     }
 
     fn newtype_variant_seed<T: serde::de::DeserializeSeed<'de>>(self, _: T) -> Result<T::Value, E> {
-        Err(E::custom("this word needs something: expected {\"word\": what it needs}"))
+        Err(E::custom("this keyword needs an argument: expected {\"keyword\": argument}"))
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, E> {
-        Err(E::custom("this word needs something"))
+        Err(E::custom("this keyword needs an argument"))
     }
 
     fn struct_variant<V: Visitor<'de>>(self, _: &'static [&'static str], _: V) -> Result<V::Value, E> {
-        Err(E::custom("this word needs something"))
+        Err(E::custom("this keyword needs an argument"))
     }
 }
 
-/// Reads an enum that has words and objects of one entry: a word is a text, the others are objects.
+/// A deserializer for an enum whose unit variants are strings and whose other variants are objects with one entry.
 pub struct WordOrEntry<D>(pub D);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {
@@ -152,7 +154,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a word, or an object of one entry")
+        f.write_str("a keyword, or an object with one entry")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<V::Value, E> {
@@ -161,12 +163,14 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
 
     fn visit_map<A: serde::de::MapAccess<'de>>(self, mut map: A) -> Result<V::Value, A::Error> {
         let Some(key) = map.next_key::<String>()? else {
-            return Err(A::Error::custom("there is nothing here: expected an object of one entry"));
+            return Err(A::Error::custom("the object is empty: expected one entry"));
         };
         let value = self.0.visit_enum(super::tagged::Entry { key, map: &mut map })?;
         match map.next_key::<String>()? {
             None => Ok(value),
-            Some(key) => Err(A::Error::custom(format!("`{key}` does not belong here: one entry is enough"))),
+            Some(key) => {
+                Err(A::Error::custom(format!("`{key}` does not belong here: expected only one entry")))
+            }
         }
     }
 }

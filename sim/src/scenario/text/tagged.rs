@@ -1,8 +1,8 @@
-//! Objects of one entry, `{"verb": argument}`: steps and conditions, read so that every error says what is wrong.
+//! Deserializes steps and conditions, which are objects with one entry (`{"verb": argument}`), with clear errors.
 //!
-//! serde's externally tagged enums read this shape, but say "expected value" when an object holds a second entry or
-//! none, and cannot stand beside another key (`run_until` takes a condition and `within`). So the entries are read here
-//! and the enum is given its one entry.
+//! serde's externally tagged enums read this shape, but report only "expected value" if an object has no entry or a
+//! second one. They also allow no extra keys, and `run_until` takes both a condition and `within`. This module
+//! therefore reads the entries itself, and passes the one variant entry to the enum.
 
 use serde::de::value::EnumAccessDeserializer;
 use serde::de::{Deserialize, Visitor};
@@ -12,16 +12,17 @@ use serde::de::{
 use std::fmt;
 use std::marker::PhantomData;
 
-/// An enum whose values are written as objects of one entry.
+/// An enum whose values are written as objects with one entry.
 pub trait Tagged: Sized {
-    /// What it is and how it is written, for errors.
+    /// A sentence for error messages that says how a value is written.
     const WHAT: &'static str;
 
-    /// Reads it from an entry.
+    /// Deserializes the enum from the entry that names its variant.
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error>;
 }
 
-/// Reads the one entry of an object that is no `other` key. `other` reads the value of a key that it knows.
+/// Reads an enum from the one entry of an object that `other` does not consume. `other` is offered each key first, and
+/// returns whether it read the value.
 pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     map: &mut A,
     mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
@@ -39,19 +40,22 @@ pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
         }
         found = Some(T::from_entry(EnumAccessDeserializer::new(Entry { key, map: &mut *map }))?);
     }
-    found.ok_or_else(|| A::Error::custom(format!("there is nothing here: {}", T::WHAT)))
+    found.ok_or_else(|| A::Error::custom(format!("a key is missing: {}", T::WHAT)))
 }
 
-/// Where an argument belongs that stands beside its verb instead of in it; else what is expected.
+/// Returns a hint for a key that was written next to its verb instead of inside the argument. For other keys, returns
+/// `expected`.
 fn nesting<'a>(key: &str, expected: &'a str) -> &'a str {
     match key {
-        "survives" => r#"it stands inside, as in {"power_off": {"node": "broker-0", "survives": "nothing"}}"#,
-        "within" => r#"it stands inside, as in {"run_until": {"acked": "m1", "within": "5s"}}"#,
+        "survives" => {
+            r#"put it inside the argument, as in {"power_off": {"node": "broker-0", "survives": "nothing"}}"#
+        }
+        "within" => r#"put it inside the argument, as in {"run_until": {"acked": "m1", "within": "5s"}}"#,
         _ => expected,
     }
 }
 
-/// Reads an object of exactly one entry.
+/// Reads an object with exactly one entry.
 pub fn deserialize<'de, T: Tagged, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     struct One<T>(PhantomData<T>);
     impl<'de, T: Tagged> Visitor<'de> for One<T> {
@@ -66,28 +70,28 @@ pub fn deserialize<'de, T: Tagged, D: Deserializer<'de>>(deserializer: D) -> Res
     deserializer.deserialize_map(One(PhantomData))
 }
 
-/// Reads the value of a key that may stand once.
+/// Reads the value of a key into `slot`, and fails if the key appears twice.
 pub fn once<'de, T: Deserialize<'de>, A: MapAccess<'de>>(
     slot: &mut Option<T>,
     key: &str,
     map: &mut A,
 ) -> Result<bool, A::Error> {
     if slot.is_some() {
-        return Err(A::Error::custom(format!("`{key}` stands here twice")));
+        return Err(A::Error::custom(format!("`{key}` appears twice")));
     }
     *slot = Some(map.next_value()?);
     Ok(true)
 }
 
-/// One entry of an object that is being read, whose key says which variant it is.
+/// An entry of the object being deserialized, whose key names an enum variant.
 pub struct Entry<'a, A> {
-    /// The key.
+    /// The key of the entry.
     pub key: String,
-    /// The object, at its value.
+    /// The object, positioned at the value of the entry.
     pub map: &'a mut A,
 }
 
-/// The value of such an entry.
+/// The value of an [`Entry`], which is the argument of the variant.
 pub struct Argument<'a, A>(&'a mut A);
 
 impl<'a, 'de, A: MapAccess<'de>> EnumAccess<'de> for Entry<'a, A> {
@@ -108,14 +112,14 @@ impl<'de, A: MapAccess<'de>> VariantAccess<'de> for Argument<'_, A> {
     }
 
     fn unit_variant(self) -> Result<(), A::Error> {
-        Err(A::Error::custom("this is a word and needs nothing: expected it as a text"))
+        Err(A::Error::custom("this keyword takes no argument: write it as a string"))
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, A::Error> {
-        unreachable!("an argument is one value")
+        unreachable!("no tagged enum has a tuple variant")
     }
 
     fn struct_variant<V: Visitor<'de>>(self, _: &'static [&'static str], _: V) -> Result<V::Value, A::Error> {
-        unreachable!("an argument is a type of its own")
+        unreachable!("no tagged enum has a struct variant")
     }
 }

@@ -1,24 +1,25 @@
-//! A scenario as text, in the style of the files in `scenarios/`.
+//! Formats a scenario as text, in the style of the files in `scenarios/`.
 //!
-//! Two spaces a level, one step a line. What fits a line stands on one; of what does not, an object of one entry stays
-//! with what it holds (`{ "run_until": { "all": [`), a list of words fills lines, anything else takes a line for each entry. The steps, the cluster's
-//! parts, the lines of `about` and the verdicts always have lines of their own. What is left out of a file stands for its
-//! default, and is left out here.
+//! Indentation is two spaces, with one step per line. A value that fits on a line is written on one line. Otherwise, an
+//! object with one entry shares a line with the start of its value (`{ "run_until": { "all": [`), a list of scalars
+//! fills lines, and any other value takes one line per entry. The entries of `steps`, `cluster`, `about` and `verdicts`
+//! always get their own lines. Default values are omitted.
 
 use crate::scenario::file::Scenario;
 use crate::scenario::order;
 use crate::trace::layout::harmless_page;
 use serde_json::{Map, Value};
 
-/// No line is longer, unless a single text is.
+/// The maximum line width. Only a single long string can exceed it.
 const WIDTH: usize = 120;
 
-/// The text of a scenario file. Reading it gives an equal scenario. Control characters are written as JSON escapes.
+/// Returns the text of a scenario file, which parses to an equal scenario. Control characters are written as JSON
+/// escapes.
 pub fn write(scenario: &Scenario) -> String {
     harmless_page(&layout(&entries(scenario)), false).into_owned()
 }
 
-/// The text without its format number. Replay lines have a hash of this text, so it must never change.
+/// Returns the text without its format number. Replay lines contain a hash of this text, so it must never change.
 pub(crate) fn without_format(scenario: &Scenario) -> String {
     let mut entries = entries(scenario);
     entries.shift_remove(super::format::KEY);
@@ -28,10 +29,10 @@ pub(crate) fn without_format(scenario: &Scenario) -> String {
 fn entries(scenario: &Scenario) -> Map<String, Value> {
     let first = scenario.verdicts.names().next();
     if first.is_some() && first != order::told_first(scenario) {
-        // Keys have no order: which era is told must be said.
+        // The order of keys has no meaning in a file, so `told` must name the release whose story is shown.
         return entries(&Scenario { told: first.map(str::to_owned), ..scenario.clone() });
     }
-    let value = serde_json::to_value(scenario).expect("a scenario is JSON");
+    let value = serde_json::to_value(scenario).expect("a scenario serializes to JSON");
     let Value::Object(entries) = value else { unreachable!("a scenario is an object") };
     entries
 }
@@ -56,7 +57,7 @@ fn quoted(text: &str) -> String {
     Value::from(text).to_string()
 }
 
-/// On one line.
+/// Formats a value on one line.
 pub(in crate::scenario) fn inline(value: &Value) -> String {
     match value {
         Value::Array(all) => format!("[{}]", all.iter().map(inline).collect::<Vec<_>>().join(", ")),
@@ -69,7 +70,8 @@ pub(in crate::scenario) fn inline(value: &Value) -> String {
     }
 }
 
-/// On one line if it fits behind what stands on it already, with `after` characters more; else on several.
+/// Appends a value to the current line if it fits there with `after` more characters. Otherwise writes it on several
+/// lines.
 fn block(value: &Value, indent: usize, after: usize, text: &mut String) {
     let line = inline(value);
     let before = text.rsplit('\n').next().unwrap_or_default().chars().count();
@@ -85,7 +87,7 @@ fn block(value: &Value, indent: usize, after: usize, text: &mut String) {
             fill(all, indent, text);
         }
         Value::Object(entries) if entries.len() == 1 => {
-            let (key, value) = entries.iter().next().expect("there is one");
+            let (key, value) = entries.iter().next().expect("the object has one entry");
             *text += &format!("{{ {}: ", quoted(key));
             block(value, indent, after + 2, text);
             *text += " }";
@@ -94,7 +96,7 @@ fn block(value: &Value, indent: usize, after: usize, text: &mut String) {
     }
 }
 
-/// As many words on a line as fit.
+/// Writes a list of scalars with as many elements per line as fit.
 fn fill(words: &[Value], indent: usize, text: &mut String) {
     let margin = " ".repeat(indent + 2);
     let mut line = margin.clone();
@@ -112,7 +114,7 @@ fn fill(words: &[Value], indent: usize, text: &mut String) {
     *text += &format!("\n{line}\n{}]", &margin[2..]);
 }
 
-/// A line for each entry.
+/// Writes a list or an object with one line per entry.
 fn spread(value: &Value, indent: usize, text: &mut String) {
     let (entries, open, close): (Vec<(Option<&String>, &Value)>, _, _) = match value {
         Value::Array(all) => (all.iter().map(|value| (None, value)).collect(), '[', ']'),
