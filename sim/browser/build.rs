@@ -1,4 +1,5 @@
-//! How much memory the module has: a deep stack for nested files, and an end, so that no run takes all that a machine has.
+//! Sets the memory of the WebAssembly module: a large stack for deeply nested files, and a maximum so that a run cannot
+//! use all of a machine's memory.
 
 fn main() {
     if std::env::var("CARGO_CFG_TARGET_FAMILY").is_ok_and(|family| family == "wasm") {

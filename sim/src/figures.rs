@@ -1,8 +1,10 @@
-//! What the clients of a run went through, in numbers: what every summary says first, whoever is to blame.
+//! The client figures of a run: what producers and consumers experienced, whatever the cause. Every summary starts with
+//! them.
 //!
-//! Every record that an application wanted to send has one end: it is *written* (with `acks=0`: sent), it has *failed* with
-//! Kafka's error, it is *unanswered* when the run ends, or it was *never sent*, since its producer was down or the run was
-//! over. Of the written ones some may be *lost* by then. Calls of `poll`, commits and calls about transactions are counted likewise.
+//! Each record that an application wanted to send has exactly one outcome. It is *written* (with `acks=0`: sent), it
+//! has *failed* with a Kafka error, it is *unanswered* when the run ends, or it was *never sent* because its producer
+//! was down or the run had ended. A written record may later be *lost*. Calls of `poll`, commits and transactional
+//! calls are counted too.
 
 use crate::checkers::audit::{Audit, Audited, Fate};
 use crate::checkers::ledger::Outcome;
@@ -15,59 +17,60 @@ use kafka::time::Micros;
 use serde_json::{Value as Json, json};
 use std::collections::BTreeMap;
 
-/// What clients went through.
+/// The counts and waiting times that the clients of a run experienced.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Figures {
-    /// Records that producers were told are written, or that were sent with `acks=0`.
+    /// The number of records that were acknowledged to their producer, or sent with `acks=0`.
     pub written: u64,
-    /// How many of these were sent with `acks=0`: nobody has said that they are written.
+    /// The number of `written` records that were sent with `acks=0`, and so were never acknowledged.
     pub unconfirmed: u64,
-    /// How many of those were still on their way when the run ended.
+    /// The number of `acks=0` records that were still in flight when the run ended.
     pub under_way: u64,
-    /// Records that producers gave up on, by Kafka's name of the error: `record-error-total` of all of them.
+    /// The number of records whose send failed, by Kafka error name. The sum is `record-error-total` of all producers.
     pub failed: BTreeMap<&'static str, u64>,
-    /// Records that nobody has an answer for.
+    /// The number of records whose send had not completed when the run ended.
     pub unanswered: u64,
-    /// Records that were to be sent, and never were.
+    /// The number of records that the scenario wanted to send, but that were never sent.
     pub never_sent: u64,
-    /// Records that were written, and are gone.
+    /// The number of `written` records that are lost.
     pub lost: u64,
-    /// How many of these were sent with `acks=0`: most of such were never written.
+    /// The number of `lost` records that were sent with `acks=0`. Most of these were never appended to a log.
     pub lost_unconfirmed: u64,
-    /// Records that were written, and whose transaction was aborted.
+    /// The number of `written` records whose transaction was aborted.
     pub aborted: u64,
-    /// Records that were written, and whose transaction has no end.
+    /// The number of `written` records whose transaction is still open.
     pub open: u64,
-    /// Records that `poll` returned, each time that it did.
+    /// The number of records that `poll` returned, including repeats.
     pub read: u64,
-    /// How many different records these are.
+    /// The number of distinct records that `poll` returned.
     pub read_once: u64,
-    /// How many of them a group, or a consumer without one, was given more than once.
+    /// The number of records that were delivered more than once to the same group, or to the same consumer without a
+    /// group.
     pub read_again: u64,
-    /// Whether there are consumers.
+    /// Whether the scenario has consumers.
     pub has_readers: bool,
-    /// Calls of `poll` that threw, by the exception.
+    /// The number of `poll` calls that threw, by exception.
     pub failed_polls: BTreeMap<String, u64>,
-    /// Commits that were done.
+    /// The number of successful offset commits.
     pub commits: u64,
-    /// Commits that failed, by Kafka's name of the error.
+    /// The number of failed offset commits, by Kafka error name.
     pub failed_commits: BTreeMap<String, u64>,
-    /// Calls about transactions that threw, by the call and the exception.
+    /// The number of transactional calls that threw, by call and exception.
     pub failed_calls: BTreeMap<String, u64>,
     /// Partitions that have no leader when the run ends.
     pub left_leaderless: Vec<TopicPartition>,
-    /// The longest that anybody waited for an answer to a send, or still waits, and of which partition.
+    /// The partition and duration of the longest wait for the result of a send, including sends that are still waiting.
     pub longest_wait: Option<(TopicPartition, Micros)>,
-    /// How long a record was waited for on average: whether it was written, has failed, or has no answer yet.
+    /// The mean wait for the result of a send, over written, failed and unanswered records.
     pub mean_wait: Option<Micros>,
     /// Partitions that had no leader for some time, or fewer in-sync replicas than `min.insync.replicas`.
     pub outages: Vec<(TopicPartition, Outage)>,
-    /// Partitions that nobody of a group read for some time.
+    /// The partitions that no member of a group read for some time.
     pub unread: Vec<Unread>,
 }
 
 impl Figures {
-    /// Of a run that has ended.
+    /// Computes the figures of a finished run.
     pub fn of(world: &World, audit: &Audit) -> Figures {
         let World { checks, nodes, outages, .. } = world;
         let (consumed, ledger) = (&checks.consumed, &checks.ledger);
@@ -118,59 +121,59 @@ impl Figures {
         }
     }
 
-    /// Records that were written, as far as anybody can know: not those of `acks=0` that are gone.
+    /// Returns the number of written records, without the lost `acks=0` records, which may never have been appended.
     pub fn really_written(&self) -> u64 {
         self.written - self.lost_unconfirmed
     }
 
-    /// Those of them that count for a reader of committed records.
+    /// Returns the number of written records that are visible with `read_committed`.
     pub fn committed(&self) -> u64 {
         self.really_written() - self.aborted - self.open
     }
 
-    /// Records that were written and that no consumer was given, if there are consumers.
+    /// Returns the number of committed records that no consumer received, or 0 if there are no consumers.
     pub fn not_read(&self) -> u64 {
         if self.has_readers { self.committed().saturating_sub(self.read_once) } else { 0 }
     }
 
-    /// How many records failed.
+    /// Returns the number of records whose send failed.
     pub fn failed(&self) -> u64 {
         self.failed.values().sum()
     }
 
-    /// How many records applications wanted to send.
+    /// Returns the number of records that applications wanted to send.
     pub fn wanted(&self) -> u64 {
         self.written + self.failed() + self.unanswered + self.never_sent
     }
 
-    /// The longest wait for an answer to a send.
+    /// Returns the longest wait for the result of a send.
     pub fn waited(&self) -> Micros {
         self.longest_wait.map_or(Micros::ZERO, |(_, waited)| waited)
     }
 
-    /// The longest that a partition had no leader.
+    /// Returns the longest time that a partition had no leader.
     pub fn leaderless(&self) -> Micros {
         self.outages.iter().map(|(_, outage)| outage.longest_leaderless).max().unwrap_or_default()
     }
 
-    /// The longest that a partition had fewer in-sync replicas than it must have.
+    /// Returns the longest time that a partition's ISR was smaller than `min.insync.replicas`.
     pub fn below_min_isr(&self) -> Micros {
         self.outages.iter().map(|(_, outage)| outage.longest_below_min_isr).max().unwrap_or_default()
     }
 
-    /// The longest that nobody of a group read a partition.
+    /// Returns the longest time that no member of a group read a partition.
     pub fn unread(&self) -> Micros {
         self.unread.iter().map(|unread| unread.longest).max().unwrap_or_default()
     }
 
-    /// For how long partitions could not be used: the worst by name, the others by number.
+    /// Describes how long partitions were unavailable. Names the worst partition, and counts the others.
     fn outages_in_words(&self) -> Vec<String> {
         let of_partitions = |times: &dyn Fn(&Outage) -> Times| {
             let all = self.outages.iter().map(|(partition, outage)| (times(outage), partition.to_string()));
             all.collect::<Vec<_>>()
         };
         let too_few = |outage: &Outage| match outage.highest_minimum {
-            // That it had no leader says the same.
+            // With a minimum of 1, this outage is already reported as "no leader".
             0 | 1 => (Micros::ZERO, Micros::ZERO),
             _ => (outage.longest_below_min_isr, outage.below_min_isr),
         };
@@ -187,7 +190,7 @@ impl Figures {
         told.into_iter().flatten().collect()
     }
 
-    /// How many records were written, as far as anybody was told.
+    /// Describes how many records were written, as reported to their producers.
     fn written_in_words(&self) -> String {
         let how = match self.unconfirmed {
             0 => "written",
@@ -197,21 +200,22 @@ impl Figures {
         format!("{} of {} {how}", self.written, self.wanted())
     }
 
-    /// How many records were read: different ones, and how many of them again.
+    /// Describes how many distinct records were read, and how many of them more than once.
     fn read_in_words(&self) -> Option<String> {
         let Figures { read_once, read_again, .. } = *self;
         let written = self.written - self.aborted - self.open;
         if read_once == 0 && !(self.has_readers && written > 0) {
             return None;
         }
-        // What failed may have been written, and read, all the same.
+        // A record whose send failed may still have been written and read.
         let of = if read_once < written { format!(" of {written}") } else { String::new() };
         let again =
             if read_again > 0 { format!(", {read_again} of them more than once") } else { String::new() };
         Some(format!("{read_once}{of} read{again}"))
     }
 
-    /// What clients did not get, a few words each; nothing if they got all. What is lost stands in the verdict.
+    /// Returns a short phrase for each kind of client failure; empty if there is none. Lost records are in the verdict
+    /// instead.
     pub fn damage(&self) -> Vec<String> {
         let mut damage = Vec::new();
         if self.failed() > 0 {
@@ -227,7 +231,7 @@ impl Figures {
         }
         if self.under_way > 0 {
             damage.push(format!(
-                "{} {} STILL UNDER WAY with acks=0",
+                "{} {} STILL IN FLIGHT with acks=0",
                 self.under_way,
                 records(self.under_way)
             ));
@@ -251,7 +255,7 @@ impl Figures {
         damage
     }
 
-    /// What is not in order when the run ends, a few words each, whether a client has noticed or not.
+    /// Returns a short phrase for each problem that remains when the run ends, even if no client noticed it.
     pub fn left_over(&self) -> Vec<String> {
         let open =
             (self.open > 0).then(|| format!("{} {} in OPEN transactions", self.open, records(self.open)));
@@ -262,7 +266,7 @@ impl Figures {
         open.into_iter().chain(leaderless).collect()
     }
 
-    /// What clients went through, in a line: what they got, and what they did not.
+    /// Summarizes the client figures in one line.
     pub fn in_words(&self) -> String {
         let mut told = Vec::new();
         if self.wanted() > 0 {
@@ -270,9 +274,9 @@ impl Figures {
         }
         if self.lost > 0 {
             // With acks=0 a record may be lost before it is written.
-            told.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " since" }));
+            told.push(format!("{} LOST{}", self.lost, if self.unconfirmed > 0 { "" } else { " later" }));
         }
-        // That is as it should be.
+        // Aborted records are not a failure, so they are not in capitals.
         if self.aborted > 0 {
             told.push(format!("{} aborted", self.aborted));
         }
@@ -288,7 +292,7 @@ impl Figures {
         if told.is_empty() { "nothing sent, nothing read".to_owned() } else { told.join("; ") }
     }
 
-    /// The numbers that runs are compared by, each with its name. Where there are readers, that they read nothing is worth a word.
+    /// Returns the named figures by which runs are compared.
     pub fn numbers(&self) -> Vec<(&'static str, u64)> {
         vec![
             ("records lost", self.lost),
@@ -302,7 +306,7 @@ impl Figures {
             ("records read more than once", self.read_again),
             ("calls of poll that threw", self.failed_polls.values().sum()),
             ("commits failed", self.failed_commits.values().sum()),
-            ("calls about transactions that threw", self.failed_calls.values().sum()),
+            ("transactional calls that threw", self.failed_calls.values().sum()),
             ("longest wait, ms", self.waited().millis()),
             ("mean wait, ms", self.mean_wait.unwrap_or_default().millis()),
             ("longest without a leader, ms", self.leaderless().millis()),
@@ -311,7 +315,7 @@ impl Figures {
         ]
     }
 
-    /// For programs.
+    /// Returns the figures as JSON.
     pub fn json(&self) -> Json {
         json!({
             "records_wanted": self.wanted(),
@@ -355,21 +359,22 @@ impl Figures {
     }
 }
 
-/// A wait is worth a word from here on.
+/// The shortest wait that summaries report.
 const LONG_WAIT: Micros = Micros(1_000_000);
 
-/// The name of a figure that says something also where it is nothing.
+/// The name of the figure for records read. Tables show it even when it is zero, if there are consumers.
 pub const RECORDS_READ: &str = "records read";
 
 const RECORDS_WRITTEN: &str = "records written";
 
-/// Figures of which the least is the worst.
+/// The names of the figures for which a lower value is worse.
 pub const GAINS: [&str; 2] = [RECORDS_WRITTEN, RECORDS_READ];
 
-/// The longest of an outage without a break, and all of it.
+/// The longest uninterrupted duration of an outage, and its total duration.
 type Times = (Micros, Micros);
 
-/// One kind of outage, of all that had it: the worst by name, the others by number. Nothing if nobody had it.
+/// Describes one kind of outage: names the worst partition, and counts the others. Returns `None` if no partition had
+/// it.
 fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
     let all: Vec<_> = all.into_iter().filter(|((longest, _), _)| *longest > Micros::ZERO).collect();
     let ((longest, total), worst) = all.iter().rev().max_by_key(|((longest, _), _)| *longest)?;
@@ -377,9 +382,9 @@ fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
         1 => String::new(),
         many => format!(" and {} more", many - 1),
     };
-    // A table has the longest, so that must be told here, too.
+    // Tables show the longest uninterrupted duration, so report that first, and add the total if it is clearly larger.
     let at_once = match *total >= *longest + LONG_WAIT {
-        true => format!(" at once, {} ms in all", total.millis()),
+        true => format!(" in a row, {} ms in total", total.millis()),
         false => String::new(),
     };
     Some(format!("{what} {} ms{at_once} ({worst}{others})", longest.millis()))
@@ -389,7 +394,7 @@ fn records(count: u64) -> &'static str {
     if count == 1 { "record" } else { "records" }
 }
 
-/// What failed, by kind; how often only if there are several kinds.
+/// Lists kinds of failures. Counts are included only if there are several kinds.
 pub(crate) fn kinds<K: AsRef<str>>(failed: &BTreeMap<K, u64>) -> String {
     match failed.len() {
         1 => failed.keys().map(|kind| kind.as_ref().to_owned()).collect(),
@@ -406,7 +411,7 @@ mod tests {
     use crate::scenario::run::{RunResult, run_measured};
     use crate::scenario::validate::Ready;
 
-    /// Three brokers of 3.9 and a topic with all of them; the controller outlives what happens to the leader.
+    /// Runs steps on three 3.9 brokers with one partition on all of them. The controller is not the partition leader.
     fn run(clients: &str, minimum: u32, steps: &str) -> RunResult {
         let text = format!(
             r#"{{
@@ -421,12 +426,12 @@ mod tests {
                 "verdicts": {{ "3.9": "holds" }}
             }}"#
         );
-        let scenario = serde_json::from_str(&text).expect("it is a scenario");
-        let ready = Ready::of(scenario, "test").expect("it can be run");
-        run_measured(&ready, &ready.eras[0], 0, false).expect("it is not broken off")
+        let scenario = serde_json::from_str(&text).expect("the text is a scenario");
+        let ready = Ready::of(scenario, "test").expect("the scenario is valid");
+        run_measured(&ready, &ready.eras[0], 0, false).expect("the run is not aborted")
     }
 
-    /// The leader dies before anybody has copied what `produce` says.
+    /// Returns steps in which the leader is killed before any follower has replicated the records of `produce`.
     fn leader_dies_with(produce: &str) -> String {
         format!(
             r#"{{ "hold": {{ "api": "Fetch" }} }}, {{ "run_for": "1s" }}, {produce}, {{ "run_for": "1s" }},
@@ -437,24 +442,28 @@ mod tests {
     }
 
     #[test]
-    fn a_cluster_in_which_every_write_fails_does_not_look_well() {
+    fn failed_writes_are_reported_even_if_the_verdict_holds() {
         let steps = r#"{ "kill": "broker-1" }, { "run_for": "30s" },
             { "produce": { "to": "orders-0", "count": 7, "every": "10ms" } }, { "run_for": "20s" }"#;
         let result =
             run(r#"{ "producer-1": { "delivery.timeout.ms": 8000, "request.timeout.ms": 4000 } }"#, 3, steps);
         let figures = &result.figures;
         assert_eq!((figures.written, figures.failed(), figures.wanted()), (0, 7, 7));
-        let producer = result.world.nodes.find("producer-1").expect("it is a node");
+        let producer = result.world.nodes.find("producer-1").expect("the node exists");
         let told = result.world.metrics.of(&result.world.nodes, producer, "record-error-total");
-        assert_eq!(told.expect("it runs").to_string(), "7", "Kafka counts the same");
-        assert!(figures.waited() >= Micros(8_000_000), "what fails has waited as long as it took");
+        assert_eq!(
+            told.expect("the producer is running").to_string(),
+            "7",
+            "Kafka's metric has the same count"
+        );
+        assert!(figures.waited() >= Micros(8_000_000), "a failed send counts as waiting until it fails");
         assert!(figures.below_min_isr() > Micros(40_000_000) && figures.leaderless() == Micros::ZERO);
         assert!(figures.damage()[0].starts_with("all 7 records FAILED ("), "{:?}", figures.damage());
-        assert!(result.verdict.holds(), "and yet no promise was broken");
+        assert!(result.verdict.holds(), "failed sends violate no property");
     }
 
     #[test]
-    fn what_nobody_acknowledges_is_lost_by_acks_0() {
+    fn unreplicated_records_are_lost_by_acks_0() {
         let workload =
             r#"{ "workload": { "to": "orders-0", "every": "50ms", "count": 9, "by": "producer-1" } }"#;
         let lost = run(r#"{ "producer-1": { "acks": 0 } }"#, 2, &leader_dies_with(workload));
@@ -465,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_is_called_by_its_name_whatever_that_looks_like() {
+    fn a_record_keeps_its_name_even_if_it_looks_like_a_description() {
         for name in ["größte Überweisung €", "10 bytes", "a tombstone"] {
             let produce =
                 format!(r#"{{ "produce": {{ "to": "orders-0", "value": "{name}", "by": "producer-1" }} }}"#);
@@ -476,14 +485,14 @@ mod tests {
     }
 
     #[test]
-    fn every_record_has_one_end() {
+    fn every_record_has_one_outcome() {
         let steps = r#"{ "produce": { "to": "orders-0", "every": "1s", "count": 10 } }, { "run_for": "3500ms" },
             { "kill": "producer-1" }, { "run_for": "3s" }"#;
         let Figures { written, unanswered, never_sent, .. } = run("{}", 2, steps).figures;
         assert_eq!(
             (written, unanswered, never_sent),
             (4, 0, 6),
-            "three while it was down, three after the end"
+            "three while the producer was down, three after the run ended"
         );
     }
 }

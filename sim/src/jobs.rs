@@ -1,7 +1,8 @@
-//! Many runs: on as many threads as there are processors, results in the order of the jobs, a progress bar for people.
+//! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
+//! terminal.
 //!
-//! Each trial is single-threaded and has its own host, so trials can be side by side; the only place that starts
-//! threads.
+//! Each trial is single-threaded and has its own host, so trials can run in parallel. This is the only module that
+//! starts threads.
 
 use crate::shrink::Progress;
 use crate::why::crew::Crew;
@@ -11,34 +12,35 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError, mpsc};
 use std::time::Duration;
 
-/// A bar appears after this long.
-const PATIENCE: Duration = Duration::from_secs(1);
-/// A spinner turns so often.
+/// The delay before a progress bar appears.
+const PROGRESS_DELAY: Duration = Duration::from_secs(1);
+/// The interval between updates of a spinner.
 const TICK: Duration = Duration::from_millis(100);
 
-/// How jobs are done.
+/// The options for running a set of jobs in parallel.
 #[derive(Copy, Clone, Debug)]
 pub struct Jobs<'a> {
-    /// How many.
+    /// The number of jobs.
     pub count: usize,
-    /// How many at a time; as many as there are processors, if left out.
+    /// The number of worker threads; `None` means one per processor.
     pub threads: Option<usize>,
-    /// None is begun after this time.
+    /// The time limit, after which no new job starts.
     pub at_most: Option<Duration>,
-    /// None is begun once this is set; what has begun is finished.
+    /// Once this flag is set, no new job starts. Running jobs finish.
     pub stop: &'a AtomicBool,
 }
 
-/// Does jobs `0..count` and hands their results over in that order. Stops early when `take` says false.
+/// Runs jobs `0..count` in parallel, and passes their results to `take` in that order. Stops early when `take` returns
+/// false.
 pub fn in_order<T: Send>(count: usize, job: impl Fn(usize) -> T + Sync, mut take: impl FnMut(T) -> bool) {
     let stop = AtomicBool::new(false);
     let jobs = Jobs { count, threads: None, at_most: None, stop: &stop };
-    side_by_side(&jobs, job, |result, bar| bar.suspend(|| take(result)));
+    in_parallel(&jobs, job, |result, bar| bar.suspend(|| take(result)));
 }
 
-/// Does jobs and hands their results over in the order of their numbers, with the progress bar. Stops early when `take`
-/// says false. Returns how long it took.
-pub fn side_by_side<T: Send>(
+/// Runs jobs in parallel, and passes their results in job order to `take`, together with the progress bar. Stops early
+/// when `take` returns false. Returns the elapsed time.
+pub fn in_parallel<T: Send>(
     jobs: &Jobs<'_>,
     job: impl Fn(usize) -> T + Sync,
     mut take: impl FnMut(T, &ProgressBar) -> bool,
@@ -49,7 +51,7 @@ pub fn side_by_side<T: Send>(
     let next = AtomicUsize::new(0);
     let enough = AtomicBool::new(false);
     let (length, template) = match count {
-        // As many as there are seeds: somebody else says when it is enough.
+        // A count this large means that there is no limit: the time limit or Ctrl-C ends the search.
         count if count >= u32::MAX as usize => (None, "{spinner} {pos} in {elapsed}  {per_sec}  {msg}"),
         count => (Some(count as u64), "{bar:40} {pos} of {len}  {per_sec}  {eta} left  {msg}"),
     };
@@ -74,9 +76,9 @@ pub fn side_by_side<T: Send>(
         let mut wanted = 0;
         let mut shown = false;
         for (index, result) in receiver {
-            if !shown && bar.elapsed() > PATIENCE {
+            if !shown && bar.elapsed() > PROGRESS_DELAY {
                 shown = true;
-                // Hidden by itself where standard error is no terminal.
+                // The bar hides itself if standard error is not a terminal.
                 bar.set_draw_target(ProgressDrawTarget::stderr());
             }
             bar.inc(1);
@@ -94,13 +96,13 @@ pub fn side_by_side<T: Send>(
     elapsed
 }
 
-/// Does one long job, and says so on the terminal once it takes longer than a second.
-pub fn meanwhile<T>(says: &str, job: impl FnOnce() -> T) -> T {
+/// Runs one job, and shows a spinner with the message `says` if the job takes longer than a second.
+pub fn with_spinner<T>(says: &str, job: impl FnOnce() -> T) -> T {
     let (done, waiting) = mpsc::channel::<()>();
     let goes_on = move |time: Duration| waiting.recv_timeout(time) == Err(mpsc::RecvTimeoutError::Timeout);
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            if goes_on(PATIENCE) {
+            if goes_on(PROGRESS_DELAY) {
                 let bar = ProgressBar::new_spinner();
                 bar.set_style(spinner());
                 bar.set_message(says.to_owned());
@@ -110,13 +112,13 @@ pub fn meanwhile<T>(says: &str, job: impl FnOnce() -> T) -> T {
                 bar.finish_and_clear();
             }
         });
-        // Gone, also where the job panics.
+        // Dropping the sender stops the spinner, even if the job panics.
         let _done = done;
         job()
     })
 }
 
-/// Does one job while another thread calls `look` again and again.
+/// Runs one job while another thread calls `look` at the interval `every`.
 pub fn sampled<T>(every: Duration, look: impl Fn() + Send, job: impl FnOnce() -> T) -> T {
     let (done, waiting) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
@@ -135,29 +137,30 @@ fn spinner() -> ProgressStyle {
     style.unwrap_or_else(|_| ProgressStyle::default_spinner())
 }
 
-/// A stop-watch.
+/// A stopwatch for real time.
 pub struct Watch(ProgressBar);
 
 impl Watch {
-    /// One that runs from now on.
+    /// Starts a new stopwatch.
     pub fn start() -> Watch {
         Watch(ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden()))
     }
 
-    /// How long it has run.
+    /// Returns the time since the stopwatch started.
     pub fn elapsed(&self) -> Duration {
         self.0.elapsed()
     }
 }
 
-/// How long a job takes.
+/// Runs a job, and returns its result and its duration.
 pub fn timed<T>(job: impl FnOnce() -> T) -> (T, Duration) {
     let watch = Watch::start();
     let result = job();
     (result, watch.elapsed())
 }
 
-/// Candidates of the shrinker, side by side. Which one is taken does not depend on who is ready first.
+/// An executor that runs jobs, such as the shrinker's candidates, on all processors. The result does not depend on
+/// which thread finishes first.
 pub struct Processors;
 
 impl Crew for Processors {
@@ -167,7 +170,7 @@ impl Crew for Processors {
         on_all_processors(count, &|| {
             loop {
                 let index = next.fetch_add(1, Ordering::SeqCst);
-                // Every job before the first that gives something is done: indices are handed out in order.
+                // Indexes are taken in order, so all jobs before the first successful one are run.
                 if index >= count || index > found.load(Ordering::SeqCst) {
                     return;
                 }
@@ -197,7 +200,7 @@ impl Crew for Processors {
     }
 }
 
-/// Lets every processor work, as far as there are jobs.
+/// Calls `work` on one thread per processor, but on at most `count` threads.
 fn on_all_processors(count: usize, work: &(dyn Fn() + Sync)) {
     let threads = std::thread::available_parallelism().map_or(1, |count| count.get()).min(count);
     std::thread::scope(|scope| {
@@ -208,7 +211,7 @@ fn on_all_processors(count: usize, work: &(dyn Fn() + Sync)) {
     });
 }
 
-/// Says how far a long search has come, and ends it when its time is over.
+/// Shows the progress of shrinking, and tracks its time limit.
 pub struct Meter {
     bar: ProgressBar,
     budget: Duration,
@@ -216,16 +219,16 @@ pub struct Meter {
 }
 
 impl Meter {
-    /// A search that may take so long.
+    /// Creates a meter for a search with the time limit `budget`.
     pub fn new(budget: Duration) -> Meter {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::hidden());
         bar.set_style(spinner());
         Meter { bar, budget, shown: false }
     }
 
-    /// Tells how far it has come. Says whether there is time left.
-    pub fn tell(&mut self, progress: &Progress) -> bool {
-        if !self.shown && self.bar.elapsed() > PATIENCE {
+    /// Shows the progress. Returns whether there is time left.
+    pub fn report_progress(&mut self, progress: &Progress) -> bool {
+        if !self.shown && self.bar.elapsed() > PROGRESS_DELAY {
             self.shown = true;
             self.bar.set_draw_target(ProgressDrawTarget::stderr());
             self.bar.enable_steady_tick(TICK);
@@ -236,22 +239,22 @@ impl Meter {
         !self.is_over()
     }
 
-    /// Says something else meanwhile.
-    pub fn aside(&self, say: impl FnOnce()) {
+    /// Hides the spinner while `say` prints other output.
+    pub fn suspend(&self, say: impl FnOnce()) {
         self.bar.suspend(say);
     }
 
-    /// Whether its time is over.
+    /// Returns whether the time limit is reached.
     pub fn is_over(&self) -> bool {
         self.bar.elapsed() >= self.budget
     }
 
-    /// How long it took.
+    /// Returns the time since the search started.
     pub fn elapsed(&self) -> Duration {
         self.bar.elapsed()
     }
 
-    /// Takes the bar away.
+    /// Removes the spinner from the terminal.
     pub fn finish(&self) {
         self.bar.finish_and_clear();
     }
@@ -263,7 +266,7 @@ mod tests {
     use crate::why::crew::{Alone, Crew};
 
     #[test]
-    fn the_first_that_gives_something_is_the_same_on_all_processors() {
+    fn parallel_and_sequential_executors_find_the_same_first_result() {
         for wanted in [0, 1, 7, 63, 64] {
             let job = |index: usize| (index >= wanted && index % 3 != 1).then_some(index);
             assert_eq!(Processors.first(64, &job), Alone.first(64, &job));
@@ -273,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn results_come_in_the_order_of_the_jobs_and_stop_when_told() {
+    fn results_arrive_in_job_order_until_the_caller_stops() {
         let mut seen = Vec::new();
         in_order(
             100,

@@ -1,17 +1,18 @@
-//! Trial: a deterministic Kafka. The simulated world that runs the cluster of [`kafka`], and all that looks at it.
+//! Trial: a deterministic Kafka simulator. This crate has the simulated world that runs the cluster of [`kafka`], and
+//! the tools that check and report on it.
 //!
 //! In reading order:
 //!
-//! 1. [`world`] is the cluster under test, with every fault as a method; [`kernel`] its event queue, clock, randomness
-//!    and hash; [`net`] and [`disk`] what nodes are lent.
-//! 2. [`checkers`]: the properties, and the auditor. [`trace`]: stories and tables.
-//! 3. [`mod@scenario`]: files, whether they can be, how they run, what they come to. [`recording`]: what real clusters did,
-//!    held against ours. [`cli`]: the command.
-//! 4. [`mod@explore`]: random trials. [`why`] a plan fails, and what would have mended it; [`shrink`]: the smallest
-//!    scenario that fails so; [`museum`]: all flaws of the ladder, found by exploring.
-//! 5. [`upgrade`]: in what two releases differ. [`view`]: a run as a page, and as data for other pages.
-//! 6. [`playground`]: what a browser asks.
-//! 7. [`library`]: all of it from anybody's tests, by two functions.
+//! 1. [`world`] is the cluster under test, with a method for every fault. [`kernel`] has its event queue, clock,
+//!    randomness and hash. [`net`] and [`disk`] are the simulated network and disks.
+//! 2. [`checkers`] has the properties and the auditor. [`trace`] prints stories and tables.
+//! 3. [`mod@scenario`] parses, validates and runs scenario files, and reports their results. [`recording`] compares
+//!    recordings of real clusters with the simulator. [`cli`] is the command line.
+//! 4. [`mod@explore`] runs random trials. [`why`] explains why a plan fails and what would fix it. [`shrink`] finds the
+//!    smallest scenario with the same failure. [`museum`] is the catalogue of Kafka bugs that random trials find.
+//! 5. [`upgrade`] reports how two releases differ. [`view`] renders a run as an HTML page or as data.
+//! 6. [`playground`] handles requests from a browser.
+//! 7. [`library`] has the two functions for using Trial in your own tests.
 //!
 //! ```no_run
 //! // In a test:
@@ -19,14 +20,14 @@
 //! trial::scenario("scenarios/my-story.json").seeds(0..100).check();
 //! ```
 //!
-//! ([`fn@explore`], [`fn@scenario`].) What they stand on can be called, too. The same scenario, era and seed give the same
-//! run, told by its hash:
+//! See [`fn@explore`] and [`fn@scenario`]. The lower-level functions are public too. The same scenario, release and
+//! seed always give the same run, with the same hash:
 //!
 //! ```
 //! use trial::scenario::{parse::parse, run::run, source::Source, validate::validate};
 //!
 //! let text = r#"{
-//!   "title": "An acknowledged record outlives its leader",
+//!   "title": "An acknowledged record survives the failure of its leader",
 //!   "cluster": { "brokers": 3, "topics": { "orders": { "assignment": [[0, 1, 2]] } } },
 //!   "steps": [
 //!     { "produce": { "to": "orders-0", "value": "m1", "acks": "all" } },
@@ -74,7 +75,7 @@ pub mod view;
 pub mod why;
 pub mod world;
 
-/// The cluster that all this is about.
+/// The simulated Kafka: brokers, controllers and clients.
 pub use kafka;
 #[cfg(all(feature = "proptest", not(target_family = "wasm")))]
 pub use library::strategies;

@@ -1,6 +1,7 @@
 //! The `trial` command.
 
-/// A run makes and drops a message at every step: an allocator made for small blocks is a tenth of its time.
+/// A run allocates and frees a message at every step. An allocator optimized for small blocks saves a tenth of the run
+/// time.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -1,28 +1,29 @@
-//! What a record is called, by everybody who speaks of one: files, conditions, checkers, stories, tables.
+//! The names of records, as used in scenario files, conditions, checkers, stories and tables.
 //!
-//! A record has a name if its value is one: text of 1 to [`LONGEST`] characters, none of which controls a terminal. So an
-//! author who writes `"value": "größte Überweisung €"` finds just that in the story. Whatever else is sent has no name and is
-//! told by its size; what a workload sends begins with a zero, so that it never looks like a name, however short it is.
+//! A record's value is its name if the value is text of 1 to [`LONGEST`] characters without control characters. An
+//! author who writes `"value": "größte Überweisung €"` therefore finds exactly that text in the story. Other records
+//! have no name and are described by their size. Values of a workload start with a zero byte, so that even short ones
+//! are not taken for names.
 
 use std::fmt;
 use std::sync::Arc;
 
-/// No name has more characters.
+/// The maximum number of characters in a record name.
 pub const LONGEST: usize = 24;
 
-/// What a record is called.
+/// How a record is referred to in stories and verdicts.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RecordName {
-    /// By the value that its author gave it.
+    /// The record is named by its value, which the scenario's author chose.
     Own(Arc<str>),
-    /// It has no value: a tombstone.
+    /// The record is a tombstone: it has no value.
     Tombstone,
-    /// It has no name, and so many bytes.
+    /// The record has no name, and its value has this many bytes.
     Bytes(usize),
 }
 
 impl RecordName {
-    /// Of a record with this value.
+    /// Returns the name of a record with this value.
     pub fn of(value: Option<&[u8]>) -> RecordName {
         match value.map(|value| (own(value), value.len())) {
             None => RecordName::Tombstone,
@@ -31,12 +32,12 @@ impl RecordName {
         }
     }
 
-    /// Whether it is one of a kind, and told by itself; others are counted.
+    /// Returns whether the record is reported individually. Unnamed records are only counted.
     pub fn is_named(&self) -> bool {
         !matches!(self, RecordName::Bytes(_))
     }
 
-    /// As text, to be kept.
+    /// Returns the name as a shared string.
     pub fn text(&self) -> Arc<str> {
         match self {
             RecordName::Own(name) => Arc::clone(name),
@@ -55,9 +56,9 @@ impl fmt::Display for RecordName {
     }
 }
 
-/// The name in a value, if it is one.
+/// Returns a record's value as text, if the value is a valid name.
 pub fn own(value: &[u8]) -> Option<&str> {
-    // No character has more than four bytes.
+    // A UTF-8 character has at most four bytes.
     if value.is_empty() || value.len() > 4 * LONGEST || value[0] == 0 {
         return None;
     }
@@ -65,7 +66,7 @@ pub fn own(value: &[u8]) -> Option<&str> {
     is_name(text).then_some(text)
 }
 
-/// Whether this text is a name.
+/// Returns whether the text is a valid record name.
 pub fn is_name(text: &str) -> bool {
     !text.is_empty() && text.chars().count() <= LONGEST && !text.chars().any(char::is_control)
 }

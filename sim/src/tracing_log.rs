@@ -1,12 +1,13 @@
-//! `tracing` for whoever debugs the machine: kernel and network tell every event, in virtual time, a span per node.
+//! `tracing` output for debugging the simulator: the kernel and the network log every event, in virtual time, with a
+//! span per node.
 //!
-//! `trial --log FILTER`, and `RUST_LOG` in tests. Stories and checkers never read it, and it never changes the hash:
-//! when it is off an event costs the reading of one static, and nothing is formatted.
+//! It is enabled by `trial --log FILTER`, or by `RUST_LOG` in tests. Stories and checkers never read it, and it never
+//! changes the hash. When it is off, an event costs one read of a static, and nothing is formatted.
 //!
 //! | target          | level | what                                              |
 //! |-----------------|-------|---------------------------------------------------|
 //! | `trial::kernel` | debug | every event: kind, node, number, cause            |
-//! | `trial::kernel` | trace | what a node is given, in full, in the node's span |
+//! | `trial::kernel` | trace | each input of a node, in full, in the node's span |
 //! | `trial::net`    | trace | every packet: sent, arrived, held, lost           |
 
 #[cfg(not(target_family = "wasm"))]
@@ -19,24 +20,24 @@ use tracing::level_filters::LevelFilter;
 use tracing::span::EnteredSpan;
 
 thread_local! {
-    /// Virtual time, as the kernel last said while tracing was on.
+    /// The virtual time that the kernel last set while tracing was on.
     static NOW: Cell<Time> = const { Cell::new(Time::ZERO) };
 }
 
-/// Whether anybody might listen.
+/// Returns whether a subscriber may be listening at debug level or finer.
 #[inline]
 pub(crate) fn is_on() -> bool {
     !cfg!(target_family = "wasm") && LevelFilter::current() >= LevelFilter::DEBUG
 }
 
-/// The kernel says what time it is.
+/// Sets the virtual time for the timestamps of log lines.
 #[cold]
 #[inline(never)]
 pub(crate) fn set_now(now: Time) {
     NOW.set(now);
 }
 
-/// Enters a node's span, and tells what the node is given.
+/// Enters a node's span, and logs the node's input.
 #[cold]
 #[inline(never)]
 pub(crate) fn enter(name: &str, life: u32, input: &Input) -> EnteredSpan {
@@ -45,7 +46,7 @@ pub(crate) fn enter(name: &str, life: u32, input: &Input) -> EnteredSpan {
     span
 }
 
-/// How it is printed. A browser has nobody who reads it.
+/// The subscriber that prints the log. It is not built for the browser.
 #[cfg(not(target_family = "wasm"))]
 mod printed {
     use super::NOW;
@@ -71,10 +72,11 @@ mod printed {
         write!(w, "{:>8}.{:03}", at.0 / 1000, at.0 % 1000)
     }
 
-    /// What prints to `writer`, in virtual time, what `filter` (`debug`, `trial::kernel=trace`, ...) lets through.
+    /// Returns a subscriber that prints the events that match `filter` (`debug`, `trial::kernel=trace`, ...) to
+    /// `writer`, with virtual timestamps.
     ///
     /// # Errors
-    /// What is wrong with the filter.
+    /// If the filter is invalid.
     pub fn subscriber<W>(filter: &str, writer: W) -> Result<impl Subscriber + Send + Sync, String>
     where
         W: for<'writer> MakeWriter<'writer> + Send + Sync + 'static,
@@ -84,31 +86,32 @@ mod printed {
             .with_env_filter(filter)
             .with_timer(VirtualTime)
             .with_ansi(false)
-            // Whoever reads the log may leave, or its disk be full: the run goes on. To say so there would end it.
+            // The run must continue if the log's pipe is closed or its disk is full. Reporting the error to the same
+            // stream would end it.
             .log_internal_errors(false)
             .with_writer(writer)
             .finish())
     }
 
-    /// madsim warns of std's HashMap whenever it draws a seed for one; only who asks for madsim hears of it.
+    /// Silences madsim unless the filter names it: madsim warns each time it generates a seed for std's `HashMap`.
     fn with_default(filter: &str) -> String {
         if filter.contains("madsim") { filter.to_owned() } else { format!("madsim=error,{filter}") }
     }
 
-    /// Prints to standard error what `filter` lets through (`debug`, `trial::kernel=trace`, ...), for the rest of the
-    /// process.
+    /// Prints the events that match `filter` (`debug`, `trial::kernel=trace`, ...) to standard error, for the rest of
+    /// the process.
     ///
     /// # Errors
-    /// What is wrong with the filter, or that somebody has set up tracing already.
+    /// If the filter is invalid, or if a global subscriber is already set.
     pub fn set_up(filter: &str) -> Result<(), String> {
         let subscriber = subscriber(filter, std::io::stderr)?;
         tracing::subscriber::set_global_default(subscriber).map_err(|error| error.to_string())
     }
 
-    /// What tests call first: `RUST_LOG` decides, and without it there is no output.
+    /// Sets up tracing for a test from `RUST_LOG`. Without that variable there is no output.
     pub fn set_up_from_environment() {
         if let Ok(filter) = std::env::var("RUST_LOG") {
-            // A second test of the same process finds it set up: that is as good.
+            // Ignore the error: another test in this process may already have set up tracing.
             let _ = set_up(&filter);
         }
     }
@@ -125,7 +128,7 @@ mod printed {
         }
 
         #[test]
-        fn madsim_is_heard_only_if_asked_for() {
+        fn madsim_is_logged_only_if_the_filter_names_it() {
             assert_eq!(with_default("debug"), "madsim=error,debug");
             assert_eq!(with_default("debug,madsim=warn"), "debug,madsim=warn");
         }

@@ -1,9 +1,10 @@
-//! Trial as a WebAssembly module: one call to ask, and two by which the page is told. What can be asked stands in
-//! `trial::playground`.
+//! Trial as a WebAssembly module. The page sends requests through `ask`, and receives results through two callbacks.
+//! `trial::playground` defines the requests.
 //!
-//! 1. The page asks for `room`, writes its question there, in UTF-8, and calls `ask`.
-//! 2. `tell` brings what is known on the way, and says whether to go on: not 0. `end` brings the answer, or what broke.
-//! 3. Texts that the page is given are only there during that call.
+//! 1. The page allocates a buffer with `room`, writes its request there in UTF-8, and calls `ask`.
+//! 2. `tell` delivers progress, and returns non-zero to continue. `end` delivers the response, or the message of a
+//!    panic.
+//! 3. A text that is passed to a callback is valid only during that call.
 
 #![cfg(target_family = "wasm")]
 
@@ -15,17 +16,17 @@ unsafe extern "C" {
     safe fn end(at: *const u8, length: usize, is_broken: u32);
 }
 
-/// Makes room for a question of so many bytes. [`ask`] takes it back.
+/// Allocates a buffer of `length` bytes for a request. [`ask`] frees it.
 #[unsafe(no_mangle)]
 pub extern "C" fn room(length: usize) -> *mut u8 {
     let room: Box<[u8]> = vec![0; length].into();
     Box::into_raw(room).cast()
 }
 
-/// Answers the question that stands in a [`room`].
+/// Handles the request in a buffer that [`room`] allocated, and frees the buffer.
 ///
 /// # Safety
-/// `at` and `length` are those of a room that was not used yet.
+/// `at` and `length` must describe a buffer from [`room`] that has not been passed to `ask` before.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn ask(at: *mut u8, length: usize) {
     static ONCE: Once = Once::new();
@@ -35,7 +36,7 @@ pub unsafe extern "C" fn ask(at: *mut u8, length: usize) {
             end(said.as_ptr(), said.len(), 1);
         }));
     });
-    // SAFETY: the room was made by `room`, with this length, and nobody else takes it back.
+    // SAFETY: `room` allocated this buffer with this length, and only this call frees it.
     let question = unsafe { Box::from_raw(std::ptr::slice_from_raw_parts_mut(at, length)) };
     let answer = trial::playground::answer(&String::from_utf8_lossy(&question), &mut |told| {
         let told = told.to_string();

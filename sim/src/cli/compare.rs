@@ -24,16 +24,16 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
         for recording in &all {
             out.text(&report::shown(recording, &show(recording)));
         }
-        return unread(bad, out).map_or(Ok(Outcome::AsExpected), Err);
+        return report_unreadable(bad, out).map_or(Ok(Outcome::AsExpected), Err);
     }
-    let mut told = 0;
+    let mut printed = 0;
     let mut count = Count::default();
     jobs::in_order(
         all.len(),
         |index| play(&all[index]),
         |comparison| {
-            out.text(&report::told(&all[told], &comparison));
-            told += 1;
+            out.text(&report::told(&all[printed], &comparison));
+            printed += 1;
             count.add(&comparison);
             true
         },
@@ -41,14 +41,14 @@ pub fn compare(arguments: &Compare, out: &mut Out) -> Result<Outcome, Problem> {
     if files.len() > 1 {
         out.line(&format!("{} recordings, {}", files.len(), count.in_words(bad.len())));
     }
-    if let Some(problem) = unread(bad, out) {
+    if let Some(problem) = report_unreadable(bad, out) {
         return Err(problem);
     }
     Ok(if count.differ + count.need == 0 { Outcome::AsExpected } else { Outcome::Differs })
 }
 
 /// Prints the errors of all unreadable files except the last, and returns the last error.
-fn unread(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
+fn report_unreadable(mut bad: Vec<Problem>, out: &mut Out) -> Option<Problem> {
     let last = bad.pop();
     for problem in bad {
         out.text(&problem.render(false));
@@ -76,13 +76,14 @@ impl Count {
         *of += 1;
     }
 
-    fn in_words(&self, unread: usize) -> String {
+    fn in_words(&self, unreadable: usize) -> String {
         let mut text = format!("{} equal", self.equal + self.by_race);
         if self.by_race > 0 {
             text += &format!(" ({} after forcing a race)", self.by_race);
         }
         text += &format!(", {} differ", self.differ);
-        for (count, what) in [(self.need, "need a feature that is not simulated"), (unread, "cannot be read")]
+        for (count, what) in
+            [(self.need, "need a feature that is not simulated"), (unreadable, "cannot be read")]
         {
             if count > 0 {
                 text += &format!(", {count} {what}");

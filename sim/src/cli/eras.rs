@@ -28,7 +28,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
             let names = rules.iter().map(|info| info.name).chain(KNOWN.iter().map(|known| known.name));
             return Err(problem.near_or_list(rule, names));
         }
-        let mut parts = Vec::from_iter(is_rule.then(|| ladder(rule)));
+        let mut parts = Vec::from_iter(is_rule.then(|| rule_changes(rule)));
         for known in flaws {
             let lines: Vec<String> =
                 known.sentences().iter().flat_map(|sentence| wrapped(sentence, PAGE)).collect();
@@ -82,7 +82,7 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
     }
     out.notes(ready);
     out.warnings(&results[0].warnings());
-    let table = jobs::meanwhile("finding the deciding rules", || era_table(ready, &results));
+    let table = jobs::with_spinner("finding the deciding rules", || era_table(ready, &results));
     out.text(&table);
     let mut total = Outcome::AsExpected;
     for result in &results {
@@ -160,7 +160,7 @@ fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Pro
 
 /// Lists, by release, the changes of all rules whose names contain `wanted`: old value, new value, and KIP or KAFKA
 /// number.
-fn ladder(wanted: &str) -> String {
+fn rule_changes(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(
         "Rule changes by release: the old value, the new value, and what it means. The first release lists every rule.\n\
@@ -203,16 +203,16 @@ fn ladder(wanted: &str) -> String {
 mod tests {
     #[test]
     fn the_list_of_rule_changes_names_each_release_once() {
-        let ladder = super::ladder("");
+        let rule_changes = super::rule_changes("");
         assert!(
-            ladder.contains("\n0.11.0.0\n  truncation: to-high-watermark → to-epoch-end  (KIP-101)\n"),
-            "{ladder}"
+            rule_changes.contains("\n0.11.0.0\n  truncation: to-high-watermark → to-epoch-end  (KIP-101)\n"),
+            "{rule_changes}"
         );
-        assert!(ladder.contains("\n2.8.0\n"));
-        assert_eq!(ladder.matches("\n0.10.2.0\n").count(), 1);
-        let one = super::ladder("broker-epoch");
+        assert!(rule_changes.contains("\n2.8.0\n"));
+        assert_eq!(rule_changes.matches("\n0.10.2.0\n").count(), 1);
+        let one = super::rule_changes("broker-epoch");
         assert!(one.matches("\n  broker-epoch: ").count() > 1 && !one.contains("  truncation"), "{one}");
-        let wide = ladder.lines().find(|line| line.chars().count() > super::PAGE);
+        let wide = rule_changes.lines().find(|line| line.chars().count() > super::PAGE);
         assert_eq!(wide, None);
         for rule in super::Rules::list() {
             assert!(

@@ -1,7 +1,7 @@
 //! `trial explore`: runs trials in parallel, and prints a line for each failing trial and a summary.
 
 use super::args::{Explore, Format};
-use super::jobs::{Jobs, side_by_side};
+use super::jobs::{Jobs, in_parallel};
 use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::explore::found::Found;
@@ -99,7 +99,7 @@ pub fn explore(arguments: &Explore, out: &mut Out) -> Result<Outcome, Problem> {
         out.line(&format!("\nscenario files are in {}", found.display()));
     }
     if text && interrupted {
-        out.line(&format!("\n{}", interrupt::said(summary.trials, trials.and(Some(count)))));
+        out.line(&format!("\n{}", interrupt::message(summary.trials, trials.and(Some(count)))));
     }
     if let Some(problem) = refused.or_else(|| out.lost()) {
         return Err(problem);
@@ -133,7 +133,7 @@ fn run_trials(
         let seed = arguments.seed + arguments.part.unwrap_or(Part::WHOLE).in_whole(index as u64);
         if arguments.twice { twice(question, seed) } else { Ok(question.attributed_trial(seed)) }
     };
-    let elapsed = side_by_side(jobs, trial, |result, bar| {
+    let elapsed = in_parallel(jobs, trial, |result, bar| {
         let outcome = match result {
             Ok(outcome) => outcome,
             Err(mismatch) => {

@@ -12,7 +12,7 @@ const TOGETHER: Duration = Duration::from_secs(1);
 static STOP: AtomicBool = AtomicBool::new(false);
 
 /// Returns the message for a search that Ctrl-C stopped early.
-pub fn said(done: u64, wanted: Option<u64>) -> String {
+pub fn message(done: u64, wanted: Option<u64>) -> String {
     match wanted {
         Some(wanted) => format!("stopped by Ctrl-C after {done} of {wanted} trials"),
         None => format!("stopped by Ctrl-C after {done} trials"),

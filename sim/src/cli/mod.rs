@@ -53,7 +53,7 @@ enum Outcome {
 
 /// Makes a panic on any thread end the process at once, with Rust's exit code 101. Otherwise the other threads could
 /// keep searching for hours.
-fn end_with_a_panic() {
+fn exit_on_panic() {
     let default_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         default_hook(panic);
@@ -63,7 +63,7 @@ fn end_with_a_panic() {
 
 /// Runs the command.
 pub fn main() -> ExitCode {
-    end_with_a_panic();
+    exit_on_panic();
     let arguments = Arguments::parse();
     let mut out = Out::new(arguments.color);
     if std::io::stdout().is_terminal()
@@ -76,7 +76,7 @@ pub fn main() -> ExitCode {
     {
         return bad_input(&out, &Problem::new(format!("`--log {filter}`: {what}")));
     }
-    closest_look(&arguments.command).is_closest();
+    max_zoom(&arguments.command).is_closest();
     let outcome = match &arguments.command {
         Command::Run(run) => run::run(run, &mut out),
         Command::Eras(eras) => eras::eras(eras, &mut out),
@@ -113,7 +113,7 @@ pub fn main() -> ExitCode {
 }
 
 /// Returns the most detailed zoom level that a command will print.
-fn closest_look(command: &Command) -> Zoom {
+fn max_zoom(command: &Command) -> Zoom {
     match command {
         Command::Run(run) => run.zoom.unwrap_or(Zoom::Story),
         Command::Replay(replay) => replay.zoom,

@@ -1,7 +1,7 @@
 //! `trial museum`: prints the bug catalogue from a results file, and adds new trials to that file.
 
 use super::args::{Museum as Arguments, MuseumFormat};
-use super::jobs::{Jobs, Meter, Processors, side_by_side, timed};
+use super::jobs::{Jobs, Meter, Processors, in_parallel, timed};
 use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::builtin;
@@ -55,22 +55,23 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         true if works && is_stream(file) => Book::default(),
         _ => Book::read(file)?,
     };
-    let mut hall = Hall { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
+    let mut session =
+        Session { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
     if works {
         let is_asked = |wing: Wing, rung: Release| {
             asked.is_empty() || asked.iter().any(|release| wing.rung_of(*release) == Some(rung))
         };
         let all = wings.iter().flat_map(|wing| wing.rungs().into_iter().map(|rung| (*wing, rung)));
         let wanted: Vec<(Wing, Release)> = all.filter(|(wing, rung)| is_asked(*wing, *rung)).collect();
-        let is_elsewhere = |release: &&Release| wings.iter().all(|wing| wing.rung_of(**release).is_none());
-        if let (Some(release), [wing]) = (asked.iter().find(is_elsewhere), &wings[..]) {
+        let is_not_covered = |release: &&Release| wings.iter().all(|wing| wing.rung_of(**release).is_none());
+        if let (Some(release), [wing]) = (asked.iter().find(is_not_covered), &wings[..]) {
             let all = wing.releases();
             return Err(Problem::new(format!("the category `{wing}` does not cover release {release}"))
                 .help(format!("expected a release from {} to {}", all[0], wing.newest())));
         }
         // Only an existing file needs this check: a new file with fewer trials does not replace the built-in results.
         if let Some(trials) = arguments.trials.filter(|_| file.exists()) {
-            hall.keep_more(&book, &wanted, trials as u64)?;
+            session.check_no_trials_are_lost(&book, &wanted, trials as u64)?;
         }
         if arguments.anew && !arguments.planted {
             // Trials cannot be rerun for a release that the category does not search. Remove such counts only if this
@@ -82,22 +83,22 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
             });
         }
         // Save first, so that an unwritable file is reported before any trial runs.
-        hall.save(&book)?;
+        session.save(&book)?;
         book.version = env!("CARGO_PKG_VERSION").to_owned();
         if let Some(trials) = arguments.trials {
             if arguments.planted {
-                hall.plant(&mut book, trials)?;
+                session.plant(&mut book, trials)?;
             } else {
-                wanted.iter().try_for_each(|rung| hall.explore(&mut book, *rung, trials, out))?;
+                wanted.iter().try_for_each(|rung| session.explore(&mut book, *rung, trials, out))?;
             }
         }
         if let Some(budget) = arguments.shrink {
-            hall.shrink(&mut book, &wanted, budget)?;
+            session.shrink(&mut book, &wanted, budget)?;
         }
         book.write(file)?;
     }
     let eras = book.rungs.iter().filter_map(|rung| Era::parse(&rung.era).ok().map(|era| (era.release, rung)));
-    let stale = eras.filter(|(release, rung)| hall.fingerprint(rung.wing, *release) != rung.fingerprint);
+    let stale = eras.filter(|(release, rung)| session.fingerprint(rung.wing, *release) != rung.fingerprint);
     let museum = Museum { stale: stale.map(|(release, rung)| (rung.wing, release)).collect(), book: &book };
     match arguments.format {
         MuseumFormat::Text => out.text(&museum.text()),
@@ -105,13 +106,13 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
         MuseumFormat::Json => out.line(&museum.json().to_string()),
     }
     // Use standard error, because standard output may be Markdown or JSON.
-    if hall.stopped() {
-        out.error(&format!("{}\n", interrupt::said(hall.done, None)));
+    if session.stopped() {
+        out.error(&format!("{}\n", interrupt::message(session.done, None)));
     }
     // Planted bugs that were not found affect the exit code only with `--planted`. The table always lists them.
     let is_bad = book.rungs.iter().any(|rung| rung.unattributed > 0)
         || arguments.planted && book.planted.iter().any(|mutation| mutation.found.is_none());
-    Ok(match hall.stopped() {
+    Ok(match session.stopped() {
         _ if is_bad => Outcome::Differs,
         true => Outcome::Interrupted,
         false => Outcome::AsExpected,
@@ -119,7 +120,7 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
 }
 
 /// The state of one `trial museum` command.
-struct Hall<'a> {
+struct Session<'a> {
     arguments: &'a Arguments,
     /// The path of the results file.
     file: &'a Path,
@@ -129,7 +130,7 @@ struct Hall<'a> {
     done: u64,
 }
 
-impl Hall<'_> {
+impl Session<'_> {
     fn fingerprint(&mut self, wing: Wing, release: Release) -> String {
         self.fingerprints.entry((wing, release)).or_insert_with(|| fingerprint(wing, release)).clone()
     }
@@ -148,7 +149,12 @@ impl Hall<'_> {
     ///
     /// # Errors
     /// If the stale counts have more trials, and `--anew` is not given.
-    fn keep_more(&mut self, book: &Book, wanted: &[(Wing, Release)], trials: u64) -> Result<(), Problem> {
+    fn check_no_trials_are_lost(
+        &mut self,
+        book: &Book,
+        wanted: &[(Wing, Release)],
+        trials: u64,
+    ) -> Result<(), Problem> {
         let all: Vec<(&str, (Wing, Release), u64, &str)> = match self.arguments.planted {
             true => {
                 let asked = self.arguments.wing;
@@ -208,7 +214,7 @@ impl Hall<'_> {
             Jobs { count: trials, threads: self.arguments.workers.jobs, at_most: None, stop: self.stop };
         let (mut saved, mut done) = (Duration::ZERO, 0);
         let mut failed = None;
-        side_by_side(
+        in_parallel(
             &jobs,
             |index| timed(|| trial(wing, release, from + index as u64)),
             |(outcome, took), bar| {
@@ -244,8 +250,8 @@ impl Hall<'_> {
                 let found = book.rung(wing, with).and_then(|rung| rung.find(&flaw.key()));
                 found.is_some_and(|found| found.shrunk.is_none())
             };
-            let is_fresh = |hall: &mut Self, book: &Book| {
-                let fingerprint = hall.fingerprint(wing, with);
+            let is_fresh = |session: &mut Self, book: &Book| {
+                let fingerprint = session.fingerprint(wing, with);
                 book.rung(wing, with).is_some_and(|rung| rung.fingerprint == fingerprint)
             };
             if self.stopped() || !rungs.contains(&(wing, with)) || !is_new(book) || !is_fresh(self, book) {
@@ -284,8 +290,9 @@ impl Hall<'_> {
             let case = Case::of(&failing.scenario, &question.era, place.seed());
             let mut meter = Meter::new(budget);
             let stop = self.stop;
-            let mut go_on =
-                |progress: &crate::shrink::Progress| meter.tell(progress) && !stop.load(Ordering::Relaxed);
+            let mut go_on = |progress: &crate::shrink::Progress| {
+                meter.report_progress(progress) && !stop.load(Ordering::Relaxed)
+            };
             let order = Order { case, failure: Some(failure), most_tries: TRIES, go_on: &mut go_on };
             let shrunk = shrink(order, &Processors);
             meter.finish();
@@ -326,7 +333,7 @@ impl Hall<'_> {
                     at_most: None,
                     stop: self.stop,
                 };
-                side_by_side(
+                in_parallel(
                     &jobs,
                     |index| found_by(release, value.name, from + index as u64),
                     |found, bar| {

@@ -67,17 +67,17 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     let first = result.violations.iter().find(is_asked);
     out.line(&identity(&ready, era, seed));
     let until = arguments.until.or_else(|| first.map(|violation| violation.event.0));
-    let told = run(true, until)?;
+    let recorded_run = run(true, until)?;
     if let Some(folder) = &arguments.disks {
-        Disks::prepare(folder, false, out)?.write(&ready, era, seed, &told.world)?;
+        Disks::prepare(folder, false, out)?.write(&ready, era, seed, &recorded_run.world)?;
     }
     let color = out.color();
     let story = if until.is_some() { report::story_until } else { report::story };
-    tell(&story(&ready, &told, arguments.zoom, color), arguments, out);
+    print_story(&story(&ready, &recorded_run, arguments.zoom, color), arguments, out);
     out.line("");
     // Without `--until`, print all violations. With it, leave out those after that event.
-    let is_told = |violation: &&Violation| arguments.until.is_none_or(|event| violation.event.0 <= event);
-    for violation in result.violations.iter().filter(is_told) {
+    let is_printed = |violation: &&Violation| arguments.until.is_none_or(|event| violation.event.0 <= event);
+    for violation in result.violations.iter().filter(is_printed) {
         let is_first =
             result.violations.iter().find(|other| other.property == violation.property) == Some(violation);
         if is_first {
@@ -117,7 +117,7 @@ pub fn from_line(asked: &Asked) -> Result<(Ready, Option<u64>), Problem> {
 }
 
 /// Prints the last lines of a story, or the whole story if it is short enough.
-fn tell(story: &str, arguments: &Replay, out: &mut Out) {
+fn print_story(story: &str, arguments: &Replay, out: &mut Out) {
     let lines: Vec<&str> = story.lines().collect();
     let most = match arguments.zoom {
         Zoom::Story => LAST,

@@ -150,7 +150,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     let run = if arguments.metrics { run_measured } else { run_trial };
     let result = match run(ready, era, seed, true) {
         Ok(result) => result,
-        Err(aborted) => return Err(broken_off(arguments, ready, *aborted, out)),
+        Err(aborted) => return Err(report_abort(arguments, ready, *aborted, out)),
     };
     disks.map_or(Ok(()), |disks| disks.write(ready, era, seed, &result.world))?;
     let wanted = demanded(arguments, ready, era);
@@ -163,9 +163,9 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
     out.text(&report::story(ready, &result, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     let mut rows = vec![verdict_row(ready, wanted, &result)];
     // An unmet condition has already been printed, as the verdict of the story.
-    let lines = if result.unmet.is_some() { Vec::new() } else { said(wanted, &result) };
+    let lines = if result.unmet.is_some() { Vec::new() } else { difference_lines(wanted, &result) };
     let mut differing = vec![(era.clone(), lines)];
-    let written = if wanted.is_some() { "as written" } else { "as the file has it" };
+    let written = if wanted.is_some() { "as written" } else { "as in the file" };
     for era in eras_of(arguments, ready).into_iter().filter(|other| other.release != era.release) {
         let result = match run_trial(ready, era, seed, !ready.scenario().sees.is_empty()) {
             Ok(result) => result,
@@ -176,13 +176,13 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
                     unreachable!("recording a run does not change it")
                 };
                 out.line("");
-                return Err(broken_off(arguments, ready, *aborted, out));
+                return Err(report_abort(arguments, ready, *aborted, out));
             }
         };
         let wanted = demanded(arguments, ready, era);
         outcome = outcome.max(self::outcome(wanted, &result));
         rows.push(verdict_row(ready, wanted, &result));
-        differing.push((era.clone(), said(wanted, &result)));
+        differing.push((era.clone(), difference_lines(wanted, &result)));
     }
     out.line("");
     out.text(&table(&rows, &[1, 2]));
@@ -231,14 +231,14 @@ pub fn again(arguments: &Run, ready: &Ready, era: &Era, seed: u64) -> String {
 }
 
 /// Prints the story of an aborted run up to the abort, and returns the error.
-fn broken_off(arguments: &Run, ready: &Ready, aborted: Aborted, out: &mut Out) -> Problem {
+fn report_abort(arguments: &Run, ready: &Ready, aborted: Aborted, out: &mut Out) -> Problem {
     out.line(&identity(ready, &aborted.era, aborted.seed));
     out.text(&report::story_so_far(ready, &aborted, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     Problem::from(Box::new(aborted))
 }
 
 /// Returns lines that describe how a run differs from its verdict, or why it did not reach one.
-pub fn said(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
+pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     match demanded.is_some() || result.unmet.is_some() {
         true => differences(demanded, result),
         false => report::left_the_file_in_words(result),
@@ -259,11 +259,11 @@ fn verdict_row(ready: &Ready, demanded: Option<&Verdict>, result: &RunResult) ->
         }
         (None, _, Some(written)) => format!("the file says: {written}"),
     };
-    vec![result.era.to_string(), report::in_full(result), as_written + &idle_here(result)]
+    vec![result.era.to_string(), report::in_full(result), as_written + &steps_without_effect(result)]
 }
 
 /// Lists the steps that had no effect in this release but have one in another release. The verdict does not cover them.
-fn idle_here(result: &RunResult) -> String {
+fn steps_without_effect(result: &RunResult) -> String {
     let what: Vec<&str> = result.only_elsewhere.iter().map(|unmet| unmet.what.as_str()).collect();
     if what.is_empty() { String::new() } else { format!(", but {}", what.join(", ")) }
 }
@@ -276,7 +276,7 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
         .collect();
     let mut listing = Listing::default();
     let mut failed = None;
-    let mut broken_off = 0;
+    let mut aborted_runs = 0;
     jobs::in_order(
         jobs.len(),
         |index| {
@@ -292,9 +292,9 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
             written.map_err(|problem| Box::new((problem.what.clone(), problem)))?;
             let wanted = demanded(arguments, ready, era);
             Ok(match arguments.format {
-                Format::Json => Told {
+                Format::Json => RunReport {
                     outcome: self::outcome(wanted, &result),
-                    is_elsewhere: !result.missed.is_empty(),
+                    missed_expectation: !result.missed.is_empty(),
                     row: Vec::new(),
                     text: match zoom {
                         Some(zoom) => report::json_with_story(ready, &result, wanted, zoom),
@@ -302,42 +302,45 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
                     }
                     .to_string(),
                 },
-                Format::Text => Told {
+                Format::Text => RunReport {
                     outcome: self::outcome(wanted, &result),
-                    is_elsewhere: !result.missed.is_empty(),
+                    missed_expectation: !result.missed.is_empty(),
                     row: verdict_row(ready, wanted, &result),
-                    text: said(wanted, &result).iter().map(|line| format!("    {line}\n")).collect(),
+                    text: difference_lines(wanted, &result)
+                        .iter()
+                        .map(|line| format!("    {line}\n"))
+                        .collect(),
                 },
             })
         },
-        |told: Result<Told, Box<(String, Problem)>>| {
+        |run_report: Result<RunReport, Box<(String, Problem)>>| {
             let (ready, era) = jobs[listing.runs];
             let is_last = jobs.get(listing.runs + 1).is_none_or(|(next, _)| !std::ptr::eq(*next, ready));
-            let told = told.unwrap_or_else(|both| {
-                let (said, problem) = *both;
-                broken_off += 1;
+            let run_report = run_report.unwrap_or_else(|both| {
+                let (message, problem) = *both;
+                aborted_runs += 1;
                 failed.get_or_insert(problem);
-                Told::broken_off(arguments, ready, era, &said)
+                RunReport::aborted(arguments, ready, era, &message)
             });
-            listing.take(arguments, ready, era, told, is_last, out);
+            listing.take(arguments, ready, era, run_report, is_last, out);
             true
         },
     );
     if arguments.format == Format::Text {
         let Listing { runs, differing, elsewhere, .. } = listing;
         let is_compared = arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty();
-        let mut end = match differing - broken_off {
-            0 if broken_off > 0 => Vec::new(),
+        let mut end = match differing - aborted_runs {
+            0 if aborted_runs > 0 => Vec::new(),
             0 if is_compared => vec!["all as expected".to_owned()],
             0 => vec!["no promise was broken".to_owned()],
             many if is_compared => vec![format!("{many} NOT AS EXPECTED")],
             many => vec![format!("{many} WITH A BROKEN PROMISE, or not reached")],
         };
         if elsewhere > 0 {
-            end.push(format!("{elsewhere} NOT AS THE FILE HAS IT"));
+            end.push(format!("{elsewhere} NOT AS IN THE FILE"));
         }
-        if broken_off > 0 {
-            end.push(format!("{broken_off} ABORTED because a step is impossible"));
+        if aborted_runs > 0 {
+            end.push(format!("{aborted_runs} ABORTED because a step is impossible"));
         }
         out.line(&format!("\n{} scenarios, {runs} runs, {}", all.len(), end.join(", ")));
     }
@@ -348,30 +351,30 @@ fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) ->
 }
 
 /// The report of one run in a listing.
-struct Told {
+struct RunReport {
     outcome: Outcome,
     /// Whether the run continued past a step whose expectation was not met.
-    is_elsewhere: bool,
+    missed_expectation: bool,
     row: Vec<String>,
     text: String,
 }
 
-impl Told {
+impl RunReport {
     /// Creates the report of an aborted run from its error message.
-    fn broken_off(arguments: &Run, ready: &Ready, era: &Era, said: &str) -> Told {
+    fn aborted(arguments: &Run, ready: &Ready, era: &Era, message: &str) -> RunReport {
         let text = match arguments.format {
             Format::Json => serde_json::json!({
                 "version": env!("CARGO_PKG_VERSION"),
                 "scenario": ready.parsed.source.name,
                 "era": era.to_string(),
                 "seed": seed_of(ready, arguments.which.seed),
-                "broken_off": said,
+                "broken_off": message,
             })
             .to_string(),
-            Format::Text => format!("    {said}\n"),
+            Format::Text => format!("    {message}\n"),
         };
-        let row = vec![era.to_string(), "aborted".to_owned(), String::new()];
-        Told { outcome: Outcome::Differs, is_elsewhere: false, row, text }
+        let row = vec![era.to_string(), "run aborted".to_owned(), String::new()];
+        RunReport { outcome: Outcome::Differs, missed_expectation: false, row, text }
     }
 }
 
@@ -387,26 +390,37 @@ struct Listing {
 }
 
 impl Listing {
-    fn take(&mut self, arguments: &Run, ready: &Ready, era: &Era, told: Told, is_last: bool, out: &mut Out) {
+    fn take(
+        &mut self,
+        arguments: &Run,
+        ready: &Ready,
+        era: &Era,
+        run_report: RunReport,
+        is_last: bool,
+        out: &mut Out,
+    ) {
         self.runs += 1;
-        self.outcome = self.outcome.max(Some(told.outcome));
-        let differs = told.outcome == Outcome::Differs;
+        self.outcome = self.outcome.max(Some(run_report.outcome));
+        let differs = run_report.outcome == Outcome::Differs;
         self.differing += usize::from(differs);
-        self.elsewhere += usize::from(told.is_elsewhere);
+        self.elsewhere += usize::from(run_report.missed_expectation);
         if arguments.format == Format::Json {
-            out.line(&told.text);
+            out.line(&run_report.text);
             return;
         }
         let [era_name, verdict, as_written] =
-            <[String; 3]>::try_from(told.row).expect("a row has three cells");
+            <[String; 3]>::try_from(run_report.row).expect("a row has three cells");
         let as_written = match as_written.strip_prefix(AS_WRITTEN) {
             Some(but) => but.trim_start_matches(", ").to_owned(),
             None => as_written,
         };
         self.eras.push((era_name, verdict, as_written));
-        if differs || told.is_elsewhere {
-            self.details +=
-                &format!("  {}\n{}", identity(ready, era, seed_of(ready, arguments.which.seed)), told.text);
+        if differs || run_report.missed_expectation {
+            self.details += &format!(
+                "  {}\n{}",
+                identity(ready, era, seed_of(ready, arguments.which.seed)),
+                run_report.text
+            );
         }
         if is_last {
             let title = format!("{}: {}", ready.parsed.source.name, ready.scenario().title);

@@ -4,7 +4,7 @@
 use super::args::{Format, Run};
 use super::disks::Disks;
 use super::out::Out;
-use super::run::{demanded, eras_of, identity, outcome, said};
+use super::run::{demanded, difference_lines, eras_of, identity, outcome};
 use super::{Outcome, jobs};
 use crate::figures::{GAINS, RECORDS_READ};
 use crate::scenario::problem::Problem;
@@ -119,7 +119,7 @@ fn one_era(
                 Format::Json => Some(report::json(ready, &result, wanted).to_string()),
                 Format::Text if outcome == Outcome::Differs => {
                     let lines: Vec<String> =
-                        said(wanted, &result).iter().map(|line| format!("\n  {line}")).collect();
+                        difference_lines(wanted, &result).iter().map(|line| format!("\n  {line}")).collect();
                     let verdict = report::in_full(&result);
                     Some(format!(
                         "{}  hash {:016x}  {verdict}{}",

@@ -35,9 +35,9 @@ pub fn shrink(arguments: &Shrink, out: &mut Out) -> Result<Outcome, Problem> {
     let mut go_on = |progress: &crate::shrink::Progress| {
         let stopped = stop.load(Ordering::Relaxed);
         if stopped && !std::mem::replace(&mut is_told, true) {
-            meter.aside(|| to.error(STOPPED));
+            meter.suspend(|| to.error(STOPPED));
         }
-        meter.tell(progress) && !stopped
+        meter.report_progress(progress) && !stopped
     };
     let order = Order { case, failure, most_tries: arguments.tries, go_on: &mut go_on };
     let found = search(order, &Processors);

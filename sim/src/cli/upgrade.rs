@@ -58,7 +58,7 @@ pub fn upgrade(from: Release, to: Release, arguments: &Eras, out: &mut Out) -> R
     let upgrade = Upgrade::between(from, to);
     let files = &arguments.files[1..];
     if files.is_empty() {
-        let stories = jobs::meanwhile("finding stories that show the changes", || stories(&upgrade));
+        let stories = jobs::with_spinner("finding stories that show the changes", || stories(&upgrade));
         match arguments.format {
             Format::Json => json(&upgrade, &stories).iter().for_each(|one| out.line(&one.to_string())),
             Format::Text => out.text(&text(&upgrade, &stories, arguments.all)),
@@ -84,11 +84,13 @@ fn of_scenario(file: &Path, upgrade: &Upgrade, arguments: &Eras, out: &mut Out) 
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let both = [before, after];
-    let found = jobs::meanwhile("finding the deciding rules", || decisive::differences(&ready, &both));
+    let found = jobs::with_spinner("finding the deciding rules", || decisive::differences(&ready, &both));
     // Even if the verdicts are equal, the client figures may differ.
     let events = both[0].events.max(both[1].events);
     let of_clients = || {
-        jobs::meanwhile("finding the rules that affect clients", || effect(upgrade, [&old, &ready], events))
+        jobs::with_spinner("finding the rules that affect clients", || {
+            effect(upgrade, [&old, &ready], events)
+        })
     };
     let effect = found.is_empty().then(of_clients).flatten();
     let deciding =

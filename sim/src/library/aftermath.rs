@@ -122,7 +122,7 @@ impl fmt::Display for Finding {
 }
 
 /// A failed run, before it is written and shrunk.
-pub(super) struct Broken {
+pub(super) struct FailedRun {
     /// The start of the report: what was checked and how it failed. May have several lines.
     pub heading: String,
     /// The cause of the failure, as far as it is known before shrinking. It is appended to the heading's first line.
@@ -160,8 +160,8 @@ impl Aftermath {
     }
 
     /// Writes and shrinks a failed run, and builds its report.
-    pub fn of(&self, broken: Broken) -> Finding {
-        let Broken { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
+    pub fn of(&self, broken: FailedRun) -> Finding {
+        let FailedRun { heading, why, fails_by, seed, hash, line, name, scenario, era, failure, can_shrink } =
             broken;
         let directory = self.found.clone().unwrap_or_else(|| beside(self.caller.file()));
         let found = Found::open(&directory);
@@ -268,9 +268,9 @@ fn beside(file: &str) -> PathBuf {
 
 /// A guard that prints the command that reproduces a run if the run panics. Such a panic is a failed assertion in
 /// Trial.
-pub(super) struct InCase(pub String);
+pub(super) struct PanicGuard(pub String);
 
-impl Drop for InCase {
+impl Drop for PanicGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!(

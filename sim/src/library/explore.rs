@@ -1,6 +1,6 @@
 //! The builder that [`crate::explore()`] returns, and its results.
 
-use super::aftermath::{Aftermath, Broken, Failed, Finding, InCase, failing};
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
 use crate::explore::found::{name, replay_line, titled};
 use crate::explore::ground::{Ground, Own};
@@ -194,7 +194,7 @@ impl ExploreCheck {
             let count = (last - next).min(AT_ONCE - 1) + 1;
             let outcomes = Processors.all(count as usize, &|index| {
                 let seed = next + index as u64;
-                let _in_case = InCase(question.line_in_short(seed));
+                let _panic_guard = PanicGuard(question.line_in_short(seed));
                 trial(seed)
             });
             if !outcomes.into_iter().all(&mut *take) || last - next < AT_ONCE {
@@ -223,7 +223,7 @@ impl ExploreCheck {
         if let Some(first) = failure.violations.first() {
             first.report.iter().for_each(|line| heading += &format!("\n  {line}"));
         }
-        Some(self.aftermath.of(Broken {
+        Some(self.aftermath.of(FailedRun {
             heading,
             why: Some(why),
             fails_by,

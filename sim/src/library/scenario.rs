@@ -1,6 +1,6 @@
 //! The builder that [`crate::scenario()`] returns, and its results.
 
-use super::aftermath::{Aftermath, Broken, Failed, Finding, InCase, failing};
+use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
 use crate::scenario::compare::differences;
 use crate::scenario::eras::{self, Override};
@@ -138,7 +138,7 @@ impl ScenarioCheck {
         let mut runs = 0;
         for era in ready.asked.as_ref().map_or(&ready.eras[..], std::slice::from_ref) {
             for seed in seeds.clone() {
-                let _in_case = InCase(self.line(era, seed));
+                let _panic_guard = PanicGuard(self.line(era, seed));
                 let result = run(&ready, era, seed, false)?;
                 warn(result.warnings());
                 runs += 1;
@@ -196,7 +196,7 @@ impl ScenarioCheck {
             ..ready.scenario().clone()
         };
         let stem = self.file.file_stem().unwrap_or_default().to_string_lossy();
-        self.aftermath.of(Broken {
+        self.aftermath.of(FailedRun {
             heading,
             why: None,
             fails_by: all.iter().map(|failure| failure.name().to_owned()).collect(),

@@ -187,14 +187,14 @@ pub struct PlanTree {
     /// Candidates of this pass that are still to be tried, the next one last.
     left: Vec<Scenario>,
     /// The number of passes since a candidate last replaced `held`.
-    in_vain: usize,
+    passes_without_progress: usize,
 }
 
 impl PlanTree {
     fn of(scenario: Scenario) -> PlanTree {
         // Generate candidates lazily, because most plans pass and are never shrunk.
         let pass = PASSES.len() - 1;
-        PlanTree { held: Plan { scenario }, tried: None, pass, left: Vec::new(), in_vain: 0 }
+        PlanTree { held: Plan { scenario }, tried: None, pass, left: Vec::new(), passes_without_progress: 0 }
     }
 
     fn fill(&mut self) {
@@ -217,8 +217,8 @@ impl PlanTree {
                     return true;
                 }
             }
-            self.in_vain += 1;
-            if self.in_vain > PASSES.len() {
+            self.passes_without_progress += 1;
+            if self.passes_without_progress > PASSES.len() {
                 return false;
             }
             self.pass = (self.pass + 1) % PASSES.len();
@@ -237,7 +237,7 @@ impl ValueTree for PlanTree {
     fn simplify(&mut self) -> bool {
         if let Some(tried) = self.tried.take() {
             self.held = tried;
-            self.in_vain = 0;
+            self.passes_without_progress = 0;
             self.fill();
         }
         self.next()

@@ -29,7 +29,7 @@ pub struct Log {
 
 impl Log {
     /// Records that the log contains exactly the batches `now` after `event`.
-    pub(super) fn look(&mut self, event: EventId, of: TopicPartition, now: &[BatchInfo], names: &Names) {
+    pub(super) fn record(&mut self, event: EventId, of: TopicPartition, now: &[BatchInfo], names: &Names) {
         let is = |place: &usize, batch: &BatchInfo| is_same(&self.cells[*place].batch, batch);
         // The common case: the log is unchanged, or batches were only appended.
         let is_longer = match (self.there.first(), self.there.last()) {

@@ -61,7 +61,7 @@ pub struct Messages {
 }
 
 /// The details of a message that a fact reports.
-struct Told {
+struct MessageFact {
     to: NodeId,
     event: MessageEvent,
     is_idle: bool,
@@ -77,8 +77,8 @@ impl Messages {
         fact: &Fact<'_>,
         scene: Scene<'_>,
     ) {
-        let Some(told) = told(fact) else { return };
-        match told.event {
+        let Some(message_fact) = message_fact(fact) else { return };
+        match message_fact.event {
             MessageEvent::Sent => {
                 let era = &scene.nodes.slot(node).era;
                 let words = match fact {
@@ -87,12 +87,12 @@ impl Messages {
                     _ => return,
                 };
                 let words = self.place(words);
-                self.under_way.entry((event, node, told.to)).or_default().push_back(self.all.len());
-                let (is_idle, was_held, fate) = (told.is_idle, false, Fate::UnderWay);
+                self.under_way.entry((event, node, message_fact.to)).or_default().push_back(self.all.len());
+                let (is_idle, was_held, fate) = (message_fact.is_idle, false, Fate::UnderWay);
                 self.all.push(Message {
                     sent: event,
                     from: node,
-                    to: told.to,
+                    to: message_fact.to,
                     words,
                     is_idle,
                     was_held,
@@ -100,7 +100,7 @@ impl Messages {
                 });
             }
             MessageEvent::Held => {
-                let sent = self.under_way.get(&(event, node, told.to));
+                let sent = self.under_way.get(&(event, node, message_fact.to));
                 if let Some(place) = sent.and_then(|sent| sent.back().copied()) {
                     (self.all[place].fate, self.all[place].was_held) = (Fate::Held, true);
                     self.held.push(place);
@@ -110,13 +110,13 @@ impl Messages {
             MessageEvent::Released => {}
             MessageEvent::Lost => {
                 // A message that is lost when it is sent has the current event in its route.
-                let routes = [(event, node, told.to), (cause, node, told.to)];
+                let routes = [(event, node, message_fact.to), (cause, node, message_fact.to)];
                 if let Some(place) = routes.into_iter().find_map(|route| self.end(route)) {
                     self.all[place].fate = Fate::Lost(event);
                 }
             }
             MessageEvent::Arrived => {
-                if let Some(place) = self.end((cause, node, told.to)) {
+                if let Some(place) = self.end((cause, node, message_fact.to)) {
                     self.all[place].fate = Fate::Arrived(event);
                 }
             }
@@ -152,7 +152,7 @@ impl Messages {
 }
 
 /// Returns the message details of a fact, or `None` if the fact is not about a message or is a ZooKeeper ping.
-fn told(fact: &Fact<'_>) -> Option<Told> {
+fn message_fact(fact: &Fact<'_>) -> Option<MessageFact> {
     match fact {
         Fact::Request { request: Request::ZooKeeper(ZooKeeperRequest::Ping), .. } => None,
         Fact::Response { response: Response::ZooKeeper(answer), .. }
@@ -169,7 +169,7 @@ fn told(fact: &Fact<'_>) -> Option<Told> {
                     | Request::Metadata(_)
                     | Request::FindCoordinator(_)
             );
-            Some(Told { to: *to, event: *event, is_idle })
+            Some(MessageFact { to: *to, event: *event, is_idle })
         }
         Fact::Response { to, response, event } => {
             let is_idle = match response {
@@ -183,7 +183,7 @@ fn told(fact: &Fact<'_>) -> Option<Told> {
                 Response::BrokerHeartbeat(_) | Response::Metadata(_) | Response::FindCoordinator(_) => true,
                 _ => false,
             };
-            Some(Told { to: *to, event: *event, is_idle })
+            Some(MessageFact { to: *to, event: *event, is_idle })
         }
         _ => None,
     }

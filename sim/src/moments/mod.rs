@@ -28,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The maximum interval between two samples of the metrics.
-const LOOKS_EVERY: Micros = Micros(250_000);
+const SAMPLE_INTERVAL: Micros = Micros(250_000);
 
 /// The history of a value: each entry is an event, and the value from that event on.
 #[derive(Clone, Debug)]
@@ -176,7 +176,7 @@ impl Moments {
             let own = scene.nodes.broker(node).map(|broker| broker.partitions()).unwrap_or_default();
             marks.extend(own.into_iter().map(|partition| (node, partition)));
         }
-        self.look(last, &marks, &[], scene);
+        self.record(last, &marks, &[], scene);
     }
 
     /// Records the changes of an event. `marks` lists the changed replicas, and `lives` the processes whose status
@@ -192,7 +192,7 @@ impl Moments {
         if self.is_on {
             let place = (event.0 - self.first.0) as usize;
             self.events.resize(place + 1, (scene.nodes.now, cause));
-            self.look(event, marks, lives, scene);
+            self.record(event, marks, lives, scene);
         }
     }
 
@@ -215,7 +215,7 @@ impl Moments {
         EventId(self.first.0 + place.saturating_sub(1) as u64)
     }
 
-    fn look(
+    fn record(
         &mut self,
         event: EventId,
         marks: &[(NodeId, TopicPartition)],
@@ -223,13 +223,13 @@ impl Moments {
         scene: Scene<'_>,
     ) {
         let nodes = scene.nodes;
-        let mut is_news = false;
+        let mut has_changed = false;
         for (series, slot) in self.lives.iter_mut().zip(&nodes.slots) {
-            is_news |= series.set(event, slot.status);
+            has_changed |= series.set(event, slot.status);
         }
-        is_news |= self.controller.set(event, nodes.active_controller());
+        has_changed |= self.controller.set(event, nodes.active_controller());
         for (node, partition) in marks {
-            is_news |= self.replica(event, *node, *partition, scene);
+            has_changed |= self.replica(event, *node, *partition, scene);
         }
         for (node, life) in lives {
             let own: Vec<TopicPartition> =
@@ -245,9 +245,9 @@ impl Moments {
                 }
             }
         }
-        is_news |= self.agree(event, nodes);
-        self.own(event, nodes);
-        if is_news || nodes.now.since(self.measured) >= LOOKS_EVERY {
+        has_changed |= self.record_partition_states(event, nodes);
+        self.record_assignments(event, nodes);
+        if has_changed || nodes.now.since(self.measured) >= SAMPLE_INTERVAL {
             self.measured = nodes.now;
             self.measure(event, scene);
         }
@@ -278,12 +278,12 @@ impl Moments {
         known.last_stable_offset.set(event, (stable < view.high_watermark).then_some(stable));
         known.open_transactions.set(event, view.log.open_transactions().collect());
         known.start.set(event, view.log.start_offset());
-        known.log.look(event, of, view.log.batches(), scene.names);
+        known.log.record(event, of, view.log.batches(), scene.names);
         known.part.set(event, (part, view.leader_epoch))
     }
 
     /// Records the partition states of the cluster metadata. Returns whether any of them changed.
-    fn agree(&mut self, event: EventId, nodes: &Nodes) -> bool {
+    fn record_partition_states(&mut self, event: EventId, nodes: &Nodes) -> bool {
         let plane = nodes.control_plane();
         let version = plane.partition_states_version() + (plane.assignments_version() << 32);
         if self.states_version.replace(version) == Some(version) {
@@ -291,7 +291,7 @@ impl Moments {
         }
         let node = |broker: &BrokerId| nodes.broker_node(*broker);
         let all = plane.partitions();
-        let mut is_news = false;
+        let mut has_changed = false;
         for of in &all {
             let agreed = plane.partition_state(*of).map(|(state, _)| Agreed {
                 leader: node(&state.leader),
@@ -299,17 +299,17 @@ impl Moments {
                 isr: state.isr.iter().filter_map(node).collect(),
                 assigned: plane.assignment(*of).iter().filter_map(node).collect(),
             });
-            is_news |= self.agreed.entry(*of).or_default().set(event, agreed);
+            has_changed |= self.agreed.entry(*of).or_default().set(event, agreed);
         }
         let there: BTreeSet<&TopicPartition> = all.iter().collect();
         for (_, series) in self.agreed.iter_mut().filter(|(of, _)| !there.contains(of)) {
-            is_news |= series.set(event, None);
+            has_changed |= series.set(event, None);
         }
-        is_news
+        has_changed
     }
 
     /// Records the assignments of consumer group members.
-    fn own(&mut self, event: EventId, nodes: &Nodes) {
+    fn record_assignments(&mut self, event: EventId, nodes: &Nodes) {
         for (index, slot) in nodes.slots.iter().enumerate() {
             let Process::Consumer(consumer) = &*slot.process else { continue };
             let node = NodeId(index as u16);

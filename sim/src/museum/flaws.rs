@@ -259,7 +259,7 @@ impl Flaw {
 
     /// Returns the newest release that has the bug, and the next release without it (`None` if no release fixes it).
     pub fn releases(&self) -> (Release, Option<Release>) {
-        self.mended()[0]
+        self.fix_boundaries()[0]
     }
 
     /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. If several release lines have the
@@ -267,12 +267,12 @@ impl Flaw {
     pub fn seen_in(&self, book: &Book) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
-        let mended = self.mended();
-        mended.iter().find(|(with, _)| is_seen(*with)).copied().unwrap_or(mended[0])
+        let fix_boundaries = self.fix_boundaries();
+        fix_boundaries.iter().find(|(with, _)| is_seen(*with)).copied().unwrap_or(fix_boundaries[0])
     }
 
     /// Returns each release that has the bug and is followed by a release without it, the newest first.
-    fn mended(&self) -> Vec<(Release, Option<Release>)> {
+    fn fix_boundaries(&self) -> Vec<(Release, Option<Release>)> {
         let can_run = self.wing().releases();
         let Rule(rule, value) = self.mended_by else {
             // A known flaw that a feature fixes has no rule, but may still end within the category's releases.
@@ -282,9 +282,9 @@ impl Flaw {
         };
         let has = |release: &Release| release.is_in(value_of(rule, value).ranges);
         let pairs = can_run.windows(2).rev().filter(|pair| !has(&pair[0]) && has(&pair[1]));
-        let mended: Vec<_> = pairs.map(|pair| (pair[0], Some(pair[1]))).collect();
-        assert!(!mended.is_empty(), "some release must introduce {rule}={value}");
-        mended
+        let fix_boundaries: Vec<_> = pairs.map(|pair| (pair[0], Some(pair[1]))).collect();
+        assert!(!fix_boundaries.is_empty(), "some release must introduce {rule}={value}");
+        fix_boundaries
     }
 }
 

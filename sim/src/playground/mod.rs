@@ -64,7 +64,7 @@ enum Question {
 pub fn answer(question: &str, tell: Tell<'_>) -> Value {
     let asked = serde_json::from_str(question)
         .map_err(|error| Problem::new(format!("the page sent an invalid request: {error}")));
-    match asked.and_then(|asked| answered(asked, tell)) {
+    match asked.and_then(|asked| dispatch(asked, tell)) {
         Ok(answer) => json!({ "answer": answer }),
         Err(problem) => {
             let all = std::iter::once(&problem).chain(&problem.more);
@@ -73,7 +73,7 @@ pub fn answer(question: &str, tell: Tell<'_>) -> Value {
     }
 }
 
-fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
+fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
     match question {
         Question::About {} => Ok(about()),
         Question::Matrix {} => matrix(),
@@ -99,11 +99,11 @@ fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
         Question::Run { subject } => {
             let (ready, beside) = subject.side_by_side()?;
             let seed = subject.seed_of(&ready)?;
-            let mut first = pictured(&ready, seed)?;
+            let mut first = run_with_trace(&ready, seed)?;
             if let Some(ready) = beside {
                 // Report that the first run has ended, so that the caller can give the second run its own time limit.
                 tell(&first["came"]);
-                let mut second = pictured(&ready, seed)?;
+                let mut second = run_with_trace(&ready, seed)?;
                 first["beside"] = second["came"].take();
                 first["trace"]["beside"] = second["trace"].take();
             }
@@ -141,7 +141,7 @@ fn answered(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
 
 /// Runs a scenario, and returns its result, story and trace. The world is dropped on return to save the browser's
 /// memory.
-fn pictured(ready: &Ready, seed: u64) -> Result<Value, Problem> {
+fn run_with_trace(ready: &Ready, seed: u64) -> Result<Value, Problem> {
     let result = run_kept(ready, first_era(ready), seed, None)?;
     Ok(json!({
         "came": came(ready, &result),

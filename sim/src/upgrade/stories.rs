@@ -33,7 +33,7 @@ pub struct Seen {
 
 /// The result of a run, reduced to what matters to users.
 #[derive(Clone, Debug)]
-struct Came {
+struct RunSummary {
     /// A count for each kind of damage, the most severe kind first.
     damage: Vec<u64>,
     /// The violations and losses, as text.
@@ -45,11 +45,11 @@ struct Came {
 /// The event limit of one run. Built-in stories need far fewer events.
 const MOST_EVENTS: u64 = 300_000;
 
-impl Came {
+impl RunSummary {
     /// Runs a story in `release`, with the values that `rules` have in `old`. Returns `None` if the run does not
     /// finish, or if the story overrides rules itself and so does not represent the release.
-    fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<Came> {
-        Came::within(MOST_EVENTS, ready, release, rules, old)
+    fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<RunSummary> {
+        RunSummary::within(MOST_EVENTS, ready, release, rules, old)
     }
 
     /// Like `of`, with a limit of `events` events.
@@ -59,7 +59,7 @@ impl Came {
         release: Release,
         rules: &[&'static str],
         old: Release,
-    ) -> Option<Came> {
+    ) -> Option<RunSummary> {
         let mut era = Era::of(release);
         if *first_era(ready) != era {
             return None;
@@ -72,7 +72,7 @@ impl Came {
         let result = run_regardless_within(ready, &era, seed_of(ready, None), budget)?;
         let figures = &result.figures;
         let idle = figures.waited() + figures.leaderless() + figures.unread();
-        Some(Came {
+        Some(RunSummary {
             damage: vec![
                 result.verdict.violates.len() as u64,
                 figures.lost,
@@ -82,7 +82,7 @@ impl Came {
                     .flat_map(BTreeMap::values)
                     .sum(),
                 figures.not_read() + figures.read_again,
-                idle.0 / NOTICED.0,
+                idle.0 / WAIT_UNIT.0,
             ],
             judged: report::judged(&result),
             clients: figures.in_words(),
@@ -90,7 +90,7 @@ impl Came {
     }
 
     /// Describes two results by their verdicts, or by their client figures if the verdicts are equal.
-    fn apart(one: &Came, other: &Came) -> [String; 2] {
+    fn apart(one: &RunSummary, other: &RunSummary) -> [String; 2] {
         match one.judged == other.judged {
             true => [one.clients.clone(), other.clients.clone()],
             false => [one.judged.clone(), other.judged.clone()],
@@ -99,23 +99,23 @@ impl Came {
 }
 
 /// Waiting times are compared in units of this duration.
-const NOTICED: Micros = Micros(5_000_000);
+const WAIT_UNIT: Micros = Micros(5_000_000);
 
 /// A story that ends differently in the two releases, with both results.
-struct Otherwise {
+struct DifferingStory {
     ready: [Ready; 2],
-    came: [Came; 2],
+    came: [RunSummary; 2],
 }
 
-fn otherwise(story: &str, upgrade: &Upgrade) -> Option<Otherwise> {
+fn differing_story(story: &str, upgrade: &Upgrade) -> Option<DifferingStory> {
     let path = PathBuf::from(format!("{SCENARIOS}/{story}.json"));
     let in_release = |release: Release| {
         let ready = parse::read(&path, Some(&Era::of(release)), &[]).ok()?;
-        let came = Came::of(&ready, release, &[], release)?;
+        let came = RunSummary::of(&ready, release, &[], release)?;
         Some((ready, came))
     };
     let ((old, before), (new, after)) = (in_release(upgrade.from)?, in_release(upgrade.to)?);
-    (before.damage != after.damage).then_some(Otherwise { ready: [old, new], came: [before, after] })
+    (before.damage != after.damage).then_some(DifferingStory { ready: [old, new], came: [before, after] })
 }
 
 /// The effect of an upgrade on a user's scenario.
@@ -131,7 +131,7 @@ pub(crate) struct Effect {
 pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {
-        Some(Came::within(events, ready, release, rules, other)?.damage)
+        Some(RunSummary::within(events, ready, release, rules, other)?.damage)
     };
     let (from, to) = (upgrade.from, upgrade.to);
     let (before, after) = (damage(old, from, &[], to)?, damage(new, to, &[], from)?);
@@ -141,20 +141,20 @@ pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) ->
     let changed = upgrade.changed(&names);
     let is_as =
         |damage: Option<Vec<u64>>, other: &[u64]| damage.is_some_and(|damage| damage[kind] == other[kind]);
-    let mut rules = alone(&changed, &|rules| is_as(damage(new, to, rules, from), &before));
+    let mut rules = deciding_rules(&changed, &|rules| is_as(damage(new, to, rules, from), &before));
     if rules.is_empty() {
-        rules = alone(&changed, &|rules| is_as(damage(old, from, rules, to), &after));
+        rules = deciding_rules(&changed, &|rules| is_as(damage(old, from, rules, to), &after));
     }
     Some(Effect { is_worse: after[kind] > before[kind], rules })
 }
 
 /// Returns each rule for which `is_so` holds with that rule alone. Searches by bisection.
-fn alone(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
+fn deciding_rules(rules: &[&'static str], is_so: &dyn Fn(&[&'static str]) -> bool) -> Vec<&'static str> {
     match rules {
         [] => Vec::new(),
         _ if !is_so(rules) => Vec::new(),
         [one] => vec![one],
-        _ => rules.chunks(rules.len().div_ceil(2)).flat_map(|half| alone(half, is_so)).collect(),
+        _ => rules.chunks(rules.len().div_ceil(2)).flat_map(|half| deciding_rules(half, is_so)).collect(),
     }
 }
 
@@ -181,7 +181,7 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
     let mut differ = BTreeMap::new();
     jobs::in_order(
         told.len(),
-        |index| (told[index].name, otherwise(told[index].name, upgrade)),
+        |index| (told[index].name, differing_story(told[index].name, upgrade)),
         |(name, came)| {
             differ.extend(came.map(|came| (name, came)));
             true
@@ -194,18 +194,19 @@ pub fn stories(upgrade: &Upgrade) -> BTreeMap<&'static str, Seen> {
             told.iter().filter(|story| differ.contains_key(story.name) && tells(story, change)).collect();
         candidates.sort_by_key(|story| !story.read.contains(&fix.number));
         candidates.into_iter().find_map(|story| {
-            let Otherwise { ready: [old, new], came: [before, after] } = &differ[story.name];
+            let DifferingStory { ready: [old, new], came: [before, after] } = &differ[story.name];
             // A story shows a bug only if it ends worse in the release that has the bug.
             let is_shown = (before.damage > after.damage) == fix.is_flaw_of(upgrade.from);
-            let changes = |ready, release, other, came: &Came| {
-                Came::of(ready, release, rules, other).is_some_and(|swapped| swapped.damage != came.damage)
+            let changes = |ready, release, other, came: &RunSummary| {
+                RunSummary::of(ready, release, rules, other)
+                    .is_some_and(|swapped| swapped.damage != came.damage)
             };
             let makes_it = is_shown
                 && (changes(new, upgrade.to, upgrade.from, after)
                     || changes(old, upgrade.from, upgrade.to, before));
             makes_it.then(|| Seen {
                 story: story.name,
-                came: Came::apart(before, after),
+                came: RunSummary::apart(before, after),
                 rules: rules.clone(),
             })
         })

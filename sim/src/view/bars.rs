@@ -15,7 +15,7 @@ type Span = fn(&Bars) -> Micros;
 
 /// The durations that are drawn as bars, with their labels.
 const TIMES: [(&str, Span); 2] = [
-    ("longest time without a leader", |bars| bars.leaderless),
+    ("longest without a leader", |bars| bars.leaderless),
     ("longest wait for a response", |bars| bars.waited),
 ];
 
