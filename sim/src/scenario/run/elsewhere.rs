@@ -41,8 +41,8 @@ fn excuse_by_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunRes
     }
 }
 
-/// Turns steps without effect into warnings if the file expects a violation and gets it: such a file cannot have passed by testing
-/// nothing. The violation may be that of another era, unless this era expects one itself.
+/// Turns steps without effect into warnings if the file expects a violation and gets it: such a file cannot have passed
+/// by testing nothing. The violation may be that of another era, unless this era expects one itself.
 fn warn_if_violated(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
     if !result.in_vain {
         return;

@@ -189,8 +189,7 @@ impl<'a> Look<'a> {
             && is.generation_at_least.is_none_or(|least| group.generation >= least)
     }
 
-    /// Returns whether a consumer's application has stopped because `poll` threw an exception. A later step can restart
-    /// it.
+    /// Returns whether `poll` has thrown an exception that stopped a consumer's application. A step can restart it.
     pub fn has_ended(self, node: NodeId) -> bool {
         match &*self.0.nodes.slot(node).process {
             Process::Consumer(consumer) => {

@@ -50,16 +50,16 @@ const SECOND: &str = r#"{ "run_for": "1s" }"#;
 fn steps_without_effect_are_reported() {
     for (steps, wanted) in [
         // What is never carried out.
-        (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends here"),
+        (vec![SECOND, r#"{ "produce": { "to": "orders-0", "value": "m1" } }"#], "!3 the run ends before"),
         (
             vec![SECOND, r#"{ "consume": { "from": "orders-0", "by": "consumer-2" } }"#],
-            "!3 the run ends here",
+            "!3 the run ends before",
         ),
-        (vec![SECOND, r#"{ "kill": "broker-1" }"#], "!3 the run ends here"),
-        (vec![SECOND, r#"{ "hold": { "api": "Fetch" } }"#], "!3 the run ends here"),
+        (vec![SECOND, r#"{ "kill": "broker-1" }"#], "!3 the run ends before"),
+        (vec![SECOND, r#"{ "hold": { "api": "Fetch" } }"#], "!3 the run ends before"),
         (
             vec![SECOND, r#"{ "when": { "alive": "broker-0", "do": [{ "say": "So." }] } }"#],
-            "!3 the run ends here",
+            "!3 the run ends before",
         ),
         (
             vec![
@@ -125,7 +125,7 @@ fn steps_without_effect_are_reported() {
         // Links.
         (
             vec![r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#, SECOND],
-            "!2 nothing is cut between broker-0 and broker-1",
+            "!2 no step cuts the link between broker-0 and broker-1",
         ),
         (
             vec![
@@ -134,7 +134,7 @@ fn steps_without_effect_are_reported() {
                 r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#,
                 r#"{ "heal": { "from": "broker-0", "to": "broker-1" } }"#,
             ],
-            "5 `heal` had no effect: nothing is cut there",
+            "5 `heal` had no effect: none of these links is cut",
         ),
         (
             vec![r#"{ "cut": { "from": "producer-1", "to": "consumer-2" } }"#, SECOND],
@@ -142,11 +142,11 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "slow_link": { "from": "broker-0", "to": "broker-1", "latency": "1ms" } }"#, SECOND],
-            "2 `slow_link` had no effect: the link is so already",
+            "2 `slow_link` had no effect: the link already has these parameters",
         ),
         (
             vec![r#"{ "sync_clock": "broker-1" }"#, SECOND],
-            "2 `sync_clock` had no effect: the clock of broker-1 is right already",
+            "2 `sync_clock` had no effect: the clock of broker-1 is already correct",
         ),
         (
             vec![
@@ -158,7 +158,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "reset": { "between": ["producer-1", "consumer-2"] } }"#, SECOND],
-            "2 `reset` had no effect: they are not connected",
+            "2 `reset` had no effect: the two nodes have no open connection",
         ),
         // Machines and operators.
         (
@@ -210,21 +210,21 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "set": { "topic": "orders", "settings": { "min.insync.replicas": 1 } } }"#, SECOND],
-            "2 `set` had no effect: orders has these settings already",
+            "2 `set` had no effect: topic orders already has these settings",
         ),
         // Groups.
         (
             vec![r#"{ "consume": { "from": "orders-0" } }"#, SECOND],
             "!2 consumer-1 is a member of group billing",
         ),
-        (vec![r#"{ "close": "consumer-2" }"#, SECOND], "!2 consumer-2 is in no group"),
+        (vec![r#"{ "close": "consumer-2" }"#, SECOND], "!2 consumer-2 is not in a consumer group"),
         (
             vec![r#"{ "expect": { "results": { "group": "billing", "of": "m1", "count": 0 } } }"#, SECOND],
             "!2 no record has the key or value `m1`",
         ),
         (
             vec![SECOND, r#"{ "poll_again": "consumer-1" }"#, SECOND],
-            "3 `poll_again` had no effect: consumer-1 polls",
+            "3 `poll_again` had no effect: consumer-1 is already polling",
         ),
         (
             vec![r#"{ "process": { "by": "consumer-1", "each": "5ms" } }"#, SECOND],
@@ -232,14 +232,15 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "seek": { "by": "consumer-1", "of": "orders-0", "to": "latest" } }"#, SECOND],
-            "2 `seek` had no effect: consumer-1 does not own orders-0 at this moment",
+            "2 `seek` had no effect: consumer-1 does not own orders-0 at this point",
         ),
     ] {
         let told = told(&steps);
         let is_told = told.iter().any(|line| line.starts_with(wanted));
         assert!(is_told && told.len() == 1, "{steps:#?}\nwanted {wanted}\ntold {told:#?}");
         // `may_miss` allows a step to have no effect.
-        let always = ["!2 consumer-1 is a member", "!2 consumer-2 is in no group", "!2 no record"];
+        let always =
+            ["!2 consumer-1 is a member", "!2 consumer-2 is not in a consumer group", "!2 no record"];
         if !always.iter().any(|refused| wanted.starts_with(refused)) {
             let allowed = |step: &&str| {
                 let end = step.rfind('}').expect("it is an object");

@@ -44,8 +44,8 @@ pub struct RunResult {
     pub not_reached: Vec<Unmet>,
     /// Whether the run completed, and `not_reached` contains only steps without effect.
     pub in_vain: bool,
-    /// Steps that had no effect in this era and do not fail the run: they have an effect in another era of the verdicts, or the
-    /// file gets the violation that it expects ([`RunResult::warnings`]).
+    /// Steps that had no effect in this era and do not fail the run: they have an effect in another era of the
+    /// verdicts, or the file gets the violation that it expects ([`RunResult::warnings`]).
     pub only_elsewhere: Vec<Unmet>,
     /// Unmet conditions that did not stop the run, because it used other settings than the file.
     pub missed: Vec<Unmet>,

@@ -66,7 +66,7 @@ fn what_may_still_arrive_is_neither_written_nor_lost() {
     let figures = result(&format!("{THREE}, {UNANSWERED}"), steps).figures;
     assert_eq!(figures.lost, 0);
     assert!((99..102).contains(&figures.under_way), "{figures:?}");
-    assert!(figures.damage()[0].ends_with(" records STILL UNDER WAY with acks=0"), "{:?}", figures.damage());
+    assert!(figures.damage()[0].ends_with(" records STILL IN FLIGHT with acks=0"), "{:?}", figures.damage());
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn an_outage_reports_its_longest_and_total_time() {
     let once = result(cluster, down).figures;
     assert!(once.in_words().starts_with("no leader 30022 ms (orders-0)"), "{}", once.in_words());
     let twice = result(cluster, &format!("{down}, {down}")).figures;
-    assert!(twice.in_words().starts_with("no leader 30022 ms at once, 60045 ms in all (orders-0)"));
+    assert!(twice.in_words().starts_with("no leader 30022 ms in a row, 60045 ms in total (orders-0)"));
     assert_eq!(twice.leaderless().millis(), 30022, "tables have the longest");
 }
 
