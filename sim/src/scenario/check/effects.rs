@@ -28,9 +28,9 @@ pub const ALLOW: &str = "if this is intended, add `\"may_miss\": true` next to t
 /// Checks all steps, for the releases of the verdicts. A step without effect is accepted if the file expects a
 /// violation and the run produces it.
 pub fn check(scenario: &Scenario, names: &Names, eras: &[Era]) -> Result<(), Found> {
-    let whole = Whole::of(scenario, names, eras);
-    who_reads(&whole)?;
-    results_of_somebody(&whole)?;
+    let whole = EffectContext::of(scenario, names, eras);
+    check_subscribe_or_assign(&whole)?;
+    check_result_names(&whole)?;
     match first_idle_step(scenario, names, eras) {
         Some(found) if !gets_its_violation(scenario) => Err(found),
         _ => Ok(()),
@@ -42,7 +42,7 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
     if may_miss(scenario) {
         return None;
     }
-    let whole = Whole::of(scenario, names, eras);
+    let whole = EffectContext::of(scenario, names, eras);
     let mut strict = whole.steps.iter().filter(|(step, _)| !matches!(step, Step::MayMiss(_)));
     strict
         .try_for_each(|(step, path)| step.effect(&whole, path))
@@ -58,7 +58,7 @@ fn gets_its_violation(scenario: &Scenario) -> bool {
 }
 
 /// The context for checking whether a step can have an effect: all steps, including those of triggers, and all names.
-pub struct Whole<'a> {
+pub struct EffectContext<'a> {
     /// The scenario being checked.
     pub scenario: &'a Scenario,
     /// The names of the scenario.
@@ -71,8 +71,8 @@ pub struct Whole<'a> {
     pub subscribers: BTreeSet<&'a str>,
 }
 
-impl<'a> Whole<'a> {
-    fn of(scenario: &'a Scenario, names: &'a Names, eras: &'a [Era]) -> Whole<'a> {
+impl<'a> EffectContext<'a> {
+    fn of(scenario: &'a Scenario, names: &'a Names, eras: &'a [Era]) -> EffectContext<'a> {
         let mut steps = Vec::new();
         collect(&scenario.steps, &Path::default().key("steps"), &mut steps);
         let of_entries = names.clients.iter().filter(|client| client.spec.subscribe.is_some());
@@ -84,7 +84,7 @@ impl<'a> Whole<'a> {
                 _ => {}
             }
         }
-        Whole { scenario, names, eras, steps, subscribers }
+        EffectContext { scenario, names, eras, steps, subscribers }
     }
 
     /// Returns the release of each broker in a run of this era.
@@ -104,7 +104,7 @@ fn collect<'a>(steps: &'a [Step], path: &Path, all: &mut Vec<(&'a Step, Path)>) 
 }
 
 /// Checks that no consumer both subscribes and is assigned partitions. Kafka throws `IllegalStateException` for that.
-fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
+fn check_subscribe_or_assign(whole: &EffectContext<'_>) -> Result<(), Found> {
     let names = whole.names;
     let help = "in Kafka, subscription and manual assignment are mutually exclusive: use a different consumer in `by`";
     let group = |name: &str| {
@@ -147,7 +147,7 @@ fn who_reads(whole: &Whole<'_>) -> Result<(), Found> {
 
 /// Checks that every `results` condition names a record that is produced. With a misspelled name, an expected count of
 /// 0 would always hold.
-fn results_of_somebody(whole: &Whole<'_>) -> Result<(), Found> {
+fn check_result_names(whole: &EffectContext<'_>) -> Result<(), Found> {
     let keys = whole.steps.iter().filter_map(|(step, _)| match step.bare() {
         Step::Produce(produce) => produce.key.as_deref(),
         _ => None,

@@ -39,7 +39,7 @@ pub fn read(text: &str) -> Result<Given, String> {
 
 /// The target of a `--set` argument.
 #[derive(Clone, PartialEq, Eq, Debug)]
-enum Whose {
+enum Target {
     /// Every broker, topic and client that has the setting.
     All,
     Broker(String),
@@ -58,12 +58,12 @@ pub fn apply(
     eras: &[&Era],
 ) -> Result<(), Problem> {
     for (name, value) in given {
-        let (whose, setting) = whose(names, name);
+        let (target, setting) = target(names, name);
         if OF_APPLICATIONS.contains(&setting) {
-            of_applications(names, &whose, name, value)?;
+            of_applications(names, &target, name, value)?;
             continue;
         }
-        let kinds = concerned(kinds(&whose), setting);
+        let kinds = affected_kinds(kinds(&target), setting);
         let mut everywhere = kinds.clone();
         for era in eras {
             let here: Vec<ConfigKind> = kinds
@@ -77,18 +77,18 @@ pub fn apply(
             let asked = anywhere.unwrap_or(&kinds[0]);
             for kind in here.iter().chain(here.is_empty().then_some(asked)) {
                 check(*kind, era, setting, value)
-                    .map_err(|error| problem(names, &whose, name, era, &error, whose == Whose::All))?;
+                    .map_err(|error| problem(names, &target, name, era, &error, target == Target::All))?;
             }
             everywhere.retain(|kind| here.contains(kind));
         }
         // Apply the setting only to the kinds that have it in every release. For example, brokers have
         // `fetch.max.bytes` only from 2.5 on (KIP-541), but consumers have it in all releases.
         let has = |kind: ConfigKind| everywhere.contains(&kind);
-        match &whose {
-            Whose::Broker(broker) => own_settings(scenario, broker, setting, value),
-            Whose::Client(client, _) => of_clients(names, &|known, _| known == client, setting, value),
-            Whose::Topic(topic) => of_topics(scenario, &|known| known == topic, setting, value),
-            Whose::All => {
+        match &target {
+            Target::Broker(broker) => own_settings(scenario, broker, setting, value),
+            Target::Client(client, _) => of_clients(names, &|known, _| known == client, setting, value),
+            Target::Topic(topic) => of_topics(scenario, &|known| known == topic, setting, value),
+            Target::All => {
                 if has(ConfigKind::Broker) {
                     put(&mut scenario.cluster.settings, setting, value);
                     for (_, own) in &mut scenario.cluster.brokers.0.0 {
@@ -118,7 +118,7 @@ pub fn apply(
 /// # Errors
 /// If the setting applies to nothing in the scenario.
 pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), Problem> {
-    let (whose, setting) = whose(names, name);
+    let (target, setting) = target(names, name);
     if OF_APPLICATIONS.contains(&setting) {
         return Ok(());
     }
@@ -131,11 +131,11 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
         ConfigKind::Producer => names.clients.iter().any(|client| client.kind == ClientKind::Producer),
         ConfigKind::Consumer => names.clients.iter().any(|client| client.kind == ClientKind::Consumer),
     };
-    let concerned: Vec<&ConfigKind> = kinds(&whose).iter().filter(known).collect();
-    if whose != Whose::All || concerned.iter().any(|kind| has(kind)) {
+    let affected_kinds: Vec<&ConfigKind> = kinds(&target).iter().filter(known).collect();
+    if target != Target::All || affected_kinds.iter().any(|kind| has(kind)) {
         return Ok(());
     }
-    let kinds: Vec<&str> = concerned.iter().map(|kind| kind.name()).collect();
+    let kinds: Vec<&str> = affected_kinds.iter().map(|kind| kind.name()).collect();
     let problem =
         Problem::new(format!("`--set {name}`: no broker, topic or client in this scenario has this setting"));
     Err(problem.help(format!("it is a setting of a {}, and the scenario has none", kinds.join(" or a "))))
@@ -143,40 +143,40 @@ pub fn belongs_to_somebody(names: &Names, name: &str, era: &Era) -> Result<(), P
 
 /// Splits a `--set` name into its target and the setting. The target is the longest node or topic name that is followed
 /// by a dot.
-fn whose<'a>(names: &Names, name: &'a str) -> (Whose, &'a str) {
+fn target<'a>(names: &Names, name: &'a str) -> (Target, &'a str) {
     let brokers =
-        names.brokers.iter().map(|broker| (broker.name.clone(), Whose::Broker(broker.name.clone())));
+        names.brokers.iter().map(|broker| (broker.name.clone(), Target::Broker(broker.name.clone())));
     let clients = names
         .clients
         .iter()
-        .map(|client| (client.name.clone(), Whose::Client(client.name.clone(), client.kind)));
-    let topics = names.topics.keys().map(|topic| (topic.clone(), Whose::Topic(topic.clone())));
+        .map(|client| (client.name.clone(), Target::Client(client.name.clone(), client.kind)));
+    let topics = names.topics.keys().map(|topic| (topic.clone(), Target::Topic(topic.clone())));
     let all = brokers.chain(clients).chain(topics);
     let rest = |known: &str| name.strip_prefix(known).and_then(|rest| rest.strip_prefix('.'));
-    let named = all.filter_map(|(known, whose)| Some((known.len(), whose, rest(&known)?)));
+    let named = all.filter_map(|(known, target)| Some((known.len(), target, rest(&known)?)));
     // A full setting name wins, because a topic name may equal the first part of a setting name.
     let is_setting = ConfigKind::ALL.iter().any(|kind| config::Definition::find(*kind, name).is_some());
     match named.max_by_key(|(length, ..)| *length) {
-        Some((_, whose, setting)) if !is_setting => (whose, setting),
-        _ => (Whose::All, name),
+        Some((_, target, setting)) if !is_setting => (target, setting),
+        _ => (Target::All, name),
     }
 }
 
 /// Returns the kinds for which Trial models this setting, or all of `kinds` if it models it for none. For example,
 /// `compression.type` selects only producers, although brokers and topics also have it.
-fn concerned(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
+fn affected_kinds(kinds: &[ConfigKind], setting: &str) -> Vec<ConfigKind> {
     let effective = kinds.iter().copied().filter(|kind| config::has_an_effect(*kind, setting));
     let effective: Vec<ConfigKind> = effective.collect();
     if effective.is_empty() { kinds.to_vec() } else { effective }
 }
 
-fn kinds(whose: &Whose) -> &'static [ConfigKind] {
-    match whose {
-        Whose::All => &ConfigKind::ALL,
-        Whose::Broker(_) => &[ConfigKind::Broker],
-        Whose::Topic(_) => &[ConfigKind::Topic],
-        Whose::Client(_, ClientKind::Producer) => &[ConfigKind::Producer],
-        Whose::Client(_, ClientKind::Consumer) => &[ConfigKind::Consumer],
+fn kinds(target: &Target) -> &'static [ConfigKind] {
+    match target {
+        Target::All => &ConfigKind::ALL,
+        Target::Broker(_) => &[ConfigKind::Broker],
+        Target::Topic(_) => &[ConfigKind::Topic],
+        Target::Client(_, ClientKind::Producer) => &[ConfigKind::Producer],
+        Target::Client(_, ClientKind::Consumer) => &[ConfigKind::Consumer],
     }
 }
 
@@ -196,21 +196,21 @@ fn check(kind: ConfigKind, era: &Era, setting: &str, value: &str) -> Result<(), 
 
 fn problem(
     names: &Names,
-    whose: &Whose,
+    target: &Target,
     name: &str,
     era: &Era,
     error: &ConfigError,
-    anybody: bool,
+    has_no_prefix: bool,
 ) -> Problem {
     use kafka::config::ConfigProblem::{BadValue, NotInThisRelease, Unknown};
-    let what = match (&error.problem, anybody) {
+    let what = match (&error.problem, has_no_prefix) {
         (Unknown { .. }, true) => format!("`--set {name}`: Kafka has no such setting"),
         (NotInThisRelease { .. }, true) => format!("`--set {name}`: Kafka {era} has no such setting"),
         (Unknown { .. }, false) => {
-            format!("`--set {name}`: Kafka has no {} setting `{}`", kinds(whose)[0].name(), error.name)
+            format!("`--set {name}`: Kafka has no {} setting `{}`", kinds(target)[0].name(), error.name)
         }
         (NotInThisRelease { .. }, false) => {
-            format!("`--set {name}`: Kafka {era} has no {} setting `{}`", kinds(whose)[0].name(), error.name)
+            format!("`--set {name}`: Kafka {era} has no {} setting `{}`", kinds(target)[0].name(), error.name)
         }
         (BadValue { given, .. }, _) => format!("`--set {name}`: `{given}` is not a valid value"),
     };
@@ -226,7 +226,7 @@ fn problem(
             let of_others = kinds.filter(|kind| config::Definition::find(*kind, &error.name).is_some());
             let of_others: Vec<&str> = of_others.map(ConfigKind::name).collect();
             match (near, owner) {
-                _ if !anybody && !of_others.is_empty() => {
+                _ if !has_no_prefix && !of_others.is_empty() => {
                     problem.help(format!("it is a setting of a {}", of_others.join(", of a ")))
                 }
                 (_, Some(owner)) => problem
@@ -297,12 +297,12 @@ fn of_clients(names: &mut Names, of: &dyn Fn(&str, ClientKind) -> bool, setting:
 }
 
 /// Applies a `--set` of an application key, such as `threads`, to the group members that it targets.
-fn of_applications(names: &mut Names, whose: &Whose, name: &str, value: &str) -> Result<(), Problem> {
+fn of_applications(names: &mut Names, target: &Target, name: &str, value: &str) -> Result<(), Problem> {
     let key = name.rsplit('.').next().unwrap_or(name);
-    let is_meant = |client: &Client| match whose {
-        Whose::All => client.spec.settings.get("group.id").is_some(),
-        Whose::Client(known, _) => *known == client.name,
-        Whose::Broker(_) | Whose::Topic(_) => false,
+    let is_meant = |client: &Client| match target {
+        Target::All => client.spec.settings.get("group.id").is_some(),
+        Target::Client(known, _) => *known == client.name,
+        Target::Broker(_) | Target::Topic(_) => false,
     };
     let meant: Vec<usize> =
         (0..names.clients.len()).filter(|index| is_meant(&names.clients[*index])).collect();

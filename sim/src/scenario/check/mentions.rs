@@ -11,7 +11,7 @@ use kafka::ids::TopicPartition;
 
 /// The kinds of nodes that a verb or condition accepts.
 #[derive(Copy, Clone, PartialEq, Eq)]
-pub enum Whom {
+pub enum NodeKinds {
     /// Only brokers.
     Brokers,
     /// Brokers and KRaft controllers, which are the nodes with a disk.
@@ -95,7 +95,7 @@ pub fn broker_at(names: &Names, name: &str, path: &Path) -> Result<(), Found> {
 }
 
 /// Checks that a node exists and is of an accepted kind, or that the partition of a role exists.
-pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), Found> {
+pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<(), Found> {
     let name = match role {
         Role::Controller => return Ok(()),
         Role::Leader(of) | Role::Follower(of, _) => return partition_at(names, *of, path),
@@ -106,19 +106,19 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
     }
     let controllers = if names.has_quorum { &names.controllers[..] } else { &[] };
     let what = match whom {
-        Whom::Controllers if !controllers.is_empty() => "a broker or a controller",
-        Whom::Brokers | Whom::Controllers => "a broker",
-        Whom::Processes if !controllers.is_empty() => "a broker, a controller or a client",
-        Whom::Processes => "a broker or a client",
-        Whom::Nodes => "a node",
+        NodeKinds::Controllers if !controllers.is_empty() => "a broker or a controller",
+        NodeKinds::Brokers | NodeKinds::Controllers => "a broker",
+        NodeKinds::Processes if !controllers.is_empty() => "a broker, a controller or a client",
+        NodeKinds::Processes => "a broker or a client",
+        NodeKinds::Nodes => "a node",
     };
     let is_client = names.clients.iter().any(|client| client.name == name);
     let is_controller = names.controllers.iter().any(|controller| controller == name);
     let fits = match whom {
-        Whom::Brokers => false,
-        Whom::Controllers => is_controller,
-        Whom::Processes => is_client || is_controller,
-        Whom::Nodes => is_client || is_controller || name == "zookeeper",
+        NodeKinds::Brokers => false,
+        NodeKinds::Controllers => is_controller,
+        NodeKinds::Processes => is_client || is_controller,
+        NodeKinds::Nodes => is_client || is_controller || name == "zookeeper",
     };
     if fits {
         return Ok(());
@@ -134,17 +134,17 @@ pub fn role(names: &Names, role: &Role, whom: Whom, path: &Path) -> Result<(), F
         return Err((path.clone(), problem));
     }
     let mut known: Vec<&str> = names.brokers.iter().map(|broker| broker.name.as_str()).collect();
-    if whom != Whom::Brokers {
+    if whom != NodeKinds::Brokers {
         known.extend(controllers.iter().map(String::as_str));
     }
-    if matches!(whom, Whom::Processes | Whom::Nodes) {
+    if matches!(whom, NodeKinds::Processes | NodeKinds::Nodes) {
         known.extend(names.clients.iter().map(|client| client.name.as_str()));
     }
-    if whom == Whom::Nodes {
+    if whom == NodeKinds::Nodes {
         known.push("zookeeper");
     }
     let problem = Problem::new(format!("there is no node `{name}`"));
-    let problem = match name.starts_with("controller-") && whom != Whom::Brokers {
+    let problem = match name.starts_with("controller-") && whom != NodeKinds::Brokers {
         true if !controllers.is_empty() => problem.help(format!("the controllers are {}", list(controllers))),
         true => problem.help("in this cluster a broker is the controller").near_or_list(name, known),
         false => problem.near_or_list(name, known),

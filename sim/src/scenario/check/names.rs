@@ -281,7 +281,7 @@ impl Names {
     }
 
     /// Checks that the `acks` of a step matches the `acks` setting of its producer.
-    pub(in crate::scenario) fn agree_on_acks(
+    pub(in crate::scenario) fn check_acks(
         &self,
         name: &str,
         acks: Option<AcksWord>,

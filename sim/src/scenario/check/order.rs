@@ -131,7 +131,7 @@ mod tests {
     }
 
     /// Runs the scenario, and returns its hash, event count, verdict and the `sees` notes that did not occur.
-    fn came(ready: &Ready) -> (u64, u64, Verdict, Vec<String>) {
+    fn outcome(ready: &Ready) -> (u64, u64, Verdict, Vec<String>) {
         let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
         (result.hash, result.events, result.verdict, result.unseen)
     }
@@ -154,9 +154,9 @@ mod tests {
             }
             // Run a sample of the scenarios, to confirm that equal plans give equal results.
             if index % 12 == 5 {
-                let wanted = came(&as_found);
+                let wanted = outcome(&as_found);
                 for other in &others {
-                    assert_eq!(came(other), wanted, "{}", file.display());
+                    assert_eq!(outcome(other), wanted, "{}", file.display());
                 }
             }
         }

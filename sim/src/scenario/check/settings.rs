@@ -122,7 +122,7 @@ pub fn check(
         config.map_err(|error| check.found(ConfigKind::Broker, &era, &error, &cluster.key("settings")))?;
     }
     let (era, defaults) = defaults.expect("a cluster has brokers");
-    let mut topics = OfTopics { check, era, defaults };
+    let mut topics = SettingsCheck { check, era, defaults };
     for (topic, spec) in &scenario.cluster.topics.0 {
         topics.settings(&pairs(&spec.settings), &cluster.key("topics").key(topic))?;
     }
@@ -236,17 +236,17 @@ impl Check<'_> {
 }
 
 /// Validates topic settings, using the topic defaults of the cluster's first broker.
-pub(in crate::scenario) struct OfTopics<'a> {
+pub(in crate::scenario) struct SettingsCheck<'a> {
     check: Check<'a>,
     /// The release of the cluster's first broker.
     pub era: Era,
     defaults: TopicConfig,
 }
 
-impl OfTopics<'_> {
+impl SettingsCheck<'_> {
     /// Validates the settings of one topic.
     pub fn settings(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
-        let OfTopics { check, era, defaults } = self;
+        let SettingsCheck { check, era, defaults } = self;
         let result = defaults.with(era, settings);
         result.map_err(|error| check.found(ConfigKind::Topic, era, &error, path))?;
         check.note_unused(ConfigKind::Topic, era, settings.iter().map(|(name, _)| name.as_str()));
@@ -255,7 +255,7 @@ impl OfTopics<'_> {
 
     /// Validates dynamic broker settings.
     pub fn of_brokers(&mut self, settings: &[(String, String)], path: &Path) -> Result<(), Found> {
-        let OfTopics { check, era, .. } = self;
+        let SettingsCheck { check, era, .. } = self;
         let result = BrokerConfig::new(era, BrokerId(0), settings);
         result.map(drop).map_err(|error| check.found(ConfigKind::Broker, era, &error, path))
     }

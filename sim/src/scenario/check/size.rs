@@ -26,7 +26,7 @@ pub struct Size {
 
 /// Returns the name of a group member's heartbeat or auto-commit interval if it is 0. Kafka accepts 0, but the consumer
 /// then busy-loops.
-fn without_pause(settings: &Table<Setting>) -> Option<&'static str> {
+fn zero_interval(settings: &Table<Setting>) -> Option<&'static str> {
     let given = |name: &str| settings.get(name).map(|Setting(value)| value.trim());
     let is_zero = |name: &&str| given(name).is_some_and(|value| value.parse::<u64>() == Ok(0));
     let commits = given("enable.auto.commit").is_none_or(|value| !value.eq_ignore_ascii_case("false"));
@@ -47,7 +47,7 @@ pub fn check(scenario: &Scenario, names: &Names) -> Result<(), Found> {
         return Err((cluster.key("clients"), problem));
     }
     for client in &names.clients {
-        let Some(interval) = without_pause(&client.spec.settings) else { continue };
+        let Some(interval) = zero_interval(&client.spec.settings) else { continue };
         let own = scenario.cluster.clients.get(&client.name);
         let place = match own.is_some_and(|own| own.settings.get(interval).is_some()) {
             true => cluster.key("clients").key(&client.name),

@@ -97,7 +97,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
             return Err((Path::default().key("cluster").key("eras"), Problem::new(what).help(help)));
         }
     }
-    formatted(scenario, names, era)?;
+    check_features(scenario, names, era)?;
     initial_controllers(scenario, names)?;
     let why_not = |(path, problem): Found| match eras::why_not(scenario, era) {
         Some(why) => (path, problem.help(why)),
@@ -107,7 +107,7 @@ pub fn check(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found>
 }
 
 /// Checks that every broker supports the feature levels that the cluster was formatted with.
-fn formatted(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
+fn check_features(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     for (feature, Setting(text)) in &scenario.cluster.features.0 {
         let path = Path::default().key("cluster").key("features").name(feature);
         let level = level(feature, text).map_err(|problem| (path.clone(), problem))?;
@@ -194,10 +194,10 @@ fn clients(scenario: &Scenario, names: &Names, era: &Era) -> Result<(), Found> {
     for client in &names.clients {
         let own = of_node(scenario, era, &client.name);
         let peers = names.brokers.iter().map(|broker| (broker, of_node(scenario, era, &broker.name)));
-        let stranger = |(_, peer): &(_, Era)| {
+        let is_incompatible = |(_, peer): &(_, Era)| {
             [ApiKey::Produce, ApiKey::Fetch].iter().any(|api| api.version(&own, peer).is_none())
         };
-        if let Some((broker, peer)) = peers.into_iter().find(stranger) {
+        if let Some((broker, peer)) = peers.into_iter().find(is_incompatible) {
             let (client, broker) = (&client.name, &broker.name);
             let what =
                 format!("{client} runs {own}, which is not compatible with {broker}, which runs {peer}");

@@ -1,7 +1,7 @@
 //! Conditions on the cluster as a whole: the controller, the KRaft quorum, and which nodes are alive.
 
 use super::{Claim, claim};
-use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::check::mentions::{NodeKinds, role};
 use crate::scenario::check::worlds::{Cluster, needs_quorum};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -68,7 +68,7 @@ words!(Presence);
 
 impl Claim<ControllerIs> for claim::Controller {
     fn check(is: &ControllerIs, names: &Names, path: &Path) -> Result<(), Found> {
-        is.is.as_ref().map_or(Ok(()), |is| role(names, is, Whom::Controllers, &path.key("is")))
+        is.is.as_ref().map_or(Ok(()), |is| role(names, is, NodeKinds::Controllers, &path.key("is")))
     }
 
     fn holds(is: &ControllerIs, watch: &Watch<'_>) -> bool {
@@ -136,11 +136,11 @@ impl Claim<QuorumIs> for claim::Quorum {
             return Err((path.clone(), problem));
         }
         if let Some(leader) = &is.leader {
-            role(names, leader, Whom::Controllers, &path.key("leader"))?;
+            role(names, leader, NodeKinds::Controllers, &path.key("leader"))?;
         }
         let mut voters = is.voters.iter().flat_map(|voters| &voters.0).enumerate();
         voters.try_for_each(|(index, one)| {
-            role(names, one, Whom::Controllers, &path.key("voters").index(index))
+            role(names, one, NodeKinds::Controllers, &path.key("voters").index(index))
         })
     }
 
@@ -185,7 +185,7 @@ impl Claim<QuorumIs> for claim::Quorum {
 
 impl Claim<Role> for claim::Fenced {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Brokers, path)
+        role(names, whom, NodeKinds::Brokers, path)
     }
 
     fn exists(_: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
@@ -210,7 +210,7 @@ impl Claim<Role> for claim::Fenced {
 
 impl Claim<SessionIs> for claim::SessionOf {
     fn check(is: &SessionIs, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &is.node, Whom::Brokers, &path.key("node"))
+        role(names, &is.node, NodeKinds::Brokers, &path.key("node"))
     }
 
     fn holds(is: &SessionIs, watch: &Watch<'_>) -> bool {
@@ -237,7 +237,7 @@ impl Claim<SessionIs> for claim::SessionOf {
 
 impl Claim<Role> for claim::Alive {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Nodes, path)
+        role(names, whom, NodeKinds::Nodes, path)
     }
 
     fn holds(whom: &Role, watch: &Watch<'_>) -> bool {

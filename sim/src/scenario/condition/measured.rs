@@ -3,7 +3,7 @@
 use super::{Claim, claim};
 use crate::metrics;
 use crate::metrics::Value;
-use crate::scenario::check::mentions::{Whom, partition_at, role};
+use crate::scenario::check::mentions::{NodeKinds, partition_at, role};
 use crate::scenario::names::{ClientKind, Names};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::watch::Watch;
@@ -87,7 +87,7 @@ fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
 
 impl Claim<MetricIs> for claim::Metric {
     fn check(is: &MetricIs, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &is.at, Whom::Processes, &path.key("at"))?;
+        role(names, &is.at, NodeKinds::Processes, &path.key("at"))?;
         let client = names.clients.iter().find(|client| is.at == Role::Node(client.name.clone()));
         let known = match client.map(|client| client.kind) {
             Some(ClientKind::Producer) => metrics::OF_PRODUCERS.to_vec(),

@@ -1,7 +1,7 @@
 //! Conditions on a partition's metadata: its leader, its ISR and its eligible leader replicas.
 
 use super::{Claim, claim};
-use crate::scenario::check::mentions::{Whom, partition_at, role};
+use crate::scenario::check::mentions::{NodeKinds, partition_at, role};
 use crate::scenario::check::worlds::{Cluster, needs_quorum};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -83,7 +83,7 @@ fn partition_in_words(of: TopicPartition, watch: &Watch<'_>) -> Vec<String> {
 }
 
 /// Returns whether the roles in `wanted` resolve to exactly the brokers in `has`, in any order.
-fn are(has: &[BrokerId], wanted: &[Role], watch: &Watch<'_>) -> bool {
+fn same_brokers(has: &[BrokerId], wanted: &[Role], watch: &Watch<'_>) -> bool {
     let mut has = has.to_vec();
     has.sort();
     let wanted: Option<Vec<BrokerId>> = wanted.iter().map(|role| watch.broker(role)).collect();
@@ -102,13 +102,13 @@ fn brokers(names: &Names, members: &[Role], path: &Path) -> Result<(), Found> {
     members
         .iter()
         .enumerate()
-        .try_for_each(|(index, one)| role(names, one, Whom::Brokers, &path.index(index)))
+        .try_for_each(|(index, one)| role(names, one, NodeKinds::Brokers, &path.index(index)))
 }
 
 impl Claim<LeaderIs> for claim::Leader {
     fn check(is: &LeaderIs, names: &Names, path: &Path) -> Result<(), Found> {
         partition_at(names, is.of.0, &path.key("of"))?;
-        is.is.as_ref().map_or(Ok(()), |is| role(names, is, Whom::Brokers, &path.key("is")))
+        is.is.as_ref().map_or(Ok(()), |is| role(names, is, NodeKinds::Brokers, &path.key("is")))
     }
 
     fn holds(is: &LeaderIs, watch: &Watch<'_>) -> bool {
@@ -141,7 +141,7 @@ impl Claim<IsrIs> for claim::Isr {
     }
 
     fn holds(is: &IsrIs, watch: &Watch<'_>) -> bool {
-        watch.look().state(is.of.0).is_some_and(|(state, _)| are(&state.isr, &is.is.0, watch))
+        watch.look().state(is.of.0).is_some_and(|(state, _)| same_brokers(&state.isr, &is.is.0, watch))
     }
 
     fn what_is(is: &IsrIs, watch: &Watch<'_>) -> Vec<String> {
@@ -173,7 +173,7 @@ impl Claim<ElrIs> for claim::Elr {
     }
 
     fn holds(is: &ElrIs, watch: &Watch<'_>) -> bool {
-        are(watch.world.nodes.control_plane().eligible(is.of.0), &is.is, watch)
+        same_brokers(watch.world.nodes.control_plane().eligible(is.of.0), &is.is, watch)
     }
 
     fn what_is(is: &ElrIs, watch: &Watch<'_>) -> Vec<String> {

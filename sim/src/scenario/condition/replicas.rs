@@ -2,7 +2,7 @@
 
 use super::{Claim, claim};
 use crate::kernel::changes::LooksAt;
-use crate::scenario::check::mentions::{Whom, partition_at, role, value};
+use crate::scenario::check::mentions::{NodeKinds, partition_at, role, value};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::watch::Watch;
@@ -95,14 +95,14 @@ impl fmt::Display for ReplicaIs {
 
 impl Claim<ReplicaIs> for claim::Replica {
     fn check(is: &ReplicaIs, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &is.at, Whom::Brokers, &path.key("at"))?;
+        role(names, &is.at, NodeKinds::Brokers, &path.key("at"))?;
         partition_at(names, is.of.0, &path.key("of"))?;
         if let Some(leader) = &is.follows {
-            role(names, leader, Whom::Brokers, &path.key("follows"))?;
+            role(names, leader, NodeKinds::Brokers, &path.key("follows"))?;
         }
         for (name, _) in is.remembers.iter().flat_map(|known| &known.0) {
             let path = path.key("remembers");
-            role(names, &Role::Node(name.clone()), Whom::Brokers, &path.name(name))?;
+            role(names, &Role::Node(name.clone()), NodeKinds::Brokers, &path.name(name))?;
         }
         for (index, cell) in is.log.iter().flatten().enumerate() {
             log_cell(names, cell, &path.key("log").index(index))?;

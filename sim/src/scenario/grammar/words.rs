@@ -69,7 +69,7 @@ const UNITS: [(u64, &[&str]); 5] = [
 ];
 
 impl Span {
-    /// Reads `250us`, `500ms`, `1.5s`, `90 s`, `2min` or `1h30m`.
+    /// Parses a duration such as `250us`, `500ms`, `1.5s`, `90 s`, `2min` or `1h30m`.
     pub fn parse(text: &str) -> Result<Span, String> {
         let not_a_span = || {
             let expected = "expected a number and one of us, ms, s, m, h: \"500ms\", \"1.5s\", \"1h30m\"";

@@ -5,8 +5,8 @@
 //! | 1 | the message is lost and its connection goes silent |
 //! | 2 | the message is lost and its connection breaks |
 //!
-//! A [`Scenario`] in memory always has the current format: reading a file of format 1 replaces each `drop` with a step that has
-//! the same effect, and writing always uses the current format number.
+//! A [`Scenario`] in memory always has the current format: reading a file of format 1 replaces each `drop` with a step
+//! that has the same effect, and writing always uses the current format number.
 //!
 //! Both formats were released before files had a format number. A file that has no number and uses `drop` is therefore
 //! run in both formats, and is read as format 1 if only that format gives the expected verdicts.
@@ -64,8 +64,8 @@ pub(super) fn each_step(steps: &mut [Step], visit: &mut dyn FnMut(&mut Step)) {
 
 /// Converts steps from format 1. Returns whether any step changed.
 ///
-/// `drop` becomes `hold`. If a `release` ends the `drop`, it becomes a `delay` that outlasts the run: `release` would deliver held
-/// messages, and dropped messages stay lost.
+/// `drop` becomes `hold`. If a `release` ends the `drop`, it becomes a `delay` that outlasts the run, because `release`
+/// would deliver held messages, while dropped messages stay lost.
 fn convert_from_format_1(steps: &mut [Step]) -> bool {
     let mut released = Vec::new();
     each_step(steps, &mut |step| {
@@ -112,7 +112,8 @@ fn has_number(parsed: &Parsed) -> bool {
     parsed.positions.exactly(&Path::default().key(KEY)).is_some()
 }
 
-/// Reads a file without a format number as format 1 if its verdicts need that. Only a file that uses `drop` is run to find out.
+/// Reads a file without a format number as format 1 if its verdicts require that. Only a file that uses `drop` is run
+/// to find out.
 pub(super) fn migrated(parsed: Parsed) -> Parsed {
     if has_number(&parsed) {
         return parsed;

@@ -83,7 +83,7 @@ mod tests {
     use crate::scenario::source::Source;
     use crate::scenario::validate::validate;
 
-    fn told(steps: &str) -> Vec<String> {
+    fn errors(steps: &str) -> Vec<String> {
         let text = format!(
             "{{ \"title\": \"t\", \"cluster\": {{ \"brokers\": 2, \"topics\": {{ \"t\": {{}} }} }},\n\
              \"verdicts\": {{ \"3.9\": \"holds\" }}, \"steps\": [\n{steps}\n] }}"
@@ -110,7 +110,7 @@ mod tests {
             } },
             { "stop": "broker-0" }"#;
         assert_eq!(
-            told(steps),
+            errors(steps),
             [
                 "3: there is no verb `kil`",
                 "6: invalid type: integer `5`, expected a duration such as \"500ms\", \"10s\" or \"2m\"",
@@ -127,6 +127,6 @@ mod tests {
             { "run_until": { "acked": "m1" } },
             { "answer": "Yes." },
             { "kill": "broker-7" }"#;
-        assert_eq!(told(steps), ["3: there is no topic `u`", "7: there is no broker `broker-7`"]);
+        assert_eq!(errors(steps), ["3: there is no topic `u`", "7: there is no broker `broker-7`"]);
     }
 }

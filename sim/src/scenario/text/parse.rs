@@ -141,11 +141,11 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
     let place = token_before(json, end);
     let problem = match parts(said) {
         // A recording starts with one of these keys.
-        Said::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
+        SerdeMessage::Unknown { given: "story" | "kafka" | "mode", .. } if json.contains("\"kafka\"") => {
             Problem::new("this is not a scenario: it looks like a recording of a real cluster")
                 .help(format!("replay it with `trial compare {}`", source.name))
         }
-        Said::Unknown { what, given, expected } => {
+        SerdeMessage::Unknown { what, given, expected } => {
             let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");
             let mut known: Vec<&str> = expected.iter().map(String::as_str).collect();
             if known.contains(&"verdicts") {
@@ -158,15 +158,15 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 None => problem.help(format!("expected one of {}", crate::scenario::problem::list(&known))),
             }
         }
-        Said::Plain(text) if error.is_eof() => {
-            Problem::new(format!("the file ends too early: {}", lower_eof(text)))
+        SerdeMessage::Plain(text) if error.is_eof() => {
+            Problem::new(format!("the file ends too early: {}", describe_eof(text)))
                 .label("end of file")
                 .help("is the file truncated? Every { and [ needs a closing } or ]")
         }
-        Said::Plain("recursion limit exceeded") => {
+        SerdeMessage::Plain("recursion limit exceeded") => {
             Problem::new("the JSON is nested too deeply").label("here")
         }
-        Said::Plain(text) if error.is_syntax() => {
+        SerdeMessage::Plain(text) if error.is_syntax() => {
             let mut at = if text == "expected ident" { place.start } else { end.saturating_sub(1) };
             while !source.text.is_char_boundary(at) {
                 at -= 1;
@@ -181,13 +181,15 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
                 false => problem.help("a scenario is a .json file; `trial new NAME` creates an example"),
             }
         }
-        Said::Plain(text) => Problem::new(in_our_words(text, path)),
+        SerdeMessage::Plain(text) => Problem::new(in_json_terms(text, path)),
     };
     // The message already names the unknown key, so the path omits it.
     let whole = path.to_string();
     let around = match parts(said) {
-        Said::Unknown { given, .. } => whole.strip_suffix(given).unwrap_or(&whole).trim_end_matches('.'),
-        Said::Plain(_) => &whole,
+        SerdeMessage::Unknown { given, .. } => {
+            whole.strip_suffix(given).unwrap_or(&whole).trim_end_matches('.')
+        }
+        SerdeMessage::Plain(_) => &whole,
     };
     let problem = if around.is_empty() || error.is_syntax() || error.is_eof() {
         problem
@@ -195,19 +197,19 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         problem.help(format!("in `{around}`"))
     };
     let place = match error.is_data() {
-        true => what_is_wrong(json, path, said, place),
+        true => invalid_token(json, path, said, place),
         false => place,
     };
     problem.at(source, place)
 }
 
-enum Said<'a> {
+enum SerdeMessage<'a> {
     Unknown { what: &'static str, given: &'a str, expected: Vec<String> },
     Plain(&'a str),
 }
 
 /// Splits a serde message such as "unknown variant `kil`, expected one of `say`, `kill`" into its parts.
-fn parts(said: &str) -> Said<'_> {
+fn parts(said: &str) -> SerdeMessage<'_> {
     for (prefix, what) in [("unknown variant `", "choice"), ("unknown field `", "key")] {
         let Some(rest) = said.strip_prefix(prefix) else { continue };
         let Some((given, expected)) = rest.split_once("`, ") else { continue };
@@ -217,13 +219,13 @@ fn parts(said: &str) -> Said<'_> {
             "choice" if expected.iter().any(|name| name == "acked") => "condition",
             other => other,
         };
-        return Said::Unknown { what, given, expected };
+        return SerdeMessage::Unknown { what, given, expected };
     }
-    Said::Plain(said)
+    SerdeMessage::Plain(said)
 }
 
 /// Rewrites a serde message to use JSON terms (object, list, number range) instead of Rust type names.
-fn in_our_words(text: &str, path: &Path) -> String {
+fn in_json_terms(text: &str, path: &Path) -> String {
     if let Some(field) = text.strip_prefix("missing field ") {
         return format!("{field} is missing");
     }
@@ -237,13 +239,13 @@ fn in_our_words(text: &str, path: &Path) -> String {
     format!("{said}, expected {}", expected.replace("a sequence", "a list").replace("a map", "an object"))
 }
 
-fn lower_eof(text: &str) -> String {
+fn describe_eof(text: &str) -> String {
     text.replace("EOF while parsing", "in the middle of")
 }
 
 /// Returns the bytes to mark for a data error. serde_json stops after the invalid value, sometimes at the `}`, `]` or
 /// `,` that follows it. In that case this finds the preceding token that the message names.
-fn what_is_wrong(text: &str, path: &Path, said: &str, place: Range<usize>) -> Range<usize> {
+fn invalid_token(text: &str, path: &Path, said: &str, place: Range<usize>) -> Range<usize> {
     if !matches!(text.get(place.clone()), Some("}" | "]" | ",")) {
         return place;
     }

@@ -172,12 +172,12 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
 ];
 
 /// Suffixes that users add to a verb although they belong in its argument, as in `kill_broker`.
-const WHAT_IT_IS_DONE_TO: [&str; 6] = ["_broker", "_brokers", "_node", "_leader", "_consumer", "_network"];
+const ARGUMENT_SUFFIXES: [&str; 6] = ["_broker", "_brokers", "_node", "_leader", "_consumer", "_network"];
 
 /// Returns the names in `known` for which the unknown name `given` is a common synonym.
 pub fn by_other_name<'a>(given: &str, known: &[&'a str]) -> Vec<&'a str> {
     let lower = snake_case(given);
-    let verb = WHAT_IT_IS_DONE_TO.iter().find_map(|what| lower.strip_suffix(what)).unwrap_or(&lower);
+    let verb = ARGUMENT_SUFFIXES.iter().find_map(|what| lower.strip_suffix(what)).unwrap_or(&lower);
     let own = known.iter().copied().filter(|name| *name == verb);
     let meant = OTHER_NAMES.iter().find(|(other, _)| *other == verb).map_or(&[][..], |(_, meant)| meant);
     own.chain(meant.iter().filter_map(|meant| known.iter().copied().find(|name| name == meant))).collect()

@@ -51,7 +51,7 @@ impl Source {
                 return Ok(Source::of(&name, text));
             }
             (metadata, _) => metadata.map_err(|error| match (error.kind(), kind) {
-                (ErrorKind::NotFound, "scenario") => cannot_read(&name, &error).help(near_by(&name)),
+                (ErrorKind::NotFound, "scenario") => cannot_read(&name, &error).help(suggest_built_in(&name)),
                 _ => cannot_read(&name, &error),
             })?,
         };
@@ -159,7 +159,7 @@ fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
 }
 
 /// Returns the help line for a scenario that was not found. It suggests built-in scenarios with a similar name.
-fn near_by(name: &str) -> String {
+fn suggest_built_in(name: &str) -> String {
     let bare = |path: &str| path.rsplit('/').next().unwrap_or(path).trim_end_matches(".json").to_owned();
     let all: Vec<(String, &str)> = builtin::scenarios().map(|(known, _)| (bare(known), known)).collect();
     match near(&bare(name), all.iter().map(|(own, _)| own.as_str())) {
@@ -186,24 +186,24 @@ pub enum Segment {
 /// The path to a value in a file, or to the key of that value. It has the size of a pointer, because every validation
 /// error carries one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Path(Arc<Way>);
+pub struct Path(Arc<PathNode>);
 
 /// A node of a path, linked to its parent. Validation builds a path for every value but reads it only for an error, so
 /// the segments are collected lazily.
 #[derive(Debug, Default)]
-struct Way {
+struct PathNode {
     last: Option<(Path, Segment)>,
     of_key: bool,
     segments: OnceLock<Vec<Segment>>,
 }
 
-impl PartialEq for Way {
-    fn eq(&self, other: &Way) -> bool {
+impl PartialEq for PathNode {
+    fn eq(&self, other: &PathNode) -> bool {
         self.last == other.last && self.of_key == other.of_key
     }
 }
 
-impl Eq for Way {}
+impl Eq for PathNode {}
 
 impl Path {
     /// Returns the path to the value of `key` in this object.
@@ -223,7 +223,7 @@ impl Path {
 
     fn on(&self, segment: Segment, of_key: bool) -> Path {
         let last = Some((self.clone(), segment));
-        Path(Arc::new(Way { last, segments: OnceLock::new(), of_key: of_key || self.0.of_key }))
+        Path(Arc::new(PathNode { last, segments: OnceLock::new(), of_key: of_key || self.0.of_key }))
     }
 
     /// Returns the segments of the path, from the root.
@@ -251,14 +251,14 @@ pub type Found = (Path, Problem);
 
 /// The byte range of every value in a JSON file.
 #[derive(Debug)]
-pub struct Positions(Spot);
+pub struct Positions(ValueSpan);
 
 /// The byte ranges of a JSON value, its key and its children.
 #[derive(Debug, Default)]
-pub(super) struct Spot {
+pub(super) struct ValueSpan {
     pub key: Range<usize>,
     pub value: Range<usize>,
-    pub parts: Vec<(Segment, Spot)>,
+    pub parts: Vec<(Segment, ValueSpan)>,
 }
 
 impl Positions {
@@ -284,11 +284,11 @@ impl Positions {
     }
 
     /// Returns the outermost value.
-    pub(super) fn root(&self) -> &Spot {
+    pub(super) fn root(&self) -> &ValueSpan {
         &self.0
     }
 
-    fn spot(&self, path: &Path) -> &Spot {
+    fn spot(&self, path: &Path) -> &ValueSpan {
         let mut spot = &self.0;
         for segment in path.segments() {
             match spot.parts.iter().find(|(part, _)| part == segment) {
@@ -339,7 +339,7 @@ impl Scan<'_> {
         start..self.at
     }
 
-    fn value(&mut self) -> Spot {
+    fn value(&mut self) -> ValueSpan {
         self.skip_space();
         let start = self.at;
         let mut parts = Vec::new();
@@ -356,7 +356,7 @@ impl Scan<'_> {
                     let key = self.string();
                     let name = serde_json::from_slice(&self.bytes[key.clone()]).unwrap_or_default();
                     let spot = self.value();
-                    parts.push((Segment::Key(name), Spot { key, ..spot }));
+                    parts.push((Segment::Key(name), ValueSpan { key, ..spot }));
                 }
                 self.at = (self.at + 1).min(self.bytes.len());
             }
@@ -382,7 +382,7 @@ impl Scan<'_> {
             }
         }
         self.depth -= 1;
-        Spot { key: 0..0, value: start..self.at, parts }
+        ValueSpan { key: 0..0, value: start..self.at, parts }
     }
 }
 

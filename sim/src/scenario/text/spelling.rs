@@ -1,17 +1,17 @@
 //! Alternative spellings in a scenario file: comments, trailing commas, quoted numbers and booleans, and keywords in
 //! any case.
 //!
-//! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes and the line breaks,
-//! so a position in the rewritten text is also a position in the user's file.
+//! The text is rewritten into strict JSON before serde reads it. Every rewrite keeps the length in bytes and the line
+//! breaks, so a position in the rewritten text is also a position in the user's file.
 //!
-//! The schema says where a number, a boolean or a keyword is expected, so new verbs need no code here. [`widen`] adds the
-//! same spellings to the schema that editors get.
+//! The schema says where a number, a boolean or a keyword is expected, so new verbs need no code here. [`widen`] adds
+//! the same spellings to the schema that editors get.
 
 use super::numbers::{forms, part};
 use crate::checkers::PROPERTIES;
 use crate::scenario::eras::respell_override;
 use crate::scenario::file::{Scenario, strict_schema};
-use crate::scenario::source::{Positions, Segment, Spot};
+use crate::scenario::source::{Positions, Segment, ValueSpan};
 use crate::scenario::step::Step;
 use schemars::transform::transform_subschemas;
 use schemars::{Schema, json_schema};
@@ -76,7 +76,7 @@ struct Rewriter<'a> {
 
 impl<'a> Rewriter<'a> {
     /// Rewrites a value and its children. `allowed` are the alternatives that the schema has for the value.
-    fn value(&mut self, spot: &Spot, allowed: &[&'a Value]) {
+    fn value(&mut self, spot: &ValueSpan, allowed: &[&'a Value]) {
         if let Some(spelling) = self.string_at(&spot.value).and_then(|given| strict_spelling(given, allowed))
         {
             self.text.replace_range(spot.value.clone(), &spelling);

@@ -3,8 +3,8 @@
 
 use super::operators::known_refusal;
 use super::{Verb, verb};
-use crate::scenario::check::mentions::{Whom, partition_at, partitions, role};
-use crate::scenario::check::settings::OfTopics;
+use crate::scenario::check::mentions::{NodeKinds, partition_at, partitions, role};
+use crate::scenario::check::settings::SettingsCheck;
 use crate::scenario::check::worlds::{Cluster, needs_api};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -153,7 +153,9 @@ impl Verb<SetBroker> for verb::SetBroker {
                 return Err((path.key("settings").name(name), Problem::new(what).help(help)));
             }
         }
-        set.broker.as_ref().map_or(Ok(()), |broker| role(names, broker, Whom::Brokers, &path.key("broker")))
+        set.broker
+            .as_ref()
+            .map_or(Ok(()), |broker| role(names, broker, NodeKinds::Brokers, &path.key("broker")))
     }
 
     fn exists(_: &SetBroker, cluster: &Cluster<'_>) -> Result<(), Problem> {
@@ -167,7 +169,7 @@ impl Verb<SetBroker> for verb::SetBroker {
         Err(Problem::new(what).help("`set` changes the settings of a topic in any cluster"))
     }
 
-    fn settings(set: &SetBroker, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+    fn settings(set: &SetBroker, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
         let given = set.settings.0.iter();
         let given =
             given.filter_map(|(name, value)| Some((name.clone(), value.clone()?.0))).collect::<Vec<_>>();

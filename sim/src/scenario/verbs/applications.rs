@@ -3,7 +3,7 @@
 use super::transactions::in_transaction;
 use super::{Verb, verb};
 use crate::limits::{STEP_BYTES, STEP_RECORDS};
-use crate::scenario::check::effects::Whole;
+use crate::scenario::check::effects::EffectContext;
 use crate::scenario::check::mentions::{destination, partitions};
 use crate::scenario::check::size::Size;
 use crate::scenario::names::{ClientKind, Names};
@@ -105,7 +105,7 @@ pub struct Workload {
 objects!(Produce, Consume, Workload);
 
 /// Describes a consumer's start position, for the story.
-pub(in crate::scenario) fn beginning(start: StartAt) -> String {
+pub(in crate::scenario) fn describe_start(start: StartAt) -> String {
     match start {
         StartAt::Reset => "the auto.offset.reset position".to_owned(),
         StartAt::Earliest => "the beginning".to_owned(),
@@ -167,7 +167,7 @@ impl Verb<Produce> for verb::Produce {
             Some(by) => names.declared(by, ClientKind::Producer, &path.key("by"))?,
             None => names.producer_with(produce.acks),
         };
-        names.agree_on_acks(&doer, produce.acks, path)?;
+        names.check_acks(&doer, produce.acks, path)?;
         names.doers.add(path, doer);
         names.sends_nameless |= produce.count.is_some();
         if let Some(value) = &produce.value {
@@ -216,7 +216,7 @@ impl Verb<Produce> for verb::Produce {
         }
     }
 
-    fn effect(_: &Produce, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(_: &Produce, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         in_transaction(whole, whole.names.doers.of(path), path)
     }
 
@@ -266,7 +266,7 @@ impl Verb<Consume> for verb::Consume {
         let from: Vec<TopicPartition> = consume.from.0.iter().map(|partition| partition.0).collect();
         let names: Vec<String> = from.iter().map(TopicPartition::to_string).collect();
         let name = run.world.nodes.name(node);
-        run.heading(&format!("{name} reads {} from {}", names.join(", "), beginning(start)));
+        run.heading(&format!("{name} reads {} from {}", names.join(", "), describe_start(start)));
         let assigned = from.into_iter().map(|partition| (partition, start)).collect();
         run.assign(node, assigned);
         Ok(())
@@ -323,7 +323,7 @@ impl Verb<Workload> for verb::Workload {
         size.sent(records, bytes, &path.key(key))
     }
 
-    fn effect(_: &Workload, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(_: &Workload, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         in_transaction(whole, whole.names.doers.of(path), path)
     }
 

@@ -2,7 +2,7 @@
 //! replaced.
 
 use super::{Verb, verb};
-use crate::scenario::check::mentions::{Whom, factor, role};
+use crate::scenario::check::mentions::{NodeKinds, factor, role};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
@@ -157,7 +157,7 @@ impl<'de> de::Deserialize<'de> for Fault {
 
 impl Verb<PowerOff> for verb::PowerOff {
     fn check(off: &PowerOff, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &off.node, Whom::Processes, &path.key("node"))
+        role(names, &off.node, NodeKinds::Processes, &path.key("node"))
     }
 
     /// Unflushed data is lost immediately, so no time has to pass.
@@ -190,7 +190,7 @@ impl Verb<PowerOff> for verb::PowerOff {
 
 impl Fault {
     /// Returns the story text for this fault, and the faults to inject into the simulated disk.
-    fn happens(&self) -> (String, Vec<DiskFault>) {
+    fn text_and_faults(&self) -> (String, Vec<DiskFault>) {
         match self {
             Fault::Broken => ("fails: EIO".to_owned(), vec![DiskFault::Broken(true)]),
             Fault::Full => ("is full: ENOSPC".to_owned(), vec![DiskFault::Full(true)]),
@@ -224,7 +224,7 @@ impl Verb<DiskStep> for verb::Disk {
         if let Fault::Slow(slow) = disk.fault {
             factor(slow, &path.key("fault").key("slow"))?;
         }
-        role(names, &disk.at, Whom::Controllers, &path.key("at"))
+        role(names, &disk.at, NodeKinds::Controllers, &path.key("at"))
     }
 
     /// Only a step that starts a fault needs time to pass. A step that ends a fault may be the last step.
@@ -252,7 +252,7 @@ impl Verb<DiskStep> for verb::Disk {
 
     fn act(disk: &DiskStep, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, called) = run.find(&disk.at, &at.argument.key("at"))?;
-        let (text, faults) = disk.fault.happens();
+        let (text, faults) = disk.fault.text_and_faults();
         run.heading(&format!("the disk of {called} {text}"));
         let partitions = match disk.fault {
             Fault::Rot(_) => run.world.nodes.control_plane().partitions(),

@@ -1,7 +1,7 @@
 //! The verbs for members of consumer groups: subscribing, processing records, pausing, seeking and leaving.
 
 use super::{Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
+use crate::scenario::check::effects::{ALLOW, EffectContext};
 use crate::scenario::check::members::{member, members};
 use crate::scenario::check::mentions::{partition_at, partitions, topic};
 use crate::scenario::groups::{CommitsWord, in_words, processing};
@@ -11,7 +11,7 @@ use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::StartWord;
 use crate::scenario::text::strict::objects;
-use crate::scenario::verbs::applications::beginning;
+use crate::scenario::verbs::applications::describe_start;
 use crate::scenario::words::{Many, Partition, Span};
 use crate::trace::group_lines::thread;
 use crate::trace::recorder::Voice;
@@ -86,14 +86,14 @@ fn nodes(run: &Runner<'_>, by: &Many<String>) -> Vec<NodeId> {
     by.0.iter().filter_map(|name| run.world.nodes.find(name)).collect()
 }
 
-/// Returns `why` as the reason that a step has no effect, if `is_so` is true for all of the clients.
+/// Returns `why` as the reason that a step has no effect, if `is_unchanged` is true for all of the clients.
 fn idle(
     run: &Runner<'_>,
     by: &Many<String>,
-    is_so: impl FnMut(&NodeId) -> bool,
+    is_unchanged: impl FnMut(&NodeId) -> bool,
     why: &str,
 ) -> Option<String> {
-    nodes(run, by).iter().all(is_so).then(|| format!("{} {why}", by.0.join(", ")))
+    nodes(run, by).iter().all(is_unchanged).then(|| format!("{} {why}", by.0.join(", ")))
 }
 
 /// Returns the node id of the first of these clients.
@@ -102,17 +102,17 @@ fn first(run: &Runner<'_>, by: &Many<String>) -> Option<NodeId> {
 }
 
 /// Joins the client names, and appends the singular or the plural form of a verb.
-fn who<'a>(by: &Many<String>, one: &'a str, several: &'a str) -> String {
+fn names_with_verb<'a>(by: &Many<String>, one: &'a str, several: &'a str) -> String {
     format!("{} {}", by.0.join(", "), if by.0.len() == 1 { one } else { several })
 }
 
 /// Checks that each of these consumers subscribes at some point in the scenario.
-fn subscribe_once(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
-    let stranger =
+fn check_subscribers(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
+    let non_subscriber =
         by.0.iter()
             .enumerate()
             .find(|(_, name)| !is_producer(name) && !whole.subscribers.contains(name.as_str()));
-    let Some((index, name)) = stranger else { return Ok(()) };
+    let Some((index, name)) = non_subscriber else { return Ok(()) };
     let problem = Problem::new(format!("{name} never subscribes, so it never joins a group"));
     let help = format!(
         "add a step such as {{\"subscribe\": {{\"by\": \"{name}\", \"to\": \"orders\"}}}}, or add \
@@ -149,7 +149,7 @@ impl Verb<Subscribe> for verb::Subscribe {
         topics.try_for_each(|(index, name)| topic(names, name, &path.key("to").index(index)))
     }
 
-    fn effect(subscribe: &Subscribe, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(subscribe: &Subscribe, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         let Some(pattern) = subscribe.pattern() else { return Ok(()) };
         let topics: Vec<&str> = whole.names.topics.keys().map(String::as_str).collect();
         if topics.iter().any(|topic| pattern.matches(Topic::new(topic))) {
@@ -161,10 +161,10 @@ impl Verb<Subscribe> for verb::Subscribe {
 
     fn idle(subscribe: &Subscribe, run: &Runner<'_>) -> Option<String> {
         let command = subscribe.command()?;
-        let is_so = |node: &NodeId| {
+        let is_unchanged = |node: &NodeId| {
             run.applications.subscribed.get(node) == Some(&command) && !run.look().has_ended(*node)
         };
-        idle(run, &subscribe.by, is_so, "already has this subscription")
+        idle(run, &subscribe.by, is_unchanged, "already has this subscription")
     }
 
     fn act(subscribe: &Subscribe, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -174,7 +174,7 @@ impl Verb<Subscribe> for verb::Subscribe {
             (Some(topics), _) => topics.0.join(", "),
             (None, pattern) => format!("topics that match {}", pattern.as_deref().unwrap_or_default()),
         };
-        run.heading(&format!("{} to {what}", who(&subscribe.by, "subscribes", "subscribe")));
+        run.heading(&format!("{} to {what}", names_with_verb(&subscribe.by, "subscribes", "subscribe")));
         nodes.into_iter().for_each(|node| run.subscribe(node, command.clone()));
         Ok(())
     }
@@ -195,16 +195,16 @@ impl Verb<Process> for verb::Process {
         members(names, &process.by, &path.key("by"))
     }
 
-    fn effect(process: &Process, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, &process.by, &path.key("by"))
+    fn effect(process: &Process, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, &process.by, &path.key("by"))
     }
 
     fn idle(process: &Process, run: &Runner<'_>) -> Option<String> {
-        let is_so = |node: &NodeId| {
+        let is_unchanged = |node: &NodeId| {
             let now = run.applications.does(*node);
             processing(process.each, process.commits, now) == now
         };
-        idle(run, &process.by, is_so, "already processes records this way")
+        idle(run, &process.by, is_unchanged, "already processes records this way")
     }
 
     fn act(process: &Process, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -226,8 +226,8 @@ impl Verb<Process> for verb::Process {
 fn poll(polls: bool, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
     let nodes = run.running(&by.0, &at.argument)?;
     run.heading(&match polls {
-        true => who(by, "polls again", "poll again"),
-        false => who(by, "is busy and stops polling", "are busy and stop polling"),
+        true => names_with_verb(by, "polls again", "poll again"),
+        false => names_with_verb(by, "is busy and stops polling", "are busy and stop polling"),
     });
     for node in nodes {
         match polls {
@@ -244,8 +244,8 @@ impl Verb<Many<String>> for verb::StopPolling {
         members(names, by, path)
     }
 
-    fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, by, path)
+    fn effect(by: &Many<String>, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, by, path)
     }
 
     fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {
@@ -270,8 +270,8 @@ impl Verb<Many<String>> for verb::PollAgain {
         members(names, by, path)
     }
 
-    fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, by, path)
+    fn effect(by: &Many<String>, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, by, path)
     }
 
     fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {
@@ -322,8 +322,8 @@ impl Verb<PartitionsOf> for verb::PauseReading {
         reading.check(names, path)
     }
 
-    fn effect(reading: &PartitionsOf, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, &reading.by, &path.key("by"))
+    fn effect(reading: &PartitionsOf, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, &reading.by, &path.key("by"))
     }
 
     fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut InVain) {
@@ -350,8 +350,8 @@ impl Verb<PartitionsOf> for verb::ReadOn {
         reading.check(names, path)
     }
 
-    fn effect(reading: &PartitionsOf, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, &reading.by, &path.key("by"))
+    fn effect(reading: &PartitionsOf, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, &reading.by, &path.key("by"))
     }
 
     fn ends(reading: &PartitionsOf, run: &Runner<'_>, earlier: &mut InVain) {
@@ -383,13 +383,13 @@ impl Verb<Seek> for verb::Seek {
     fn idle(seek: &Seek, run: &Runner<'_>) -> Option<String> {
         let node = run.world.nodes.find(&seek.by)?;
         let in_group = run.applications.subscribed.contains_key(&node);
-        let is_so = in_group && !run.look().owned(node).contains(&seek.of.0);
-        is_so.then(|| format!("{} does not own {} at this point", seek.by, seek.of))
+        let is_unchanged = in_group && !run.look().owned(node).contains(&seek.of.0);
+        is_unchanged.then(|| format!("{} does not own {} at this point", seek.by, seek.of))
     }
 
     fn act(seek: &Seek, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(std::slice::from_ref(&seek.by), &at.argument)?;
-        run.heading(&format!("{} seeks to {} in {}", seek.by, beginning(seek.to.0), seek.of));
+        run.heading(&format!("{} seeks to {} in {}", seek.by, describe_start(seek.to.0), seek.of));
         run.world.command(nodes[0], Command::Seek(seek.of.0, seek.to.0));
         Ok(())
     }
@@ -447,8 +447,8 @@ impl Verb<Many<String>> for verb::Close {
         })
     }
 
-    fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, by, path)
+    fn effect(by: &Many<String>, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, by, path)
     }
 
     fn idle(by: &Many<String>, run: &Runner<'_>) -> Option<String> {
@@ -472,8 +472,8 @@ impl Verb<Many<String>> for verb::Unsubscribe {
         members(names, by, path)
     }
 
-    fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
-        subscribe_once(whole, by, path)
+    fn effect(by: &Many<String>, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
+        check_subscribers(whole, by, path)
     }
 
     fn ends(by: &Many<String>, run: &Runner<'_>, earlier: &mut InVain) {

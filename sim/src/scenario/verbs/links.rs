@@ -1,8 +1,8 @@
 //! The verbs for network links: cutting, healing, resetting connections, and slowing down.
 
 use super::{Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
-use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::check::effects::{ALLOW, EffectContext};
+use crate::scenario::check::mentions::{NodeKinds, role};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
@@ -74,7 +74,7 @@ objects!(Cut, Link, Between, SlowLink);
 fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) -> Result<(), Found> {
     for (key, many) in [("from", from), ("to", to)] {
         for (index, end) in many.0.iter().enumerate() {
-            role(names, end, Whom::Nodes, &path.key(key).index(index))?;
+            role(names, end, NodeKinds::Nodes, &path.key(key).index(index))?;
         }
     }
     Ok(())
@@ -91,7 +91,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
     let side = |many: &Many<Role>, path: Path| -> Result<(Vec<NodeId>, Vec<String>), Stop> {
         let found = many.0.iter().enumerate().flat_map(|(index, role)| {
             let path = path.index(index);
-            meant(run, role).into_iter().map(move |role| run.find(&role, &path))
+            expand_role(run, role).into_iter().map(move |role| run.find(&role, &path))
         });
         let found: Vec<(NodeId, String)> = found.collect::<Result<_, _>>()?;
         Ok(found.into_iter().unzip())
@@ -111,7 +111,7 @@ fn sides(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, at: &At<'_>) -> R
 }
 
 /// Expands a role at one end of a link. In a KRaft cluster, `zookeeper` means all controllers.
-fn meant(run: &Runner<'_>, role: &Role) -> Vec<Role> {
+fn expand_role(run: &Runner<'_>, role: &Role) -> Vec<Role> {
     let nodes = &run.world.nodes;
     match role {
         Role::Node(name) if name == "zookeeper" && !nodes.has_zookeeper() => {
@@ -124,7 +124,7 @@ fn meant(run: &Runner<'_>, role: &Role) -> Vec<Role> {
 /// Returns every pair of nodes with one node from each side. Roles that no node has are skipped.
 fn pairs(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>) -> Vec<(NodeId, NodeId)> {
     let nodes = |many: &Many<Role>| -> Vec<NodeId> {
-        many.0.iter().flat_map(|role| meant(run, role)).filter_map(|role| run.who(&role)).collect()
+        many.0.iter().flat_map(|role| expand_role(run, role)).filter_map(|role| run.who(&role)).collect()
     };
     let (from, to) = (nodes(from), nodes(to));
     let all = from.iter().flat_map(|one| to.iter().map(move |other| (*one, *other)));
@@ -139,7 +139,7 @@ fn links(run: &Runner<'_>, from: &Many<Role>, to: &Many<Role>, both: bool) -> Ve
 }
 
 /// Checks that earlier faults on these links have had an effect, because the links are about to change.
-fn change(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
+fn check_earlier_faults(run: &Runner<'_>, earlier: &mut InVain, changing: &[(NodeId, NodeId)]) {
     run.settle(earlier, |needs| match needs {
         Needs::Links(_, links) => links.iter().any(|link| changing.contains(link)),
         _ => false,
@@ -183,7 +183,7 @@ impl Verb<Cut> for verb::Cut {
 
 /// Returns whether the two lists can have a node in common. A role can match any node, because it is only resolved
 /// during the run.
-fn may_be(one: &Many<Role>, other: &Many<Role>) -> bool {
+fn may_overlap(one: &Many<Role>, other: &Many<Role>) -> bool {
     let is_role = |role: &Role| !matches!(role, Role::Node(_));
     one.0.iter().any(|one| is_role(one) || other.0.iter().any(|other| is_role(other) || one == other))
 }
@@ -193,17 +193,17 @@ impl Verb<Link> for verb::Heal {
         both_sides(names, &link.from, &link.to, path)
     }
 
-    fn effect(link: &Link, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(link: &Link, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         let cuts = whole.steps.iter().filter_map(|(step, _)| match step.bare() {
             Step::Cut(cut) => Some(cut),
             _ => None,
         });
         let cuts: Vec<&Cut> = cuts.collect();
-        let meet = |cut: &&Cut| {
-            (may_be(&cut.from, &link.from) && may_be(&cut.to, &link.to))
-                || (may_be(&cut.from, &link.to) && may_be(&cut.to, &link.from))
+        let overlaps = |cut: &&Cut| {
+            (may_overlap(&cut.from, &link.from) && may_overlap(&cut.to, &link.to))
+                || (may_overlap(&cut.from, &link.to) && may_overlap(&cut.to, &link.from))
         };
-        if cuts.iter().any(meet) {
+        if cuts.iter().any(overlaps) {
             return Ok(());
         }
         let text = |many: &Many<Role>| many.0.iter().map(Role::to_string).collect::<Vec<_>>().join(", ");
@@ -225,7 +225,7 @@ impl Verb<Link> for verb::Heal {
     }
 
     fn ends(link: &Link, run: &Runner<'_>, earlier: &mut InVain) {
-        change(run, earlier, &links(run, &link.from, &link.to, true));
+        check_earlier_faults(run, earlier, &links(run, &link.from, &link.to, true));
     }
 
     fn idle(link: &Link, run: &Runner<'_>) -> Option<String> {
@@ -249,7 +249,9 @@ impl Verb<Link> for verb::Heal {
 impl Verb<Between> for verb::Reset {
     fn check(reset: &Between, names: &Names, path: &Path) -> Result<(), Found> {
         let mut ends = reset.between.iter().enumerate();
-        ends.try_for_each(|(index, end)| role(names, end, Whom::Nodes, &path.key("between").index(index)))
+        ends.try_for_each(|(index, end)| {
+            role(names, end, NodeKinds::Nodes, &path.key("between").index(index))
+        })
     }
 
     fn idle(reset: &Between, run: &Runner<'_>) -> Option<String> {
@@ -285,7 +287,7 @@ impl Verb<SlowLink> for verb::SlowLink {
     }
 
     fn ends(link: &SlowLink, run: &Runner<'_>, earlier: &mut InVain) {
-        change(run, earlier, &links(run, &link.from, &link.to, !link.one_way));
+        check_earlier_faults(run, earlier, &links(run, &link.from, &link.to, !link.one_way));
     }
 
     fn idle(link: &SlowLink, run: &Runner<'_>) -> Option<String> {

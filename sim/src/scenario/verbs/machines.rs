@@ -1,8 +1,8 @@
 //! The verbs for machine faults: slow CPUs, and wall clocks that jump or drift.
 
 use super::{Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
-use crate::scenario::check::mentions::{Whom, factor, role};
+use crate::scenario::check::effects::{ALLOW, EffectContext};
+use crate::scenario::check::mentions::{NodeKinds, factor, role};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
@@ -50,7 +50,7 @@ objects!(SlowCpu, StepClock, SkewClock);
 impl Verb<SlowCpu> for verb::SlowCpu {
     fn check(slow: &SlowCpu, names: &Names, path: &Path) -> Result<(), Found> {
         factor(slow.factor, &path.key("factor"))?;
-        role(names, &slow.node, Whom::Nodes, &path.key("node"))
+        role(names, &slow.node, NodeKinds::Nodes, &path.key("node"))
     }
 
     fn needs_time(slow: &SlowCpu) -> bool {
@@ -80,10 +80,10 @@ impl Verb<SlowCpu> for verb::SlowCpu {
 
 impl Verb<StepClock> for verb::StepClock {
     fn check(jump: &StepClock, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, &jump.node, Whom::Processes, &path.key("node"))
+        role(names, &jump.node, NodeKinds::Processes, &path.key("node"))
     }
 
-    fn effect(jump: &StepClock, _: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(jump: &StepClock, _: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         if jump.by.millis != 0 {
             return Ok(());
         }
@@ -109,7 +109,7 @@ impl Verb<SkewClock> for verb::SkewClock {
                 Problem::new("`parts_per_million` must be between -900000 (slow) and 1000000 (fast)");
             return Err((path.key("parts_per_million"), problem));
         }
-        role(names, &skew.node, Whom::Processes, &path.key("node"))
+        role(names, &skew.node, NodeKinds::Processes, &path.key("node"))
     }
 
     fn ends(skew: &SkewClock, run: &Runner<'_>, earlier: &mut InVain) {
@@ -136,13 +136,13 @@ impl Verb<SkewClock> for verb::SkewClock {
 
 /// Returns the error of a node's wall clock in milliseconds. The clock of the ZooKeeper machine is the reference,
 /// because no step can change it.
-fn wrong_by(run: &Runner<'_>, node: NodeId) -> i64 {
+fn clock_error_ms(run: &Runner<'_>, node: NodeId) -> i64 {
     run.world.wall_clock(node).0 - run.world.wall_clock(NodeId::ZOOKEEPER).0
 }
 
 impl Verb<Role> for verb::SyncClock {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Processes, path)
+        role(names, whom, NodeKinds::Processes, path)
     }
 
     fn needs_time(_: &Role) -> bool {
@@ -155,7 +155,7 @@ impl Verb<Role> for verb::SyncClock {
 
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
         let node = run.who(whom)?;
-        let is_right = wrong_by(run, node) == 0 && run.machine(node).clock.skewed_by() == 0;
+        let is_right = clock_error_ms(run, node) == 0 && run.machine(node).clock.skewed_by() == 0;
         is_right.then(|| format!("the clock of {whom} is already correct"))
     }
 
@@ -163,7 +163,7 @@ impl Verb<Role> for verb::SyncClock {
         let (node, called) = run.find(whom, &at.argument)?;
         run.heading(&format!("the wall clock of {called} is synchronized"));
         run.world.skew_clock(node, 0);
-        run.world.step_clock(node, -wrong_by(run, node));
+        run.world.step_clock(node, -clock_error_ms(run, node));
         Ok(())
     }
 }

@@ -1,8 +1,8 @@
 //! The verbs that hold, delay or drop messages, and `release`, which ends them.
 
 use super::{Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
-use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::check::effects::{ALLOW, EffectContext};
+use crate::scenario::check::mentions::{NodeKinds, role};
 use crate::scenario::eras::has_quorum;
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -100,11 +100,11 @@ impl Messages {
         }
         let ends = [("from", &self.from), ("to", &self.to)].into_iter();
         let mut given = ends.filter_map(|(key, end)| Some((key, end.as_ref()?)));
-        given.try_for_each(|(key, end)| role(names, end, Whom::Nodes, &path.key(key)))
+        given.try_for_each(|(key, end)| role(names, end, NodeKinds::Nodes, &path.key(key)))
     }
 
     /// Checks that at least one release of the scenario has this API.
-    fn effect(&self, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(&self, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         let Some(api) = self.api.as_deref().and_then(ApiKey::called) else { return Ok(()) };
         if api == ApiKey::BrokerHeartbeat && !whole.eras.iter().any(|era| has_quorum(whole.scenario, era)) {
             let problem =
@@ -129,7 +129,7 @@ impl Messages {
     }
 
     /// Adds a message rule that applies `fate` to the matching messages from this point on.
-    fn meet(&self, verb: &str, fate: MessageFate, run: &mut Runner<'_>, path: &Path) -> Result<(), Stop> {
+    fn add_rule(&self, verb: &str, fate: MessageFate, run: &mut Runner<'_>, path: &Path) -> Result<(), Stop> {
         let end = |role: &Option<Role>, key: &str| match role {
             Some(role) => run.find(role, &path.key(key)).map(|(node, called)| (Some(node), called)),
             None => Ok((None, "any node".to_owned())),
@@ -155,7 +155,7 @@ impl Messages {
 }
 
 /// Returns the requirement that at least one message matches the most recently added message rule.
-fn a_message(run: &Runner<'_>) -> Option<Needs> {
+fn needs_a_match(run: &Runner<'_>) -> Option<Needs> {
     run.message_rules.last().map(|(_, rule)| Needs::Message(*rule))
 }
 
@@ -168,16 +168,16 @@ impl Verb<Messages> for verb::Hold {
         which.check(names, path)
     }
 
-    fn effect(which: &Messages, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(which: &Messages, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         which.effect(whole, path)
     }
 
     fn act(which: &Messages, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        which.meet("hold", MessageFate::Hold, run, &at.argument)
+        which.add_rule("hold", MessageFate::Hold, run, &at.argument)
     }
 
     fn needs(_: &Messages, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        a_message(run)
+        needs_a_match(run)
     }
 }
 
@@ -190,16 +190,16 @@ impl Verb<Messages> for verb::Drop {
         which.check(names, path)
     }
 
-    fn effect(which: &Messages, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(which: &Messages, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         which.effect(whole, path)
     }
 
     fn act(which: &Messages, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        which.meet("drop", MessageFate::Drop, run, &at.argument)
+        which.add_rule("drop", MessageFate::Drop, run, &at.argument)
     }
 
     fn needs(_: &Messages, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        a_message(run)
+        needs_a_match(run)
     }
 }
 
@@ -212,7 +212,7 @@ impl Verb<Delay> for verb::Delay {
         delay.messages().check(names, path)
     }
 
-    fn effect(delay: &Delay, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(delay: &Delay, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         if delay.by.0 == Micros::ZERO {
             return Err((path.key("by"), Problem::new("a delay of 0 has no effect").help(ALLOW)));
         }
@@ -221,16 +221,16 @@ impl Verb<Delay> for verb::Delay {
 
     fn act(delay: &Delay, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (verb, fate) = (format!("delay by {}", delay.by), MessageFate::Delay(delay.by.0));
-        delay.messages().meet(&verb, fate, run, &at.argument)
+        delay.messages().add_rule(&verb, fate, run, &at.argument)
     }
 
     fn needs(_: &Delay, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        a_message(run)
+        needs_a_match(run)
     }
 }
 
 /// Returns whether `release` with the name `wanted` ends a message rule with the name `own`.
-fn is_meant(wanted: &str, own: Option<&str>) -> bool {
+fn is_released_by(wanted: &str, own: Option<&str>) -> bool {
     wanted == "all" || own == Some(wanted)
 }
 
@@ -248,7 +248,7 @@ impl Verb<String> for verb::Release {
         Err((path.clone(), problem))
     }
 
-    fn effect(name: &String, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(name: &String, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         let holds = |step: &Step| matches!(step.bare(), Step::Hold(_) | Step::Delay(_) | Step::Drop(_));
         if name != "all" || whole.steps.iter().any(|(step, _)| holds(step)) {
             return Ok(());
@@ -263,13 +263,13 @@ impl Verb<String> for verb::Release {
     }
 
     fn ends(name: &String, run: &Runner<'_>, earlier: &mut InVain) {
-        let rules = run.message_rules.iter().filter(|(own, _)| is_meant(name, own.as_deref()));
+        let rules = run.message_rules.iter().filter(|(own, _)| is_released_by(name, own.as_deref()));
         let rules: Vec<MessageRuleId> = rules.map(|(_, rule)| *rule).collect();
         run.settle(earlier, |needs| matches!(needs, Needs::Message(rule) if rules.contains(rule)));
     }
 
     fn idle(name: &String, run: &Runner<'_>) -> Option<String> {
-        let nothing = !run.message_rules.iter().any(|(own, _)| is_meant(name, own.as_deref()));
+        let nothing = !run.message_rules.iter().any(|(own, _)| is_released_by(name, own.as_deref()));
         nothing.then(|| "no matching `hold`, `delay` or `drop` is active at this point".to_owned())
     }
 
@@ -282,7 +282,7 @@ impl Verb<String> for verb::Release {
         }
         run.heading(&format!("release {name}"));
         let all = std::mem::take(&mut run.message_rules);
-        let (released, left) = all.into_iter().partition(|(own, _)| is_meant(name, own.as_deref()));
+        let (released, left) = all.into_iter().partition(|(own, _)| is_released_by(name, own.as_deref()));
         run.message_rules = left;
         let released: Vec<(Option<String>, MessageRuleId)> = released;
         released.into_iter().for_each(|(_, rule)| run.world.remove_message_rule(rule));

@@ -19,8 +19,8 @@ pub(in crate::scenario) mod time;
 mod transaction_tools;
 pub(in crate::scenario) mod transactions;
 
-use super::check::effects::Whole;
-use super::check::settings::OfTopics;
+use super::check::effects::EffectContext;
+use super::check::settings::SettingsCheck;
 use super::check::size::Size;
 use super::check::worlds::Cluster;
 use super::condition::{Condition, TransactionStateWord};
@@ -87,12 +87,12 @@ pub(in crate::scenario) trait Verb<Argument> {
     }
 
     /// Checks that the release accepts the topic or broker settings that the step gives.
-    fn settings(argument: &Argument, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+    fn settings(argument: &Argument, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
     /// Checks that the step can have an effect, as far as that is known before a run.
-    fn effect(argument: &Argument, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(argument: &Argument, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         Ok(())
     }
 
@@ -193,14 +193,14 @@ macro_rules! verbs {
                 }
             }
 
-            pub(in crate::scenario) fn settings(&self, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+            pub(in crate::scenario) fn settings(&self, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
                 match self {
                     $(Step::$verb(argument) => verb::$verb::settings(argument, topics, &path.key($word)),)*
                     Step::MayMiss(step) => step.settings(topics, path),
                 }
             }
 
-            pub(in crate::scenario) fn effect(&self, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+            pub(in crate::scenario) fn effect(&self, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
                 match self {
                     $(Step::$verb(argument) => verb::$verb::effect(argument, whole, &path.key($word)),)*
                     Step::MayMiss(step) => step.effect(whole, path),

@@ -2,7 +2,7 @@
 
 use super::{Verb, verb};
 use crate::scenario::check::mentions::{partition_at, partitions, sentence, topic};
-use crate::scenario::check::settings::OfTopics;
+use crate::scenario::check::settings::SettingsCheck;
 use crate::scenario::check::size::Size;
 use crate::scenario::check::worlds::{Cluster, needs_zookeeper};
 use crate::scenario::cluster::{MOST_PARTITIONS, TopicSpec};
@@ -194,7 +194,7 @@ impl Verb<CreateTopic> for verb::CreateTopic {
         if create.refused.is_some() { Ok(()) } else { size.topic(&names.with_defaults(&create.spec), path) }
     }
 
-    fn settings(create: &CreateTopic, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+    fn settings(create: &CreateTopic, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
         topics.settings(&pairs(&create.spec.settings), path)
     }
 
@@ -281,7 +281,7 @@ impl Verb<SetTopic> for verb::Set {
         topic(names, &set.topic, &path.key("topic"))
     }
 
-    fn settings(set: &SetTopic, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+    fn settings(set: &SetTopic, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
         for (name, value) in &set.settings.0 {
             let value = match value {
                 Some(Setting(value)) => value.clone(),

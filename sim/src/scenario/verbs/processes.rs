@@ -1,7 +1,7 @@
 //! The verbs that kill, shut down, pause, restart and fence processes.
 
 use super::{Verb, verb};
-use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::check::mentions::{NodeKinds, role};
 use crate::scenario::check::worlds::{Cluster, needs_zookeeper};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -16,7 +16,7 @@ const RUNS: &[Status] = &[Status::Up, Status::Paused];
 
 impl Verb<Role> for verb::Kill {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Processes, path)
+        role(names, whom, NodeKinds::Processes, path)
     }
 
     fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
@@ -33,7 +33,7 @@ impl Verb<Role> for verb::Kill {
 
 impl Verb<Role> for verb::Restart {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Processes, path)
+        role(names, whom, NodeKinds::Processes, path)
     }
 
     fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut InVain) {
@@ -51,7 +51,7 @@ impl Verb<Role> for verb::Restart {
 
 impl Verb<Role> for verb::Pause {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Nodes, path)
+        role(names, whom, NodeKinds::Nodes, path)
     }
 
     fn exists(whom: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {
@@ -81,7 +81,7 @@ impl Verb<Role> for verb::Pause {
 
 impl Verb<Role> for verb::Resume {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Nodes, path)
+        role(names, whom, NodeKinds::Nodes, path)
     }
 
     fn needs_time(_: &Role) -> bool {
@@ -104,7 +104,7 @@ impl Verb<Role> for verb::Resume {
 
 impl Verb<Role> for verb::Shutdown {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Controllers, path)
+        role(names, whom, NodeKinds::Controllers, path)
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -129,7 +129,7 @@ fn has_no_session(whom: &Role, run: &Runner<'_>) -> Option<String> {
 
 impl Verb<Role> for verb::Fence {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Brokers, path)
+        role(names, whom, NodeKinds::Brokers, path)
     }
 
     fn idle(whom: &Role, run: &Runner<'_>) -> Option<String> {
@@ -165,7 +165,7 @@ impl Verb<Role> for verb::Fence {
 
 impl Verb<Role> for verb::ExpireSession {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, Whom::Brokers, path)
+        role(names, whom, NodeKinds::Brokers, path)
     }
 
     fn exists(_: &Role, cluster: &Cluster<'_>) -> Result<(), Problem> {

@@ -2,7 +2,7 @@
 
 use super::operators::known_refusal;
 use super::{Verb, verb};
-use crate::scenario::check::mentions::{Whom, role};
+use crate::scenario::check::mentions::{NodeKinds, role};
 use crate::scenario::check::worlds::{self, Cluster, needs_quorum};
 use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
@@ -165,7 +165,7 @@ impl ChangeVoter {
         if let Some(refused) = &self.refused {
             known_refusal(refused, &path.key("refused"))?;
         }
-        role(names, &self.controller, Whom::Controllers, &path.key("controller"))
+        role(names, &self.controller, NodeKinds::Controllers, &path.key("controller"))
     }
 
     fn refused<'a>(&'a self, run: &Runner<'_>) -> Option<&'a str> {

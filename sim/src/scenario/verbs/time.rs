@@ -1,8 +1,8 @@
 //! The verbs that advance time, and that wait for or assert conditions.
 
 use super::{Step, Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
-use crate::scenario::check::settings::OfTopics;
+use crate::scenario::check::effects::{ALLOW, EffectContext};
+use crate::scenario::check::settings::SettingsCheck;
 use crate::scenario::check::size::Size;
 use crate::scenario::check::steps::steps;
 use crate::scenario::condition::{Condition, check_all};
@@ -178,7 +178,7 @@ impl Verb<Span> for verb::RunFor {
         Ok(())
     }
 
-    fn effect(Span(span): &Span, _: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(Span(span): &Span, _: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         if span.0 > 0 {
             return Ok(());
         }
@@ -288,11 +288,11 @@ impl Verb<When> for verb::When {
         size.steps(&when.steps, names, &path.key("do"))
     }
 
-    fn settings(when: &When, topics: &mut OfTopics<'_>, path: &Path) -> Result<(), Found> {
+    fn settings(when: &When, topics: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {
         topics.steps(&when.steps, &path.key("do"))
     }
 
-    fn effect(when: &When, _: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(when: &When, _: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         match when.steps.is_empty() {
             true => {
                 Err((path.key("do"), Problem::new("`do` is empty, so the trigger has no effect").help(ALLOW)))

@@ -2,7 +2,7 @@
 //! condition waits for it.
 
 use super::{Verb, verb};
-use crate::scenario::check::effects::{ALLOW, Whole};
+use crate::scenario::check::effects::{ALLOW, EffectContext};
 use crate::scenario::check::members::member;
 use crate::scenario::check::mentions::{destination, partition_at, topic};
 use crate::scenario::names::{ClientKind, Names};
@@ -75,27 +75,27 @@ fn all_transactional(names: &Names, by: &Many<String>, path: &Path) -> Result<()
 
 /// The transaction call that a step makes for a producer.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Turn {
+enum CallKind {
     Inits,
     Begins,
     Commits,
     Aborts,
 }
 
-fn turn(step: &Step, name: &str) -> Option<Turn> {
-    let (turn, by) = match step.bare() {
-        Step::Init(by) => (Turn::Inits, by),
-        Step::Begin(by) => (Turn::Begins, by),
-        Step::Commit(by) => (Turn::Commits, by),
-        Step::Abort(by) => (Turn::Aborts, by),
+fn call_kind(step: &Step, name: &str) -> Option<CallKind> {
+    let (call_kind, by) = match step.bare() {
+        Step::Init(by) => (CallKind::Inits, by),
+        Step::Begin(by) => (CallKind::Begins, by),
+        Step::Commit(by) => (CallKind::Commits, by),
+        Step::Abort(by) => (CallKind::Aborts, by),
         _ => return None,
     };
-    by.0.iter().any(|one| one == name).then_some(turn)
+    by.0.iter().any(|one| one == name).then_some(call_kind)
 }
 
 /// Returns whether the producer can have made the call `wanted`, with no later call that ends it, when the step at
 /// `path` runs. Steps in triggers may run at any time.
-fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
+fn can_have_called(whole: &EffectContext<'_>, name: &str, wanted: CallKind, path: &Path) -> bool {
     /// The path length of a top-level step: `steps` and an index.
     const AT_THE_TOP: usize = 2;
     let in_trigger = |path: &Path| path.segments().len() > AT_THE_TOP;
@@ -109,29 +109,33 @@ fn can_have(whole: &Whole<'_>, name: &str, wanted: Turn, path: &Path) -> bool {
     let here =
         whole.steps[..end].iter().rposition(|(_, of)| is_here(of)).expect("the path belongs to a step");
     let (step, of) = &whole.steps[here];
-    let is_wanted = |(step, _): &(&Step, Path)| turn(step, name) == Some(wanted);
+    let is_wanted = |(step, _): &(&Step, Path)| call_kind(step, name) == Some(wanted);
     if in_trigger(of) {
         return whole.steps.iter().any(is_wanted);
     }
     let before = &whole.steps[..here];
-    if wanted != Turn::Begins {
+    if wanted != CallKind::Begins {
         return before.iter().any(is_wanted);
     }
     // A commit may throw, after which the application retries the commit or aborts the transaction.
-    let ends = matches!(turn(step, name), Some(Turn::Commits | Turn::Aborts));
-    let decides = |(step, of): &&(&Step, Path)| match turn(step, name) {
-        Some(Turn::Begins) => true,
-        Some(Turn::Commits) => !ends && !in_trigger(of),
-        Some(Turn::Aborts) => !in_trigger(of),
-        Some(Turn::Inits) | None => false,
+    let ends = matches!(call_kind(step, name), Some(CallKind::Commits | CallKind::Aborts));
+    let decides = |(step, of): &&(&Step, Path)| match call_kind(step, name) {
+        Some(CallKind::Begins) => true,
+        Some(CallKind::Commits) => !ends && !in_trigger(of),
+        Some(CallKind::Aborts) => !in_trigger(of),
+        Some(CallKind::Inits) | None => false,
     };
     before.iter().rfind(decides).is_some_and(is_wanted)
         || before.iter().any(|earlier| is_wanted(earlier) && in_trigger(&earlier.1))
 }
 
 /// Checks that a transactional producer can be in a transaction when the step at `path` runs.
-pub(in crate::scenario) fn in_transaction(whole: &Whole<'_>, name: &str, path: &Path) -> Result<(), Found> {
-    if !is_transactional(whole.names, name) || can_have(whole, name, Turn::Begins, path) {
+pub(in crate::scenario) fn in_transaction(
+    whole: &EffectContext<'_>,
+    name: &str,
+    path: &Path,
+) -> Result<(), Found> {
+    if !is_transactional(whole.names, name) || can_have_called(whole, name, CallKind::Begins, path) {
         return Ok(());
     }
     let problem =
@@ -140,13 +144,13 @@ pub(in crate::scenario) fn in_transaction(whole: &Whole<'_>, name: &str, path: &
     Err((path.clone(), problem.help(help).help(ALLOW)))
 }
 
-fn all_in_transaction(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
+fn all_in_transaction(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
     by.0.iter().try_for_each(|name| in_transaction(whole, name, path))
 }
 
 /// Checks that each producer can have called `init` before it begins a transaction.
-fn all_ready(whole: &Whole<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
-    let Some(name) = by.0.iter().find(|name| !can_have(whole, name, Turn::Inits, path)) else {
+fn all_initialized(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) -> Result<(), Found> {
+    let Some(name) = by.0.iter().find(|name| !can_have_called(whole, name, CallKind::Inits, path)) else {
         return Ok(());
     };
     let problem = Problem::new(format!("{name} cannot begin a transaction before its `init`"));
@@ -182,7 +186,7 @@ macro_rules! calls {
                 all_transactional(names, by, path)
             }
 
-            fn effect(by: &Many<String>, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+            fn effect(by: &Many<String>, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
                 $before(whole, by, path)
             }
 
@@ -198,13 +202,13 @@ macro_rules! calls {
 }
 
 /// The precondition check for `init`, which has no precondition.
-fn anything(_: &Whole<'_>, _: &Many<String>, _: &Path) -> Result<(), Found> {
+fn no_precondition(_: &EffectContext<'_>, _: &Many<String>, _: &Path) -> Result<(), Found> {
     Ok(())
 }
 
 calls! {
-    Init after anything: "initializes transactions", "initialize transactions";
-    Begin after all_ready: "begins a transaction", "begin a transaction each";
+    Init after no_precondition: "initializes transactions", "initialize transactions";
+    Begin after all_initialized: "begins a transaction", "begin a transaction each";
     Commit after all_in_transaction: "calls commitTransaction", "call commitTransaction";
     Abort after all_in_transaction: "calls abortTransaction", "call abortTransaction";
 }
@@ -265,7 +269,7 @@ impl Verb<SendOffsets> for verb::SendOffsets {
         }
     }
 
-    fn effect(sent: &SendOffsets, whole: &Whole<'_>, path: &Path) -> Result<(), Found> {
+    fn effect(sent: &SendOffsets, whole: &EffectContext<'_>, path: &Path) -> Result<(), Found> {
         in_transaction(whole, &sent.by, path)
     }
 
