@@ -1,9 +1,11 @@
 //! What applications and operators ask of a node, and what they are told.
 
-use crate::client::topic_pattern::TopicPattern;
-use crate::consumer::application::Processing;
-use crate::consumer::membership::RebalanceEvent;
-use crate::consumer::work::Portion;
+use crate::common::Portion;
+use crate::common::Processing;
+use crate::common::Voter;
+use crate::common::rebalance_event::RebalanceEvent;
+use crate::common::topic_pattern::TopicPattern;
+use crate::common::znode::ReplicaAssignment;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, NodeId, Offset, Topic, TopicPartition};
@@ -15,9 +17,7 @@ use crate::messages::list_transactions::TransactionListing;
 use crate::messages::offset_commit::OffsetCommitPartition;
 use crate::messages::txn_offset_commit::ConsumerGroupMetadata;
 use crate::messages::update_features::UpgradeType;
-use crate::raft::Voter;
 use crate::time::{Micros, Timestamp};
-use crate::zookeeper::znode::ReplicaAssignment;
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -32,6 +32,7 @@ pub mod admin;
 pub mod broker;
 pub mod client;
 pub mod command;
+mod common;
 pub mod config;
 pub mod consumer;
 pub mod controller;

@@ -9,7 +9,7 @@
 //! where deletion is off, and waits until it is done.
 
 use super::tool::{Next, Step, children_of, create, failed, names, only, unexpected};
-use crate::coordinator::is_internal;
+use crate::common::is_internal;
 use crate::era::{Era, Release};
 use crate::ids::Topic;
 use crate::messages::zookeeper::ZkError;

@@ -12,28 +12,25 @@
 //! Epochs, and who may tell a broker anything at all, are the control plane's to check. Nothing behind this file knows which
 //! one there is.
 
-use crate::broker::FETCHERS;
 use crate::broker::fetcher_manager::{FetcherManager, ToFetch};
 use crate::broker::groups::{Groups, InternalTopic};
 use crate::broker::isr_change::IsrWrite;
 use crate::broker::replica_manager::ReplicaManager;
 use crate::broker::transactions::Transactions;
+use crate::common::Component;
 use crate::config::{BrokerConfig, TopicConfig};
-use crate::coordinator::Asker;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
 use crate::ids::{BrokerId, NodeId, Topic, TopicPartition};
 use crate::log::log_manager::OpenError;
-use crate::messages::Request;
-use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse};
-use crate::node::{Effect, Env, ExitReason, ReplyTo};
+use crate::node::{Effect, Env, ExitReason};
 use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
 use crate::rules::truncation;
 use crate::time::{Time, earliest};
-use crate::transaction::producer_ids::{ProducerIds, Wanted};
+use crate::transaction::producer_ids::ProducerIds;
 use std::sync::Arc;
 
 /// Settings of topics, as the control plane knows them.
@@ -88,7 +85,7 @@ impl DataPlane {
     pub fn new(config: Arc<BrokerConfig>, era: Arc<Era>, node: NodeId) -> DataPlane {
         DataPlane {
             replicas: ReplicaManager::new(&config, &era),
-            fetchers: FetcherManager::new(&config, &era, FETCHERS),
+            fetchers: FetcherManager::new(&config, &era, Component::Fetchers.number()),
             groups: Groups::new(GroupCoordinator::new(&config, &era)),
             producer_ids: ProducerIds::default(),
             transactions: None,
@@ -123,55 +120,6 @@ impl DataPlane {
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         let answer = self.replicas.metadata.answer(request, version, self.config.id, &self.era.rules);
         answer.for_version(version)
-    }
-
-    /// Carries out what a client or a follower asks. Returns a request that is none of its business.
-    pub(in crate::broker) fn on_request(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: Request,
-        env: &mut Env<'_>,
-    ) -> Option<Request> {
-        match request {
-            Request::Fetch(request) => self.replicas.on_fetch(reply_to, from, version, request, env),
-            Request::Produce(request) => self.on_produce(reply_to, from, version, request, env),
-            Request::ListOffsets(request) => {
-                self.replicas.on_list_offsets(reply_to, from, version, request, env);
-            }
-            Request::OffsetsForLeaderEpoch(request) => {
-                self.replicas.on_offsets_for_leader_epoch(reply_to, from, version, request, env);
-            }
-            Request::DeleteRecords(request) => self.replicas.on_delete_records(reply_to, request, env),
-            Request::DescribeProducers(request) => {
-                env.reply(reply_to, self.describe_producers(&request).into());
-            }
-            Request::Metadata(request) => env.reply(reply_to, self.metadata(&request, version).into()),
-            Request::FindCoordinator(_)
-            | Request::JoinGroup(_)
-            | Request::SyncGroup(_)
-            | Request::Heartbeat(_)
-            | Request::LeaveGroup(_)
-            | Request::OffsetCommit(_)
-            | Request::OffsetFetch(_) => self.on_group_request(reply_to, version, request, env),
-            Request::InitProducerId(InitProducerIdRequest { transactional_id: None, .. }) => {
-                let wanted = Wanted::ByProducer(reply_to, self.config.transactions.first_producer_epoch);
-                self.producer_ids.on_request(wanted, self.config.request_timeout, env);
-            }
-            Request::InitProducerId(_)
-            | Request::AddPartitionsToTxn(_)
-            | Request::AddOffsetsToTxn(_)
-            | Request::ListTransactions(_)
-            | Request::DescribeTransactions(_)
-            | Request::EndTxn(_) => self.on_transaction_request(reply_to, version, request, env),
-            Request::TxnOffsetCommit(request) => {
-                self.on_txn_offset_commit(Asker { to: reply_to, version }, request, env);
-            }
-            Request::WriteTxnMarkers(request) => self.on_write_txn_markers(reply_to, request, env),
-            other => return Some(other),
-        }
-        None
     }
 
     /// The next thing that the control plane is asked for. ISR changes since 2.7 wait in the replica manager

@@ -12,17 +12,18 @@
 //!
 //! How many partitions the topic has Kafka reads when a broker starts; here it is asked for when it matters.
 
+use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::produce::Owner;
 use crate::command::Placement;
-use crate::coordinator::{Asker, End, Reading};
+use crate::coordinator::Reading;
 use crate::error::KafkaError;
 use crate::group::coordinator::GroupCoordinator;
-use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
-use crate::messages::Request;
+use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
-use crate::node::{Env, ReplyTo};
+use crate::messages::offset_fetch::OffsetFetchRequest;
+use crate::node::Env;
 use crate::time::Time;
 use crate::transaction::TRANSACTION_STATE_TOPIC;
 use std::collections::BTreeMap;
@@ -77,34 +78,44 @@ impl Deref for Groups {
 }
 
 impl DataPlane {
-    /// A request of a member of a group, or of who wants to be one. Replies, now or later.
-    pub(super) fn on_group_request(
+    /// The group coordinator, with the current number of partitions of the offsets topic.
+    pub(super) fn group_coordinator(&mut self) -> &mut GroupCoordinator {
+        self.count_offsets_partitions();
+        self.groups.make_mut()
+    }
+
+    /// Handles FindCoordinator, for a group or for a transactional id.
+    pub(super) fn on_find_coordinator(
         &mut self,
-        reply_to: ReplyTo,
-        version: i16,
-        request: Request,
+        context: RequestContext,
+        request: &FindCoordinatorRequest,
         env: &mut Env<'_>,
     ) {
         self.count_offsets_partitions();
-        let asker = Asker { to: reply_to, version };
-        match request {
-            Request::FindCoordinator(request) => {
-                let coordinator = self.find_coordinator(&request);
-                env.reply(reply_to, FindCoordinatorResponse { coordinator }.into());
-            }
-            Request::JoinGroup(request) => self.groups.make_mut().on_join(asker, request, env),
-            Request::SyncGroup(request) => self.groups.make_mut().on_sync(asker, request, env),
-            Request::Heartbeat(request) => self.groups.make_mut().on_heartbeat(asker, &request, env),
-            Request::LeaveGroup(request) => self.groups.make_mut().on_leave(asker, request, env),
-            Request::OffsetCommit(request) => self.on_offset_commit(asker, request, env),
-            Request::OffsetFetch(request) => self.groups.on_offset_fetch(asker, &request, env),
-            other => unreachable!("{:?} is not about a group", other.api()),
-        }
+        let coordinator = self.find_coordinator(request);
+        env.reply(context.reply_to, FindCoordinatorResponse { coordinator }.into());
     }
 
-    fn on_offset_commit(&mut self, asker: Asker, mut request: OffsetCommitRequest, env: &mut Env<'_>) {
+    /// Handles OffsetCommit.
+    pub(super) fn on_offset_commit(
+        &mut self,
+        context: RequestContext,
+        mut request: OffsetCommitRequest,
+        env: &mut Env<'_>,
+    ) {
         let unknown = self.remove_unknown(&mut request.partitions);
-        self.groups.make_mut().on_offset_commit(asker, request, unknown, env);
+        self.group_coordinator().on_offset_commit(context.asker(), request, unknown, env);
+    }
+
+    /// Handles OffsetFetch.
+    pub(super) fn on_offset_fetch(
+        &mut self,
+        context: RequestContext,
+        request: &OffsetFetchRequest,
+        env: &mut Env<'_>,
+    ) {
+        self.count_offsets_partitions();
+        self.groups.on_offset_fetch(context.asker(), request, env);
     }
 
     /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their error.
@@ -240,37 +251,6 @@ impl DataPlane {
         let Some(partition) = self.replicas.partition(tp) else { return Reading::default() };
         let end = self.groups.end_of_loading(partition.high_watermark, partition.log.end_offset());
         self.read_state(tp, end, self.config.offsets_load_buffer_size, env)
-    }
-
-    /// A partition of an internal topic, from its start up to `end`, read `buffer` bytes at a time.
-    pub(super) fn read_state(
-        &mut self,
-        tp: TopicPartition,
-        end: Offset,
-        buffer: u32,
-        env: &mut Env<'_>,
-    ) -> Reading {
-        let mut reading = Reading::default();
-        let Some(partition) = self.replicas.partition(tp) else { return reading };
-        let mut from = partition.log.start_offset();
-        loop {
-            let read = match partition.log.read(from, end, buffer, true, &mut *env.disk) {
-                Ok(read) => read,
-                Err(error) => {
-                    reading.end = End::Failed;
-                    self.replicas.log_error(error);
-                    self.replicas.settle(env);
-                    return reading;
-                }
-            };
-            let Some(last) = read.last() else { return reading };
-            if !self.era.rules.load_buffer.fits(read[0].size(), buffer) {
-                reading.end = End::Never;
-                return reading;
-            }
-            from = last.header.next_offset();
-            reading.buffers.push(read);
-        }
     }
 
     /// Writes what the coordinator wants written, and tells it what became of it.

@@ -1,21 +1,23 @@
-//! A broker: routes every input to the part it concerns (`KafkaServer`, `KafkaApis`).
+//! A broker process (`KafkaServer`, `BrokerServer`): passes each input to the component that handles it.
 //!
-//! | part                | calls  | what it is for                                                                |
-//! |---------------------|--------|-------------------------------------------------------------------------------|
-//! | [`DataPlane`]       |        | what clients and followers ask: replicas, fetchers, groups                    |
-//! | [`fetcher_manager`] | 3      | its part that pulls what this broker follows                                  |
-//! | `ControlPlane`      | others | who leads what, registration: with ZooKeeper, or with a quorum of controllers |
+//! | component      | responsibility                                                                        |
+//! |----------------|---------------------------------------------------------------------------------------|
+//! | `apis`         | the one entry point for requests (`KafkaApis`)                                        |
+//! | [`DataPlane`]  | replicas, replica fetchers, and the group and transaction coordinators                |
+//! | `ControlPlane` | registration and partition leadership, with ZooKeeper or with a quorum of controllers |
 //!
-//! The two meet in one place, [`data_plane`]. A produce or a fetch touches the replica manager alone. The parts that change
-//! seldom stand behind `Arc`, so that a copy of a broker is cheap.
+//! The two planes interact only through [`data_plane`]. Produce and Fetch touch only the replica manager. Components
+//! that rarely change are behind an `Arc`, so that copying a broker is cheap.
 //!
-//! Connections are accepted all the time, as Kafka's socket server does. What came over them waits until the broker runs.
+//! Like Kafka's socket server, the broker always accepts connections. Their requests wait until it has started.
 //!
-//! Left out: quotas, authorization, forwarding, several listeners, several log directories.
+//! Left out: quotas, authorization, several listeners, several log directories.
 
+mod apis;
 #[cfg(test)]
 mod cluster_tests;
 pub mod control;
+mod coordinator_log;
 pub mod data_plane;
 pub mod follower;
 mod groups;
@@ -32,6 +34,7 @@ pub use control::{alter_partition_queue, metadata_cache, zookeeper::*};
 #[doc(no_inline)]
 pub use {follower::*, replica::*};
 
+use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -41,38 +44,28 @@ use crate::messages::metadata::{MetadataRequest, MetadataResponse};
 use crate::messages::offsets_for_leader_epoch::{EpochEndOffset, EpochQuestion};
 use crate::messages::{Request, Response};
 use crate::metadata::image::MetadataImage;
-use crate::node::{Channel, ChannelEvent, Command, Disconnected, Effect, Env, Input, Node, ReplyTo};
+use crate::node::{Channel, ChannelEvent, Command, Disconnected, Env, Input, Node};
 use crate::quorum::QuorumController;
 use crate::raft::QuorumConfig;
 use crate::raft::client::RaftClient;
 use crate::rules::isr_writer::IsrWriter;
 use crate::time::{Micros, Time, Timestamp};
 use crate::transaction::coordinator::TransactionCoordinator;
+use apis::RequestContext;
 use control::ControlPlane;
 use control::kraft::KRaftControl;
 use control::zookeeper::ZooKeeperControl;
 use data_plane::DataPlane;
 use std::sync::Arc;
-use transactions::TRANSACTIONS;
 use view::ReplicaView;
-
-const FETCHERS: u8 = 3;
 
 /// One broker process.
 #[derive(Clone, Debug)]
 pub struct Broker {
     data: DataPlane,
     control: ControlPlane,
-    /// Requests that came before the broker ran.
-    parked: Vec<Parked>,
-}
-
-#[derive(Clone, Debug)]
-struct Parked {
-    reply_to: ReplyTo,
-    from: NodeId,
-    version: i16,
-    request: Request,
+    /// Requests that arrived before the broker had started.
+    parked: Vec<(RequestContext, Request)>,
 }
 
 impl Broker {
@@ -220,19 +213,6 @@ impl Broker {
         self.data.replicas.partitions.keys().collect()
     }
 
-    fn on_request(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: Request,
-        env: &mut Env<'_>,
-    ) {
-        if let Some(request) = self.data.on_request(reply_to, from, version, request, env) {
-            self.control.on_request(reply_to, request, &mut self.data, env);
-        }
-    }
-
     fn on_channel(&mut self, to: NodeId, channel: Channel, event: ChannelEvent, env: &mut Env<'_>) {
         match channel {
             Channel::TxnMarkers | Channel::AddPartitionsToTxn => {
@@ -246,22 +226,22 @@ impl Broker {
     }
 
     fn on_answer(&mut self, call: CallId, answer: Result<Response, Disconnected>, env: &mut Env<'_>) {
-        match call.part() {
-            TRANSACTIONS => self.data.on_transaction_answer(call, answer, env),
-            FETCHERS if matches!(answer, Ok(Response::ListOffsets(_))) => {
+        match Component::of(call) {
+            Component::Transactions => self.data.on_transaction_answer(call, answer, env),
+            Component::Fetchers if matches!(answer, Ok(Response::ListOffsets(_))) => {
                 self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env);
                 if self.data.fetchers.is_exiting() {
                     self.control.start_shutdown(&mut self.data, env);
                 }
             }
-            FETCHERS => self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env),
+            Component::Fetchers => self.data.fetchers.on_answer(call, answer, &mut self.data.replicas, env),
             _ => self.control.on_answer(call, answer, &mut self.data, env),
         }
     }
 
     #[inline]
     fn end_step(&mut self, env: &mut Env<'_>) {
-        self.serve_parked(env);
+        self.handle_parked(env);
         self.data.serve_groups(env);
         if self.data.transactions.is_some() {
             self.data.serve_transactions(env);
@@ -271,31 +251,13 @@ impl Broker {
         self.data.groups.settle();
         self.data.replicas.end_step(env);
     }
-
-    /// Serves what has waited for the broker to run.
-    fn serve_parked(&mut self, env: &mut Env<'_>) {
-        if !self.parked.is_empty() && self.control.is_running() {
-            for Parked { reply_to, from, version, request } in std::mem::take(&mut self.parked) {
-                self.on_request(reply_to, from, version, request, env);
-            }
-        }
-    }
 }
 
 impl Node for Broker {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match input {
             Input::Request { reply_to, from, version, request } => {
-                let Some(request) = self.control.take_for_controller(reply_to, from, request, env) else {
-                    return self.end_step(env);
-                };
-                if self.control.is_closing() || self.is_closed() {
-                    env.push(Effect::HangUp { connection: reply_to.connection });
-                } else if self.control.is_running() {
-                    self.on_request(reply_to, from, version, request, env);
-                } else {
-                    self.parked.push(Parked { reply_to, from, version, request });
-                }
+                self.on_request(RequestContext { reply_to, from, version }, request, env);
             }
             Input::Answer { call, answer } => self.on_answer(call, answer, env),
             Input::Wake if self.control.is_only_controller() => self.control.on_wake(&mut self.data, env),

@@ -9,31 +9,33 @@
 //!
 //! A broker has none of this until somebody in the cluster uses transactions.
 
+use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
-use crate::broker::produce::{ForCoordinator, Owner};
+use crate::broker::produce::Owner;
 use crate::broker::txn_markers::Writing;
 use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Readiness};
+use crate::common::Component;
 use crate::config::BrokerConfig;
-use crate::coordinator::{Asker, Reading, Store};
+use crate::coordinator::Reading;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{CallId, LeaderEpoch, NodeId, TopicPartition};
-use crate::log::batch::{MessageFormat, RecordSet};
+use crate::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use crate::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use crate::messages::end_txn::EndTxnRequest;
+use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
-use crate::messages::{ApiKey, Request, Response};
-use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, ReplyTo};
+use crate::messages::{ApiKey, Response};
+use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input};
 use crate::time::{Micros, Time};
 use crate::transaction::coordinator::TransactionCoordinator;
 use crate::transaction::markers::{Leads, Told};
+use crate::transaction::producer_ids::{ProducerIds, Wanted};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// Its calls among those of the broker.
-pub(super) const TRANSACTIONS: u8 = 7;
 
 /// How long a broker waits before it connects to a peer again.
 const RECONNECT: Micros = Micros::from_millis(50);
@@ -84,7 +86,8 @@ impl Transactions {
         };
         Transactions {
             coordinator: TransactionCoordinator::new(config, era),
-            network: NetworkClient::new((**era).clone(), settings, Vec::new()).of_part(TRANSACTIONS),
+            network: NetworkClient::new((**era).clone(), settings, Vec::new())
+                .of_part(Component::Transactions.number()),
             sent: Vec::new(),
             retry_at: Time::NEVER,
             refusing: BTreeMap::new(),
@@ -115,43 +118,61 @@ impl DataPlane {
         self.transactions.as_ref().map(|transactions| &transactions.coordinator)
     }
 
-    /// A producer, a leader or an operator asks the coordinator. Replies, now or later.
-    pub(super) fn on_transaction_request(
+    /// The transaction coordinator, and the source of producer ids that it uses.
+    fn coordinator_and_ids(&mut self) -> (&mut TransactionCoordinator, &mut ProducerIds) {
+        self.with_transactions();
+        let transactions = self.transactions.as_mut().expect("`with_transactions` has created it");
+        (&mut transactions.coordinator, &mut self.producer_ids)
+    }
+
+    /// Handles InitProducerId. Any broker gives an id to a producer that has no transactional id.
+    pub(super) fn on_init_producer_id(
         &mut self,
-        reply_to: ReplyTo,
-        version: i16,
-        request: Request,
+        context: RequestContext,
+        request: InitProducerIdRequest,
         env: &mut Env<'_>,
     ) {
-        let asker = Asker { to: reply_to, version };
-        self.with_transactions();
-        // Offsets join a transaction by the partition that their group belongs to.
-        self.count_offsets_partitions();
-        let Some(transactions) = &mut self.transactions else { return };
-        let (coordinator, ids) = (&mut transactions.coordinator, &mut self.producer_ids);
-        match request {
-            Request::InitProducerId(request) => coordinator.on_init(asker, request, ids, env),
-            Request::AddPartitionsToTxn(request) => {
-                let metadata = &self.replicas.metadata;
-                let is_known = |partition: &TopicPartition| metadata.contains(*partition);
-                match request.partitions.iter().all(is_known) {
-                    true => coordinator.on_add_partitions(asker, &request, env),
-                    false => env.reply(reply_to, refuse_unknown(&request, is_known).into()),
-                }
-            }
-            Request::AddOffsetsToTxn(request) => {
-                let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group));
-                let partition = TopicPartition { topic, partition };
-                let (id, producer) = (&request.transactional_id, request.producer);
-                coordinator.on_add_offsets(asker, id, producer, partition, env);
-            }
-            Request::EndTxn(request) => coordinator.on_end(asker, &request, ids, env),
-            Request::ListTransactions(_) => env.reply(reply_to, coordinator.list().into()),
-            Request::DescribeTransactions(request) => {
-                env.reply(reply_to, coordinator.describe(&request.transactional_id).into());
-            }
-            other => unreachable!("{:?} is not about a transaction", other.api()),
+        if request.transactional_id.is_none() {
+            let wanted = Wanted::ByProducer(context.reply_to, self.config.transactions.first_producer_epoch);
+            return self.producer_ids.on_request(wanted, self.config.request_timeout, env);
         }
+        let (coordinator, ids) = self.coordinator_and_ids();
+        coordinator.on_init(context.asker(), request, ids, env);
+    }
+
+    /// Handles AddPartitionsToTxn. The request fails as a whole if the metadata cache lacks one of its partitions.
+    pub(super) fn on_add_partitions_to_txn(
+        &mut self,
+        context: RequestContext,
+        request: &AddPartitionsToTxnRequest,
+        env: &mut Env<'_>,
+    ) {
+        let is_known = |partition: &TopicPartition| self.replicas.metadata.contains(*partition);
+        if request.partitions.iter().all(is_known) {
+            self.with_transactions().coordinator.on_add_partitions(context.asker(), request, env);
+        } else {
+            env.reply(context.reply_to, refuse_unknown(request, is_known).into());
+        }
+    }
+
+    /// Handles AddOffsetsToTxn, which adds the group's partition of the offsets topic to the transaction.
+    pub(super) fn on_add_offsets_to_txn(
+        &mut self,
+        context: RequestContext,
+        request: &AddOffsetsToTxnRequest,
+        env: &mut Env<'_>,
+    ) {
+        self.count_offsets_partitions();
+        let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group));
+        let partition = TopicPartition { topic, partition };
+        let (id, producer) = (&request.transactional_id, request.producer);
+        self.with_transactions().coordinator.on_add_offsets(context.asker(), id, producer, partition, env);
+    }
+
+    /// Handles EndTxn.
+    pub(super) fn on_end_txn(&mut self, context: RequestContext, request: &EndTxnRequest, env: &mut Env<'_>) {
+        let (coordinator, ids) = self.coordinator_and_ids();
+        coordinator.on_end(context.asker(), request, ids, env);
     }
 
     /// This broker has a new role in a partition of `__transaction_state`.
@@ -336,20 +357,6 @@ impl DataPlane {
         if is_any {
             self.serve_transactions(env);
         }
-    }
-
-    /// Appends what a coordinator wants written.
-    pub(super) fn store_for(&mut self, owner: Owner, store: Store, env: &mut Env<'_>) {
-        let Store { ticket, partition, records, producer, acks, timeout } = store;
-        let record =
-            |(key, value)| crate::command::ProducerRecord { key: Some(key), value, headers: Vec::new() };
-        let records: Vec<_> = records.into_iter().map(record).collect();
-        let mut records = RecordSet::build_at(MessageFormat::of(&self.era), env.wall, &records);
-        if let (Some(producer), RecordSet::Batch(batch)) = (producer, &records) {
-            records = crate::log::records::transactional(batch, producer).into();
-        }
-        let append = ForCoordinator { owner, ticket, records, acks, timeout, own: self.node };
-        self.replicas.append_for_coordinator(partition, append, env);
     }
 }
 

@@ -14,6 +14,7 @@
 //! `ended-meanwhile`). A batch must not overtake one that could not be verified (rule `verified-sequence`). If the coordinator cannot be
 //! asked: rules `lost-verification` and `older-coordinator`.
 
+use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::transactions::with_rule;
 use crate::client::Readiness;
@@ -128,14 +129,8 @@ impl Verifications {
 
 impl DataPlane {
     /// A producer appends, perhaps in a transaction.
-    pub(super) fn on_produce(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        version: i16,
-        request: ProduceRequest,
-        env: &mut Env<'_>,
-    ) {
+    pub(super) fn on_produce(&mut self, context: RequestContext, request: ProduceRequest, env: &mut Env<'_>) {
+        let RequestContext { reply_to, from, version } = context;
         let invalid = self.invalid_partitions(&request, version);
         let Some(id) = request.transactional_id.clone() else {
             return self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env);
@@ -169,10 +164,11 @@ impl DataPlane {
     /// Offsets of a group are committed with a transaction.
     pub(super) fn on_txn_offset_commit(
         &mut self,
-        asker: Asker,
+        context: RequestContext,
         mut request: TxnOffsetCommitRequest,
         env: &mut Env<'_>,
     ) {
+        let asker = context.asker();
         let adds = asker.version >= ADDS_PARTITION;
         let asks = self.era.rules.transaction_verification.asks(true);
         self.count_offsets_partitions();

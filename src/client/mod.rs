@@ -25,8 +25,8 @@ pub mod metadata;
 pub mod network;
 #[cfg(test)]
 pub mod testing;
-pub mod topic_pattern;
 
+pub use crate::common::topic_pattern;
 pub use awaited::Awaited;
 pub use backoff::ExponentialBackoff;
 pub use connections::Route;

@@ -4,7 +4,7 @@
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
-use crate::consumer::assignor::Assignor;
+use crate::common::Assignor;
 use crate::era::{Era, Release};
 use crate::messages::fetch::IsolationLevel;
 use crate::time::Micros;

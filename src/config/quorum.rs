@@ -2,7 +2,7 @@
 
 use super::ConfigError;
 use super::values::{Values, settings};
-use crate::raft::QuorumConfig;
+use crate::common::QuorumConfig;
 use crate::time::Micros;
 
 /// The time-outs that the settings of one node give. For the others the node keeps those of its [`QuorumConfig`].

@@ -8,7 +8,7 @@ use super::definition::{DefaultValue, Definition};
 use super::near::nearest;
 use super::topic::CleanupPolicy;
 use super::{ConfigError, ConfigKind, ConfigProblem, OffsetReset, is_passed_on};
-use crate::consumer::assignor::Assignor;
+use crate::common::Assignor;
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
 use crate::messages::fetch::IsolationLevel;

@@ -33,7 +33,6 @@ mod offset_reset;
 mod poll;
 mod position_validation;
 pub mod protocol;
-pub mod rebalance_event;
 pub mod subscription_state;
 #[cfg(test)]
 mod tests;
@@ -43,6 +42,7 @@ use crate::client::{
     Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient,
 };
 use crate::command::{Command, Delivery, StartAt};
+pub use crate::common::rebalance_event;
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};

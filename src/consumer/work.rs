@@ -3,20 +3,10 @@
 //! A thread that is done with a record takes the next one at that moment. With several threads a later record can be done
 //! before an earlier one.
 
+pub use crate::common::Portion;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
-
-/// Records of a partition, one after the other.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Portion {
-    /// Which partition.
-    pub partition: TopicPartition,
-    /// The first.
-    pub from: Offset,
-    /// Behind the last.
-    pub to: Offset,
-}
 
 /// A record that a thread works on.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -22,13 +22,11 @@ use super::reassignment::ReassignmentStep;
 use super::topic_deletion::DeletionStep;
 use super::topics::TopicStep;
 use super::{KafkaController, Owed, Step};
-use crate::error::KafkaError;
 use crate::ids::CallId;
 use crate::messages::Response;
 use crate::messages::zookeeper::{Op, WatchEvent};
 use crate::node::{Disconnected, Env};
 use crate::note::{ControllerNote, Note};
-use crate::quorum::refused;
 use crate::zookeeper::session::{Outcome, Ticket};
 
 // What the public calls come down to, with ZooKeeper behind a narrow door.
@@ -254,7 +252,7 @@ impl KafkaController {
                 }
                 _ => alter_partition::refuse_failed(reply_to, env),
             },
-            Some(Owed::Admin(reply_to, api)) => env.reply(reply_to, refused(api, KafkaError::NotController)),
+            Some(Owed::Admin(reply_to, api)) => env.reply(reply_to, api.not_controller()),
             None => {}
         }
     }
@@ -265,7 +263,7 @@ impl KafkaController {
             Event::ControlledShutdown { reply_to, .. } => controlled_shutdown::refuse_moved(*reply_to, env),
             Event::AlterPartition { reply_to, .. } => alter_partition::refuse_not_controller(*reply_to, env),
             Event::Admin { request, reply_to } => {
-                env.reply(*reply_to, refused(request.api(), KafkaError::NotController));
+                env.reply(*reply_to, request.api().not_controller());
             }
             _ => {}
         }

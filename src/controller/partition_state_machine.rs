@@ -24,57 +24,15 @@ use super::context::Leadership;
 use super::election::{Elected, Situation, Strategy};
 use super::new_partitions::StateZnodes;
 use super::{KafkaController, Step};
+pub use crate::common::PartitionState;
 use crate::ids::{BrokerId, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{self, ZnodeData};
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-
-/// A partition's state, in Kafka's words.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(clippy::enum_variant_names, reason = "Kafka's names")]
-pub enum PartitionState {
-    /// Never created, or deleted.
-    NonExistentPartition,
-    /// Assigned, without a leader yet.
-    NewPartition,
-    /// It has a leader.
-    OnlinePartition,
-    /// Its leader has gone.
-    OfflinePartition,
-}
-
 use PartitionState::{NewPartition, NonExistentPartition, OfflinePartition, OnlinePartition};
-
-impl PartitionState {
-    /// The name.
-    pub fn name(self) -> &'static str {
-        match self {
-            NonExistentPartition => "NonExistentPartition",
-            NewPartition => "NewPartition",
-            OnlinePartition => "OnlinePartition",
-            OfflinePartition => "OfflinePartition",
-        }
-    }
-
-    /// Whether a partition may come to this state from `previous` (`validPreviousStates`).
-    pub fn may_follow(self, previous: PartitionState) -> bool {
-        match self {
-            NewPartition => previous == NonExistentPartition,
-            OnlinePartition | OfflinePartition => previous != NonExistentPartition,
-            NonExistentPartition => previous == OfflinePartition,
-        }
-    }
-}
-
-impl fmt::Display for PartitionState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A decision on its way to ZooKeeper.
 #[derive(Clone, Debug)]

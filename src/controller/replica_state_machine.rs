@@ -24,73 +24,18 @@ use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
 use super::partition_state_machine::Decision;
 use super::{KafkaController, Step};
+pub use crate::common::ReplicaState;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode;
-use std::collections::BTreeMap;
-use std::fmt;
-
-/// A replica's state, in Kafka's words.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum ReplicaState {
-    /// Not assigned, or deleted.
-    NonExistentReplica,
-    /// Assigned just now.
-    NewReplica,
-    /// Its broker is up.
-    OnlineReplica,
-    /// Its broker or its log directory is down, or it is about to be deleted.
-    OfflineReplica,
-    /// Its broker has been told to delete it.
-    ReplicaDeletionStarted,
-    /// It is deleted.
-    ReplicaDeletionSuccessful,
-    /// It cannot be deleted at present.
-    ReplicaDeletionIneligible,
-}
-
 use ReplicaState::{
     NewReplica, NonExistentReplica, OfflineReplica, OnlineReplica, ReplicaDeletionIneligible,
     ReplicaDeletionStarted, ReplicaDeletionSuccessful,
 };
-
-impl ReplicaState {
-    /// The name.
-    pub fn name(self) -> &'static str {
-        match self {
-            NonExistentReplica => "NonExistentReplica",
-            NewReplica => "NewReplica",
-            OnlineReplica => "OnlineReplica",
-            OfflineReplica => "OfflineReplica",
-            ReplicaDeletionStarted => "ReplicaDeletionStarted",
-            ReplicaDeletionSuccessful => "ReplicaDeletionSuccessful",
-            ReplicaDeletionIneligible => "ReplicaDeletionIneligible",
-        }
-    }
-
-    /// Whether a replica may come to this state from `previous` (`validPreviousStates`).
-    pub fn may_follow(self, previous: ReplicaState) -> bool {
-        match self {
-            NewReplica => previous == NonExistentReplica,
-            OnlineReplica | OfflineReplica => {
-                matches!(previous, NewReplica | OnlineReplica | OfflineReplica | ReplicaDeletionIneligible)
-            }
-            ReplicaDeletionStarted => previous == OfflineReplica,
-            ReplicaDeletionSuccessful => previous == ReplicaDeletionStarted,
-            ReplicaDeletionIneligible => matches!(previous, OfflineReplica | ReplicaDeletionStarted),
-            NonExistentReplica => previous == ReplicaDeletionSuccessful,
-        }
-    }
-}
-
-impl fmt::Display for ReplicaState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
+use std::collections::BTreeMap;
 
 /// What is left to do of a change of state.
 #[derive(Clone, Debug)]

@@ -1,16 +1,26 @@
-//! What the coordinators of groups and of transactions share (`coordinator-common`, `ReplicaManager` as they use it).
+//! The base that the group coordinator and the transaction coordinator share (`coordinator-common`).
 //!
-//! Each keeps what it knows in the partitions of an internal topic. Whoever leads a partition coordinates the names that belong to it:
-//! it reads the partition when it is elected, and writes down every change before it counts. A coordinator touches no log itself: it
-//! says what is to be written ([`Store`]), is told what became of it, and is handed what was read ([`Reading`]).
+//! A coordinator keeps its state in the partitions of an internal topic. The leader of a partition is the coordinator
+//! of the groups or transactional ids that map to that partition.
+//!
+//! 1. Loading (`ownership.rs`): after an election the broker reads the partition and passes it on as a [`Reading`].
+//! 2. Appending (`write_queue.rs`): the coordinator queues each change as a [`Store`], which the broker appends.
+//! 3. Waiting for the commit: the queue keeps the pending operation until the broker reports the append's result.
+//!
+//! A coordinator never touches a log itself: `broker/coordinator_log.rs` does that.
 
-use crate::group::OFFSETS_TOPIC;
+mod ownership;
+mod write_queue;
+
+pub use crate::common::is_internal;
+pub(crate) use ownership::{LoadState, OwnedPartitions};
+pub(crate) use write_queue::WriteQueue;
+
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::produce::Acks;
 use crate::node::ReplyTo;
 use crate::time::Micros;
-use crate::transaction::TRANSACTION_STATE_TOPIC;
 use bytes::Bytes;
 
 /// The partition of its topic that a name belongs to (`partitionFor`: `Utils.abs(name.hashCode) % count`).
@@ -29,11 +39,6 @@ pub(crate) fn fits_string_field(text: &str) -> bool {
 /// Whether a text can be a group id or a transactional id.
 pub(crate) fn is_valid_id(id: &str) -> bool {
     !id.is_empty() && fits_string_field(id)
-}
-
-/// Whether a topic is Kafka's own (`Topic.isInternal`).
-pub fn is_internal(topic: &str) -> bool {
-    [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC].contains(&topic)
 }
 
 /// A request that is to be answered, in a version.

@@ -15,7 +15,7 @@ use super::records::{Key, OffsetAndMetadata};
 use super::transactions::TxnCommit;
 use super::{Name, OFFSETS_TOPIC, partition_for, sync};
 use crate::config::BrokerConfig;
-use crate::coordinator::is_valid_id;
+use crate::coordinator::{LoadState, OwnedPartitions, WriteQueue, is_valid_id};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, Topic, TopicPartition};
@@ -52,17 +52,6 @@ pub(super) enum Then {
     TxnCommit(TxnCommit),
 }
 
-/// Whether this broker coordinates the groups of a partition.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Ownership {
-    /// It leads the partition, and has not read it yet.
-    Loading,
-    /// It leads the partition, and reads the same piece of it again and again (rule `load-buffer`).
-    Stuck,
-    /// It does.
-    Owned,
-}
-
 /// The coordinator in one broker.
 #[derive(Clone, Debug)]
 pub struct GroupCoordinator {
@@ -78,17 +67,9 @@ pub struct GroupCoordinator {
     pub(super) started: Time,
     /// When it looks next for what is to be forgotten, if it has groups.
     pub(super) cleans_up_at: Option<Time>,
-    pub(super) owned: BTreeMap<i32, Ownership>,
+    pub(super) owned: OwnedPartitions<()>,
     pub(super) groups: BTreeMap<Name, Group>,
-    pub(super) stores: Stores,
-}
-
-/// What is to be written, and what was and is not committed yet.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Stores {
-    wanted: Vec<Store>,
-    pending: BTreeMap<u64, (Name, Then)>,
-    tickets: u64,
+    pub(super) writes: WriteQueue<(Name, Then)>,
 }
 
 /// What a group needs in one step.
@@ -97,7 +78,7 @@ pub(super) struct Turn<'a, 'e> {
     pub era: &'a Era,
     pub topic: Topic,
     pub partitions: i32,
-    pub stores: &'a mut Stores,
+    pub writes: &'a mut WriteQueue<(Name, Then)>,
     pub env: &'a mut Env<'e>,
 }
 
@@ -131,13 +112,12 @@ impl Turn<'_, '_> {
         acks: Acks,
         then: Then,
     ) {
-        let ticket = self.stores.tickets;
-        self.stores.tickets += 1;
+        let ticket = self.writes.next_ticket();
         let partition =
             TopicPartition { topic: self.topic, partition: partition_for(group, self.partitions) };
         let timeout = self.config.offsets_commit_timeout;
-        self.stores.wanted.push(Store { ticket, partition, records, producer, acks, timeout });
-        self.stores.pending.insert(ticket, (group.clone(), then));
+        self.writes
+            .push(Store { ticket, partition, records, producer, acks, timeout }, (group.clone(), then));
     }
 
     /// Wants a group in the log, with these assignments (`storeGroup`).
@@ -164,9 +144,9 @@ impl GroupCoordinator {
             cleans_up_at: None,
             config: Arc::clone(config),
             era: Arc::clone(era),
-            owned: BTreeMap::new(),
+            owned: OwnedPartitions::new(),
             groups: BTreeMap::new(),
-            stores: Stores::default(),
+            writes: WriteQueue::new(),
         }
     }
 
@@ -187,17 +167,17 @@ impl GroupCoordinator {
 
     /// Whether it has read this partition and answers for its groups.
     pub fn coordinates(&self, partition: i32) -> bool {
-        self.owned.get(&partition) == Some(&Ownership::Owned)
+        self.owned.state(partition) == Some(LoadState::Active)
     }
 
     /// What is to be written since this was asked last.
     pub fn take_stores(&mut self) -> Vec<Store> {
-        std::mem::take(&mut self.stores.wanted)
+        self.writes.take_unsent()
     }
 
     /// Whether anything is to be written.
     pub fn wants_to_store(&self) -> bool {
-        !self.stores.wanted.is_empty()
+        self.writes.has_unsent()
     }
 
     /// The topic that groups live in.
@@ -213,9 +193,9 @@ impl GroupCoordinator {
     /// Every reason to refuse a request before its group is looked at (`validateGroupStatus`); `None` in the error
     /// passes it blindly.
     pub(super) fn refuse(&self, group: &str, asks: Asks) -> Result<(), Option<KafkaError>> {
-        match self.owned.get(&self.partition_of(group)) {
-            Some(Ownership::Owned) => Ok(()),
-            Some(Ownership::Loading | Ownership::Stuck) => Err(self.era.rules.loading_group.error(asks)),
+        match self.owned.state(self.partition_of(group)) {
+            Some(LoadState::Active | LoadState::Removed) => Ok(()),
+            Some(LoadState::Loading | LoadState::Stuck) => Err(self.era.rules.loading_group.error(asks)),
             None => Err(Some(KafkaError::NotCoordinator)),
         }
     }
@@ -237,7 +217,7 @@ impl GroupCoordinator {
         let group = self.groups.get_mut(group)?;
         let (config, era) = (&*self.config, &*self.era);
         let (topic, partitions) = (self.topic, self.partitions);
-        Some((group, Turn { config, era, topic, partitions, stores: &mut self.stores, env }))
+        Some((group, Turn { config, era, topic, partitions, writes: &mut self.writes, env }))
     }
 
     /// Makes a group of that name unless there is one.
@@ -288,7 +268,7 @@ impl GroupCoordinator {
 
     /// Records that were to be written stand in the log, from this offset on, or do not.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let Some((name, then)) = self.stores.pending.remove(&ticket) else { return };
+        let Some((name, then)) = self.writes.complete(ticket) else { return };
         if let Then::TxnCommit(commit) = then {
             return self.on_txn_commit_stored(&name, commit, stored, env);
         }

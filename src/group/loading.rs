@@ -18,10 +18,11 @@
 //! Left out: the loading that never ends when the tail of the log was compacted away (KAFKA-9065);
 //! in 0.11.0.0 (rule `loaded-groups`) what becomes of the newer state of a group that is read and not taken.
 
-use super::coordinator::{GroupCoordinator, Ownership, Turn};
+use super::coordinator::{GroupCoordinator, Turn};
 use super::metadata::{CommittedRecord, Group};
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::{Name, join, partition_for};
+use crate::coordinator::LoadState;
 use crate::era::{Era, Release};
 use crate::error::KafkaError;
 use crate::ids::{Offset, TopicPartition};
@@ -33,7 +34,6 @@ use crate::messages::sync_group::SyncGroupResponse;
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::time::Time;
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -122,22 +122,20 @@ impl GroupCoordinator {
 
     /// This broker leads a partition from now on, or leads on in a newer epoch.
     pub fn on_election(&mut self, partition: i32, now: Time) {
-        if let Entry::Vacant(vacant) = self.owned.entry(partition) {
-            vacant.insert(Ownership::Loading);
+        if self.owned.start_loading(partition, ()) {
             self.go_on_loading(now);
         }
     }
 
     /// The partition to be read next. One thread reads them all: if it is stuck, none is.
     pub fn to_load(&self) -> Option<TopicPartition> {
-        let loading = self.owned.iter().find(|(_, ownership)| **ownership == Ownership::Loading);
-        let loading = loading.filter(|_| !self.is_stuck());
-        loading.map(|(partition, _)| TopicPartition { topic: self.topic(), partition: *partition })
+        let partition = self.owned.next_to_load().filter(|_| !self.is_stuck())?;
+        Some(TopicPartition { topic: self.topic(), partition })
     }
 
     /// Whether the thread that loads, and forgets, will never do anything else.
     pub(super) fn is_stuck(&self) -> bool {
-        self.owned.values().any(|ownership| *ownership == Ownership::Stuck)
+        self.owned.states().any(|state| state == LoadState::Stuck)
     }
 
     fn go_on_loading(&mut self, now: Time) {
@@ -148,7 +146,7 @@ impl GroupCoordinator {
     /// group until another coordinator can read it, and this one goes on without.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
         let is_stuck = reading.end == End::Never;
-        self.owned.insert(partition, if is_stuck { Ownership::Stuck } else { Ownership::Owned });
+        self.owned.transition(partition, if is_stuck { LoadState::Stuck } else { LoadState::Active });
         self.go_on_loading(env.now);
         let era = Arc::clone(&self.era);
         let mut loaded = Loaded::default();
@@ -202,7 +200,7 @@ impl GroupCoordinator {
 
     /// This broker does not lead a partition any more.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
-        if self.owned.remove(&partition).is_none() {
+        if !self.owned.resign(partition) {
             return;
         }
         self.go_on_loading(env.now);

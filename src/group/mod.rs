@@ -54,10 +54,8 @@ pub mod sync;
 pub(crate) mod tests;
 pub mod transactions;
 
+pub use crate::common::OFFSETS_TOPIC;
 use std::sync::Arc;
-
-/// The topic that groups live in.
-pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 pub use crate::coordinator::partition_for;
 

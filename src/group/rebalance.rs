@@ -14,6 +14,7 @@
 use super::coordinator::{Asker, Then, Turn};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
+pub use crate::common::Reason;
 use crate::error::KafkaError;
 use crate::messages::join_group::JoinGroupResponse;
 use crate::messages::sync_group::SyncGroupResponse;
@@ -21,29 +22,6 @@ use crate::note::GroupNote;
 use crate::time::Micros;
 use bytes::Bytes;
 use std::collections::BTreeMap;
-
-/// Why a rebalance begins.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Reason {
-    /// A new member.
-    Joined,
-    /// A member joins anew, and subscribes otherwise.
-    Subscribes,
-    /// The leader joins anew: it may have seen topics change.
-    LeaderRejoined,
-    /// A static member is back under a new id.
-    StaticRejoined,
-    /// A member has left.
-    Left,
-    /// A member was silent for `session.timeout.ms`; a new one for five minutes.
-    Silent,
-    /// Members have joined and did not ask for their assignment.
-    NeverSynced,
-    /// The assignment could not be written.
-    NotStored,
-    /// The session of a member has ended that was put out before (rule `late-member`).
-    PutOut,
-}
 
 impl Group {
     /// Begins a rebalance, unless one has begun.

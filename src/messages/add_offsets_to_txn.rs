@@ -48,3 +48,5 @@ impl AddOffsetsToTxnResponse {
         16
     }
 }
+
+same_in_all_versions!(AddOffsetsToTxnRequest);

@@ -6,8 +6,8 @@
 //! | ack_when_committed | 1 (KAFKA-19078) | who needs a majority for the change that it is part of cannot wait |
 
 use crate::command::OperatorError;
+use crate::common::Voter;
 use crate::era::Release;
-use crate::raft::Voter;
 
 /// First release and newest version, ascending.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0), (Release::new(4, 2, 0), 1)];

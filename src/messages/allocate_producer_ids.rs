@@ -37,3 +37,15 @@ impl AllocateProducerIdsResponse {
         32
     }
 }
+
+same_in_all_versions!(AllocateProducerIdsRequest);
+
+impl super::ControllerResponse for AllocateProducerIdsResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        AllocateProducerIdsResponse { block: Err(error) }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.block.as_ref().err().copied()
+    }
+}

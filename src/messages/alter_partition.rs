@@ -91,3 +91,13 @@ impl AlterPartitionResponse {
         16 + 48 * self.partitions.len() as u64
     }
 }
+
+impl super::ControllerResponse for AlterPartitionResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        AlterPartitionResponse { error: Some(error), partitions: Vec::new() }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.error
+    }
+}

@@ -35,3 +35,6 @@ impl AlterPartitionReassignmentsResponse {
         48
     }
 }
+
+same_in_all_versions!(AlterPartitionReassignmentsRequest);
+admin_response!(AlterPartitionReassignmentsResponse);

@@ -42,3 +42,15 @@ impl AssignReplicasToDirsResponse {
         32 + 6 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }
 }
+
+same_in_all_versions!(AssignReplicasToDirsRequest);
+
+impl super::ControllerResponse for AssignReplicasToDirsResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        AssignReplicasToDirsResponse { partitions: Err(error) }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.partitions.as_ref().err().copied()
+    }
+}

@@ -42,3 +42,5 @@ impl BeginQuorumEpochResponse {
         48
     }
 }
+
+same_in_all_versions!(BeginQuorumEpochRequest);

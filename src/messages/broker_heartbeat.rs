@@ -58,3 +58,15 @@ impl BrokerHeartbeatResponse {
         24
     }
 }
+
+same_in_all_versions!(BrokerHeartbeatRequest);
+
+impl super::ControllerResponse for BrokerHeartbeatResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        BrokerHeartbeatResponse { state: Err(error) }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.state.as_ref().err().copied()
+    }
+}

@@ -71,3 +71,13 @@ impl BrokerRegistrationResponse {
         24
     }
 }
+
+impl super::ControllerResponse for BrokerRegistrationResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        BrokerRegistrationResponse { epoch: Err(error) }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.epoch.as_ref().err().copied()
+    }
+}

@@ -41,3 +41,15 @@ impl ControllerRegistrationResponse {
         16
     }
 }
+
+same_in_all_versions!(ControllerRegistrationRequest);
+
+impl super::ControllerResponse for ControllerRegistrationResponse {
+    fn refused(error: KafkaError, _message: &str) -> Self {
+        ControllerRegistrationResponse { error: Some(error) }
+    }
+
+    fn top_level_error(&self) -> Option<KafkaError> {
+        self.error
+    }
+}

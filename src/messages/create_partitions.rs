@@ -45,3 +45,6 @@ impl CreatePartitionsResponse {
         48
     }
 }
+
+same_in_all_versions!(CreatePartitionsRequest);
+admin_response!(CreatePartitionsResponse);

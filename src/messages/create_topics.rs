@@ -48,3 +48,6 @@ impl CreateTopicsResponse {
         48
     }
 }
+
+same_in_all_versions!(CreateTopicsRequest);
+admin_response!(CreateTopicsResponse);

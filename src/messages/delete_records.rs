@@ -46,3 +46,5 @@ impl DeleteRecordsResponse {
         16 + 24 * self.partitions.len() as u64
     }
 }
+
+same_in_all_versions!(DeleteRecordsRequest);

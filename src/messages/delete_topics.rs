@@ -44,3 +44,6 @@ impl DeleteTopicsResponse {
         48
     }
 }
+
+same_in_all_versions!(DeleteTopicsRequest);
+admin_response!(DeleteTopicsResponse);

@@ -50,3 +50,5 @@ impl DescribeProducersResponse {
         16 + self.partitions.iter().map(|told| 16 + 32 * producers(told)).sum::<u64>()
     }
 }
+
+same_in_all_versions!(DescribeProducersRequest);

@@ -3,11 +3,11 @@
 //!
 //! Left out: several ids at once.
 
+use crate::common::TransactionState;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
-use crate::transaction::records::TransactionState;
 use std::sync::Arc;
 
 /// First release and newest version, ascending.
@@ -55,3 +55,5 @@ impl DescribeTransactionsResponse {
         64 + 16 * self.transaction.as_ref().map_or(0, |told| told.partitions.len()) as u64
     }
 }
+
+same_in_all_versions!(DescribeTransactionsRequest);

@@ -36,3 +36,6 @@ impl ElectLeadersResponse {
         48
     }
 }
+
+same_in_all_versions!(ElectLeadersRequest);
+admin_response!(ElectLeadersResponse);

@@ -44,3 +44,5 @@ impl EndQuorumEpochResponse {
         48
     }
 }
+
+same_in_all_versions!(EndQuorumEpochRequest);

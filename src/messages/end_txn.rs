@@ -51,3 +51,5 @@ impl EndTxnResponse {
         24
     }
 }
+
+same_in_all_versions!(EndTxnRequest);

@@ -23,11 +23,11 @@
 //! | rack_id                    | 11 (KIP-392)  | lets the leader name a nearer replica                      |
 //! | answer.preferred_replica   | 11 (KIP-392)  | that replica                                               |
 
+use crate::common::OffsetAndEpoch;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Offset, TopicId, TopicPartition};
 use crate::log::batch::RecordBatch;
-use crate::raft::OffsetAndEpoch;
 use crate::time::Micros;
 use std::sync::Arc;
 

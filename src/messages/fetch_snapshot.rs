@@ -8,10 +8,10 @@
 //! Left out: the cluster id, endpoints.
 
 use super::fetch::CurrentLeader;
+use crate::common::OffsetAndEpoch;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
-use crate::raft::OffsetAndEpoch;
 use bytes::Bytes;
 
 /// First release and newest version, ascending.

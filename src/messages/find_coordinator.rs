@@ -70,3 +70,5 @@ impl FindCoordinatorResponse {
         40
     }
 }
+
+same_in_all_versions!(FindCoordinatorRequest);

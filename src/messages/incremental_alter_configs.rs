@@ -48,3 +48,6 @@ impl IncrementalAlterConfigsResponse {
         48
     }
 }
+
+same_in_all_versions!(IncrementalAlterConfigsRequest);
+admin_response!(IncrementalAlterConfigsResponse);

@@ -47,3 +47,6 @@ impl ListPartitionReassignmentsResponse {
         48 + 64 * self.outcome.as_ref().map_or(0, |moving| moving.len() as u64)
     }
 }
+
+same_in_all_versions!(ListPartitionReassignmentsRequest);
+admin_response!(ListPartitionReassignmentsResponse);

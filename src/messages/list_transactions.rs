@@ -2,9 +2,9 @@
 //!
 //! Left out: the filters by state, producer id, duration and pattern.
 
+use crate::common::TransactionState;
 use crate::era::Release;
 use crate::error::KafkaError;
-use crate::transaction::records::TransactionState;
 use std::sync::Arc;
 
 /// First release and newest version, ascending.
@@ -46,3 +46,5 @@ impl ListTransactionsResponse {
         16 + 40 * self.transactions.as_ref().map_or(0, Vec::len) as u64
     }
 }
+
+same_in_all_versions!(ListTransactionsRequest);

@@ -107,3 +107,5 @@ impl MetadataResponse {
         24 + 32 * self.brokers.len() as u64 + self.topics.iter().map(topic).sum::<u64>()
     }
 }
+
+same_in_all_versions!(MetadataRequest);

@@ -4,6 +4,33 @@
 //! there. Nobody but these files looks at a version number: a sender picks one with [`ApiKey::version`] and calls the
 //! message's `for_version`, which drops what that version does not carry.
 
+/// Declares that every version of a request carries all of its fields.
+macro_rules! same_in_all_versions {
+    ($request:ident) => {
+        impl $request {
+            pub(super) fn for_version(self, _version: i16) -> Self {
+                self
+            }
+        }
+    };
+}
+
+/// Implements [`ControllerResponse`] for an admin response whose only field is `outcome`.
+macro_rules! admin_response {
+    ($response:ident) => {
+        impl super::ControllerResponse for $response {
+            fn refused(error: crate::error::KafkaError, message: &str) -> Self {
+                let outcome = crate::command::refuse(error, message).map(|()| Default::default());
+                $response { outcome }
+            }
+
+            fn top_level_error(&self) -> Option<crate::error::KafkaError> {
+                self.outcome.as_ref().err().map(|refusal| refusal.error)
+            }
+        }
+    };
+}
+
 pub mod add_offsets_to_txn;
 pub mod add_partitions_to_txn;
 pub mod add_raft_voter;
@@ -56,18 +83,48 @@ pub mod zookeeper;
 
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
+use crate::error::KafkaError;
 
-/// A request that all versions carry alike.
-trait AlikeInAllVersions: Sized {
-    fn for_version(self, _version: i16) -> Self {
-        self
-    }
+/// The component that handles an API in a KRaft cluster.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Route {
+    /// A controller does not handle the API.
+    Broker,
+    /// The controller handles it. Only brokers and controllers send it.
+    Controller,
+    /// The controller handles it. A client sends it to a broker, which forwards it.
+    ControllerAdmin,
+    /// The Raft client of a controller node handles it. Only brokers and controllers send it.
+    Raft,
+    /// The Raft client of a controller node handles it. A client sends it to a broker, which forwards it.
+    RaftAdmin,
 }
 
-impl<T> AlikeInAllVersions for T {}
+/// The response of an API that a controller handles. The controller can refuse such a request as a whole.
+pub(crate) trait ControllerResponse {
+    /// The response that refuses the request (`getErrorResponse`). Only admin responses carry the message.
+    fn refused(error: KafkaError, message: &str) -> Self;
 
+    /// The error with which the request was refused as a whole.
+    fn top_level_error(&self) -> Option<KafkaError>;
+}
+
+/// Evaluates to `$value` for an API that the controller handles, and to `None` for other APIs.
+macro_rules! for_controller {
+    (Controller, $value:expr) => {
+        $value
+    };
+    (ControllerAdmin, $value:expr) => {
+        $value
+    };
+    ($route:ident, $value:expr) => {
+        None
+    };
+}
+
+/// Declares the APIs. A row has the module, the name, the request and response types, the API key and the [`Route`].
 macro_rules! apis {
-    ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal;)*) => {
+    ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*) => {
         /// Which API a message belongs to.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum ApiKey { $($(#[$doc])* $name,)* }
@@ -98,6 +155,25 @@ macro_rules! apis {
                 match self { $(ApiKey::$name => $key,)* }
             }
 
+            /// The component that handles this API in a KRaft cluster.
+            pub(crate) fn route(self) -> Route {
+                match self { $(ApiKey::$name => Route::$route,)* }
+            }
+
+            /// The response with which a controller refuses a request of this API as a whole.
+            ///
+            /// # Panics
+            /// If a controller does not handle this API.
+            pub(crate) fn refused(self, error: KafkaError, message: &str) -> Response {
+                let response: Option<Response> = match self {
+                    $(ApiKey::$name => for_controller!(
+                        $route,
+                        Some(<$module::$response as ControllerResponse>::refused(error, message).into())
+                    ),)*
+                };
+                response.unwrap_or_else(|| panic!("a controller does not handle {self:?}"))
+            }
+
             /// The newest version that a release speaks, or `None` if it does not know the API.
             #[inline]
             pub fn newest_version(self, release: Release) -> Option<i16> {
@@ -117,7 +193,6 @@ macro_rules! apis {
 
             /// Without what this version does not carry.
             fn for_version(self, version: i16) -> Request {
-                // The method of the message's own file is taken; of one that all versions carry alike, that of the trait.
                 match self { $(Request::$name(request) => request.for_version(version).into(),)* }
             }
 
@@ -134,6 +209,15 @@ macro_rules! apis {
                     Response::None => None,
                     $(Response::$name(_) => Some(ApiKey::$name),)*
                 }
+            }
+
+            /// The error with which a controller refused the request as a whole.
+            pub(crate) fn controller_error(&self) -> Option<KafkaError> {
+                let error = match self {
+                    Response::None => None,
+                    $(Response::$name(_response) => for_controller!($route, _response.top_level_error()),)*
+                };
+                error.or_else(|| self.refusal().map(|refusal| refusal.error))
             }
 
             /// About how many bytes this is on the wire.
@@ -162,99 +246,99 @@ macro_rules! apis {
 
 apis! {
     /// Append records.
-    produce: Produce(ProduceRequest, ProduceResponse) = 0;
+    produce: Produce(ProduceRequest, ProduceResponse) = 0, Broker;
     /// Read records: followers and consumers.
-    fetch: Fetch(FetchRequest, FetchResponse) = 1;
+    fetch: Fetch(FetchRequest, FetchResponse) = 1, Broker;
     /// Where does a partition begin, end, or reach a timestamp?
-    list_offsets: ListOffsets(ListOffsetsRequest, ListOffsetsResponse) = 2;
+    list_offsets: ListOffsets(ListOffsetsRequest, ListOffsetsResponse) = 2, Broker;
     /// Who leads what, and where are they?
-    metadata: Metadata(MetadataRequest, MetadataResponse) = 3;
+    metadata: Metadata(MetadataRequest, MetadataResponse) = 3, Broker;
     /// The controller tells a broker which partitions it leads and follows.
-    leader_and_isr: LeaderAndIsr(LeaderAndIsrRequest, LeaderAndIsrResponse) = 4;
+    leader_and_isr: LeaderAndIsr(LeaderAndIsrRequest, LeaderAndIsrResponse) = 4, Broker;
     /// The controller tells a broker to stop, perhaps delete, a replica.
-    stop_replica: StopReplica(StopReplicaRequest, StopReplicaResponse) = 5;
+    stop_replica: StopReplica(StopReplicaRequest, StopReplicaResponse) = 5, Broker;
     /// The controller tells a broker what all partitions look like.
-    update_metadata: UpdateMetadata(UpdateMetadataRequest, UpdateMetadataResponse) = 6;
+    update_metadata: UpdateMetadata(UpdateMetadataRequest, UpdateMetadataResponse) = 6, Broker;
     /// A broker asks the controller to move its leaders away.
-    controlled_shutdown: ControlledShutdown(ControlledShutdownRequest, ControlledShutdownResponse) = 7;
+    controlled_shutdown: ControlledShutdown(ControlledShutdownRequest, ControlledShutdownResponse) = 7, Broker;
     /// Up to where a group has read.
-    offset_commit: OffsetCommit(OffsetCommitRequest, OffsetCommitResponse) = 8;
+    offset_commit: OffsetCommit(OffsetCommitRequest, OffsetCommitResponse) = 8, Broker;
     /// Up to where has a group committed?
-    offset_fetch: OffsetFetch(OffsetFetchRequest, OffsetFetchResponse) = 9;
+    offset_fetch: OffsetFetch(OffsetFetchRequest, OffsetFetchResponse) = 9, Broker;
     /// Which broker coordinates a group? First called GroupCoordinator.
-    find_coordinator: FindCoordinator(FindCoordinatorRequest, FindCoordinatorResponse) = 10;
+    find_coordinator: FindCoordinator(FindCoordinatorRequest, FindCoordinatorResponse) = 10, Broker;
     /// A member wants to be in the next generation of its group.
-    join_group: JoinGroup(JoinGroupRequest, JoinGroupResponse) = 11;
+    join_group: JoinGroup(JoinGroupRequest, JoinGroupResponse) = 11, Broker;
     /// A member is alive, and asks whether its generation still stands.
-    heartbeat: Heartbeat(HeartbeatRequest, HeartbeatResponse) = 12;
+    heartbeat: Heartbeat(HeartbeatRequest, HeartbeatResponse) = 12, Broker;
     /// A member goes.
-    leave_group: LeaveGroup(LeaveGroupRequest, LeaveGroupResponse) = 13;
+    leave_group: LeaveGroup(LeaveGroupRequest, LeaveGroupResponse) = 13, Broker;
     /// A member asks what it was assigned; the leader hands in what everybody gets.
-    sync_group: SyncGroup(SyncGroupRequest, SyncGroupResponse) = 14;
+    sync_group: SyncGroup(SyncGroupRequest, SyncGroupResponse) = 14, Broker;
     /// Make a topic.
-    create_topics: CreateTopics(CreateTopicsRequest, CreateTopicsResponse) = 19;
+    create_topics: CreateTopics(CreateTopicsRequest, CreateTopicsResponse) = 19, ControllerAdmin;
     /// Delete a topic.
-    delete_topics: DeleteTopics(DeleteTopicsRequest, DeleteTopicsResponse) = 20;
+    delete_topics: DeleteTopics(DeleteTopicsRequest, DeleteTopicsResponse) = 20, ControllerAdmin;
     /// Delete what is below an offset.
-    delete_records: DeleteRecords(DeleteRecordsRequest, DeleteRecordsResponse) = 21;
+    delete_records: DeleteRecords(DeleteRecordsRequest, DeleteRecordsResponse) = 21, Broker;
     /// A producer asks for an id.
-    init_producer_id: InitProducerId(InitProducerIdRequest, InitProducerIdResponse) = 22;
+    init_producer_id: InitProducerId(InitProducerIdRequest, InitProducerIdResponse) = 22, Broker;
     /// Where did an epoch end, in your log?
-    offsets_for_leader_epoch: OffsetsForLeaderEpoch(OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse) = 23;
+    offsets_for_leader_epoch: OffsetsForLeaderEpoch(OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse) = 23, Broker;
     /// Partitions belong to a transaction.
-    add_partitions_to_txn: AddPartitionsToTxn(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse) = 24;
+    add_partitions_to_txn: AddPartitionsToTxn(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse) = 24, Broker;
     /// A transaction will commit offsets of a group.
-    add_offsets_to_txn: AddOffsetsToTxn(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse) = 25;
+    add_offsets_to_txn: AddOffsetsToTxn(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse) = 25, Broker;
     /// A transaction is committed or aborted.
-    end_txn: EndTxn(EndTxnRequest, EndTxnResponse) = 26;
+    end_txn: EndTxn(EndTxnRequest, EndTxnResponse) = 26, Broker;
     /// The end of a transaction is written into its partitions.
-    write_txn_markers: WriteTxnMarkers(WriteTxnMarkersRequest, WriteTxnMarkersResponse) = 27;
+    write_txn_markers: WriteTxnMarkers(WriteTxnMarkersRequest, WriteTxnMarkersResponse) = 27, Broker;
     /// Up to where a group has read, as a part of a transaction.
-    txn_offset_commit: TxnOffsetCommit(TxnOffsetCommitRequest, TxnOffsetCommitResponse) = 28;
+    txn_offset_commit: TxnOffsetCommit(TxnOffsetCommitRequest, TxnOffsetCommitResponse) = 28, Broker;
     /// More partitions for a topic.
-    create_partitions: CreatePartitions(CreatePartitionsRequest, CreatePartitionsResponse) = 37;
+    create_partitions: CreatePartitions(CreatePartitionsRequest, CreatePartitionsResponse) = 37, ControllerAdmin;
     /// Have leaders elected; first called ElectPreferredLeaders.
-    elect_leaders: ElectLeaders(ElectLeadersRequest, ElectLeadersResponse) = 43;
+    elect_leaders: ElectLeaders(ElectLeadersRequest, ElectLeadersResponse) = 43, ControllerAdmin;
     /// Change settings.
-    incremental_alter_configs: IncrementalAlterConfigs(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse) = 44;
+    incremental_alter_configs: IncrementalAlterConfigs(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse) = 44, ControllerAdmin;
     /// Move partitions to other brokers.
-    alter_partition_reassignments: AlterPartitionReassignments(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse) = 45;
+    alter_partition_reassignments: AlterPartitionReassignments(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse) = 45, ControllerAdmin;
     /// Which partitions move?
-    list_partition_reassignments: ListPartitionReassignments(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse) = 46;
+    list_partition_reassignments: ListPartitionReassignments(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse) = 46, ControllerAdmin;
     /// A voter wants to lead the metadata quorum.
-    vote: Vote(VoteRequest, VoteResponse) = 52;
+    vote: Vote(VoteRequest, VoteResponse) = 52, Raft;
     /// The new leader of the metadata quorum makes itself known.
-    begin_quorum_epoch: BeginQuorumEpoch(BeginQuorumEpochRequest, BeginQuorumEpochResponse) = 53;
+    begin_quorum_epoch: BeginQuorumEpoch(BeginQuorumEpochRequest, BeginQuorumEpochResponse) = 53, Raft;
     /// The leader of the metadata quorum gives up.
-    end_quorum_epoch: EndQuorumEpoch(EndQuorumEpochRequest, EndQuorumEpochResponse) = 54;
+    end_quorum_epoch: EndQuorumEpoch(EndQuorumEpochRequest, EndQuorumEpochResponse) = 54, Raft;
     /// A leader asks the controller to change its ISR; first called AlterIsr.
-    alter_partition: AlterPartition(AlterPartitionRequest, AlterPartitionResponse) = 56;
+    alter_partition: AlterPartition(AlterPartitionRequest, AlterPartitionResponse) = 56, Controller;
     /// Another level of a feature.
-    update_features: UpdateFeatures(UpdateFeaturesRequest, UpdateFeaturesResponse) = 57;
+    update_features: UpdateFeatures(UpdateFeaturesRequest, UpdateFeaturesResponse) = 57, ControllerAdmin;
     /// Whoever is far behind copies a snapshot of the metadata log.
-    fetch_snapshot: FetchSnapshot(FetchSnapshotRequest, FetchSnapshotResponse) = 59;
+    fetch_snapshot: FetchSnapshot(FetchSnapshotRequest, FetchSnapshotResponse) = 59, Raft;
     /// Who writes to a partition, and whose transaction is open there?
-    describe_producers: DescribeProducers(DescribeProducersRequest, DescribeProducersResponse) = 61;
+    describe_producers: DescribeProducers(DescribeProducersRequest, DescribeProducersResponse) = 61, Broker;
     /// A broker registers with the controller quorum.
-    broker_registration: BrokerRegistration(BrokerRegistrationRequest, BrokerRegistrationResponse) = 62;
+    broker_registration: BrokerRegistration(BrokerRegistrationRequest, BrokerRegistrationResponse) = 62, Controller;
     /// A broker is alive, and says how far it has read the metadata log.
-    broker_heartbeat: BrokerHeartbeat(BrokerHeartbeatRequest, BrokerHeartbeatResponse) = 63;
+    broker_heartbeat: BrokerHeartbeat(BrokerHeartbeatRequest, BrokerHeartbeatResponse) = 63, Controller;
     /// How far is the transaction of an id?
-    describe_transactions: DescribeTransactions(DescribeTransactionsRequest, DescribeTransactionsResponse) = 65;
+    describe_transactions: DescribeTransactions(DescribeTransactionsRequest, DescribeTransactionsResponse) = 65, Broker;
     /// Which transactional ids does a broker coordinate?
-    list_transactions: ListTransactions(ListTransactionsRequest, ListTransactionsResponse) = 66;
+    list_transactions: ListTransactions(ListTransactionsRequest, ListTransactionsResponse) = 66, Broker;
     /// A broker asks for producer ids.
-    allocate_producer_ids: AllocateProducerIds(AllocateProducerIdsRequest, AllocateProducerIdsResponse) = 67;
+    allocate_producer_ids: AllocateProducerIds(AllocateProducerIdsRequest, AllocateProducerIdsResponse) = 67, Controller;
     /// A controller tells the active one that it is there.
-    controller_registration: ControllerRegistration(ControllerRegistrationRequest, ControllerRegistrationResponse) = 70;
+    controller_registration: ControllerRegistration(ControllerRegistrationRequest, ControllerRegistrationResponse) = 70, Controller;
     /// A broker says in which log directory its replicas are.
-    assign_replicas_to_dirs: AssignReplicasToDirs(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse) = 73;
+    assign_replicas_to_dirs: AssignReplicasToDirs(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse) = 73, Controller;
     /// Another voter for the metadata quorum.
-    add_raft_voter: AddRaftVoter(AddRaftVoterRequest, AddRaftVoterResponse) = 80;
+    add_raft_voter: AddRaftVoter(AddRaftVoterRequest, AddRaftVoterResponse) = 80, RaftAdmin;
     /// One voter less.
-    remove_raft_voter: RemoveRaftVoter(RemoveRaftVoterRequest, RemoveRaftVoterResponse) = 81;
+    remove_raft_voter: RemoveRaftVoter(RemoveRaftVoterRequest, RemoveRaftVoterResponse) = 81, RaftAdmin;
     /// ZooKeeper's own protocol.
-    zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1;
+    zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1, Broker;
 }
 
 impl Request {
@@ -290,6 +374,11 @@ impl Response {
 }
 
 impl ApiKey {
+    /// The response of a node that is not the active controller.
+    pub(crate) fn not_controller(self) -> Response {
+        self.refused(KafkaError::NotController, "This server is not the controller.")
+    }
+
     /// The names that Kafka has given it since a release.
     fn names(self) -> &'static [(Release, &'static str)] {
         // Renamed by KIP-704.

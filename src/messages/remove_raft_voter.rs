@@ -37,3 +37,5 @@ impl RemoveRaftVoterResponse {
         48
     }
 }
+
+same_in_all_versions!(RemoveRaftVoterRequest);

@@ -53,3 +53,6 @@ impl UpdateFeaturesResponse {
         48
     }
 }
+
+same_in_all_versions!(UpdateFeaturesRequest);
+admin_response!(UpdateFeaturesResponse);

@@ -8,10 +8,10 @@
 //!
 //! Left out: the cluster id, endpoints.
 
+use crate::common::OffsetAndEpoch;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
-use crate::raft::OffsetAndEpoch;
 
 /// First release and newest version, ascending.
 pub const VERSIONS: &[(Release, i16)] =

@@ -9,10 +9,10 @@
 //!
 //! Left out: ACLs, authentication, quotas, observers and the ensemble itself (one linearizable node stands for it).
 
+use crate::common::znode::ZnodeData;
 use crate::era::Release;
 use crate::ids::ZkVersion;
 use crate::time::Micros;
-use crate::zookeeper::znode::ZnodeData;
 use std::sync::Arc;
 
 /// Its own protocol has one version here.
@@ -283,3 +283,5 @@ impl ZooKeeperResponse {
         }
     }
 }
+
+same_in_all_versions!(ZooKeeperRequest);

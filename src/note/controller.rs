@@ -1,7 +1,7 @@
 //! Facts about the controller.
 
 use super::notes;
-use crate::controller::{PartitionState, ReplicaState};
+use crate::common::{PartitionState, ReplicaState};
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition};
 use crate::messages::ApiKey;
 use std::fmt;

@@ -1,7 +1,7 @@
 //! Facts about a consumer group, as its coordinator has them.
 
 use super::notes;
-use crate::group::rebalance::Reason;
+use crate::common::Reason;
 use crate::ids::{Offset, TopicPartition};
 use std::sync::Arc;
 

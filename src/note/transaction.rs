@@ -1,8 +1,8 @@
 //! Facts about a transactional id, as its coordinator has them.
 
 use super::notes;
+use crate::common::TransactionState;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
-use crate::transaction::records::TransactionState;
 
 notes! {
     /// A fact about a transactional id.

@@ -2,10 +2,12 @@
 
 use super::controller::LeadershipReason;
 use crate::command::{ClientError, SendId};
-use crate::controller::{PartitionState, ReplicaState};
+use crate::common::Reason;
+use crate::common::TransactionState;
+use crate::common::znode::ZnodeData;
+use crate::common::{PartitionState, ReplicaState};
 use crate::era::Era;
 use crate::error::KafkaError;
-use crate::group::rebalance::Reason;
 use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Offset, Topic, TopicPartition, ZkVersion,
 };
@@ -15,8 +17,6 @@ use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 use crate::messages::zookeeper::{SessionId, WatchKind, ZkError};
 use crate::note::Decided;
 use crate::time::Micros;
-use crate::transaction::records::TransactionState;
-use crate::zookeeper::znode::ZnodeData;
 use std::sync::Arc;
 
 /// A value.

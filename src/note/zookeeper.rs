@@ -1,9 +1,9 @@
 //! Facts about ZooKeeper.
 
 use super::notes;
+use crate::common::znode::ZnodeData;
 use crate::ids::{NodeId, ZkVersion};
 use crate::messages::zookeeper::{Path, SessionId, WatchKind, ZkError};
-use crate::zookeeper::znode::ZnodeData;
 
 notes! {
     /// A fact about ZooKeeper.

@@ -254,7 +254,7 @@ impl QuorumController {
             self.tasks = Timers::default();
             for Waiting { reply_to, response, .. } in std::mem::take(&mut self.waiting) {
                 let request = response.api().expect("an answer to a request");
-                env.reply(reply_to, refused(request, KafkaError::NotController));
+                env.reply(reply_to, request.not_controller());
             }
         }
     }
@@ -272,7 +272,7 @@ impl QuorumController {
             return env.reply(reply_to, unsupported(api));
         }
         if self.active.is_none() {
-            return env.reply(reply_to, refused(api, KafkaError::NotController));
+            return env.reply(reply_to, api.not_controller());
         }
         if !self.is_enabled(api) {
             return env.reply(reply_to, unsupported(api));
@@ -310,7 +310,7 @@ impl QuorumController {
             return self.on_oversized(reply_to, api, raft, env);
         }
         if !self.write(decision.records, raft, env) {
-            return env.reply(reply_to, refused(api, KafkaError::NotController));
+            return env.reply(reply_to, api.not_controller());
         }
         // Also what changes nothing is answered when all before it is committed.
         let until = self.written_to;
@@ -335,7 +335,7 @@ impl QuorumController {
     /// A change has more records than a batch can have.
     fn on_oversized(&mut self, reply_to: ReplyTo, api: ApiKey, raft: &mut RaftClient, env: &mut Env<'_>) {
         let (error, message) = env.decide(self.era.rules.oversized_change, OversizedChange::refusal);
-        env.reply(reply_to, refused_with(api, error, message));
+        env.reply(reply_to, api.refused(error, message));
         if self.era.rules.oversized_change.resigns() {
             raft.resign(env);
             self.renounce(env);
@@ -463,52 +463,7 @@ pub(crate) fn image_of(snapshot: &[RecordBatch]) -> MetadataImage {
     image
 }
 
-/// The answer of who is not the controller.
-pub(crate) fn refused(api: ApiKey, error: KafkaError) -> Response {
-    refused_with(api, error, "This server is not the controller.")
-}
-
 /// The answer to a request of an API that the controller's release, or the cluster's `metadata.version`, does not have.
 fn unsupported(api: ApiKey) -> Response {
-    refused_with(api, KafkaError::UnsupportedVersion, &format!("The node does not support {}", api.name()))
-}
-
-/// The answer that refuses a request as a whole.
-fn refused_with(api: ApiKey, error: KafkaError, message: &str) -> Response {
-    use crate::messages::*;
-    let outcome = || crate::command::refuse(error, message);
-    match api {
-        ApiKey::BrokerRegistration => {
-            broker_registration::BrokerRegistrationResponse { epoch: Err(error) }.into()
-        }
-        ApiKey::ControllerRegistration => {
-            controller_registration::ControllerRegistrationResponse { error: Some(error) }.into()
-        }
-        ApiKey::BrokerHeartbeat => broker_heartbeat::BrokerHeartbeatResponse { state: Err(error) }.into(),
-        ApiKey::AlterPartition => {
-            alter_partition::AlterPartitionResponse { error: Some(error), partitions: Vec::new() }.into()
-        }
-        ApiKey::AllocateProducerIds => {
-            allocate_producer_ids::AllocateProducerIdsResponse { block: Err(error) }.into()
-        }
-        ApiKey::AssignReplicasToDirs => {
-            assign_replicas_to_dirs::AssignReplicasToDirsResponse { partitions: Err(error) }.into()
-        }
-        ApiKey::CreateTopics => create_topics::CreateTopicsResponse { outcome: outcome() }.into(),
-        ApiKey::DeleteTopics => delete_topics::DeleteTopicsResponse { outcome: outcome() }.into(),
-        ApiKey::CreatePartitions => create_partitions::CreatePartitionsResponse { outcome: outcome() }.into(),
-        ApiKey::IncrementalAlterConfigs => {
-            incremental_alter_configs::IncrementalAlterConfigsResponse { outcome: outcome() }.into()
-        }
-        ApiKey::ElectLeaders => elect_leaders::ElectLeadersResponse { outcome: outcome() }.into(),
-        ApiKey::UpdateFeatures => update_features::UpdateFeaturesResponse { outcome: outcome() }.into(),
-        ApiKey::AlterPartitionReassignments => {
-            alter_partition_reassignments::AlterPartitionReassignmentsResponse { outcome: outcome() }.into()
-        }
-        ApiKey::ListPartitionReassignments => {
-            let outcome = outcome().map(|()| Vec::new());
-            list_partition_reassignments::ListPartitionReassignmentsResponse { outcome }.into()
-        }
-        other => unreachable!("{other:?} is not for a controller"),
-    }
+    api.refused(KafkaError::UnsupportedVersion, &format!("The node does not support {}", api.name()))
 }

@@ -6,58 +6,35 @@ use crate::era::Era;
 use crate::ids::BrokerId;
 use crate::log::log_manager::{LOG_DIRECTORY, METADATA_TOPIC};
 use crate::log::meta_properties;
-use crate::messages::Request;
 use crate::messages::fetch::FetchPartition;
+use crate::messages::{Request, Route};
 use crate::node::{Channel, Command, Effect, Env, ExitReason, Input, Node, ReplyTo};
 use crate::raft::QuorumConfig;
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::time::Time;
 use std::sync::Arc;
 
-/// Whose a request is that comes to a member of the quorum.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Addressee {
-    /// The member's part in the quorum.
-    Raft,
-    /// The same, if a broker hands it on for an operator.
-    RaftForOperators,
-    /// Its controller, whoever asks.
-    Controller,
-    /// Its controller, if a broker hands it on for an operator.
-    ControllerForOperators,
-    /// Nobody's.
-    Nobody,
+/// The component of a KRaft controller node that handles a request. Only a fetch of the metadata log is for Raft.
+pub(crate) fn route(request: &Request) -> Route {
+    let is_of_metadata_log = |fetched: &FetchPartition| fetched.partition.topic.name() == METADATA_TOPIC;
+    match request {
+        Request::Fetch(fetch) if fetch.partitions.first().is_some_and(is_of_metadata_log) => Route::Raft,
+        _ => request.api().route(),
+    }
 }
 
-impl Addressee {
-    /// Whose this request is.
-    pub fn of(request: &Request) -> Addressee {
-        match request {
-            Request::Fetch(fetch) => {
-                let of_log = |asked: &FetchPartition| asked.partition.topic.name() == METADATA_TOPIC;
-                if fetch.partitions.first().is_some_and(of_log) { Addressee::Raft } else { Addressee::Nobody }
-            }
-            Request::Vote(_)
-            | Request::BeginQuorumEpoch(_)
-            | Request::EndQuorumEpoch(_)
-            | Request::FetchSnapshot(_) => Addressee::Raft,
-            Request::AddRaftVoter(_) | Request::RemoveRaftVoter(_) => Addressee::RaftForOperators,
-            Request::BrokerRegistration(_)
-            | Request::BrokerHeartbeat(_)
-            | Request::AlterPartition(_)
-            | Request::AllocateProducerIds(_)
-            | Request::AssignReplicasToDirs(_)
-            | Request::ControllerRegistration(_) => Addressee::Controller,
-            Request::CreateTopics(_)
-            | Request::DeleteTopics(_)
-            | Request::CreatePartitions(_)
-            | Request::IncrementalAlterConfigs(_)
-            | Request::ElectLeaders(_)
-            | Request::UpdateFeatures(_)
-            | Request::AlterPartitionReassignments(_)
-            | Request::ListPartitionReassignments(_) => Addressee::ControllerForOperators,
-            _ => Addressee::Nobody,
-        }
+/// Passes a request on the controller listener to its handler (`ControllerApis`).
+pub(crate) fn dispatch(
+    reply_to: ReplyTo,
+    request: Request,
+    controller: &mut QuorumController,
+    raft: &mut RaftClient,
+    env: &mut Env<'_>,
+) {
+    match route(&request) {
+        Route::Raft | Route::RaftAdmin => raft.on_request(reply_to, request, env),
+        Route::Controller | Route::ControllerAdmin => controller.on_request(reply_to, request, raft, env),
+        Route::Broker => env.push(Effect::HangUp { connection: reply_to.connection }),
     }
 }
 
@@ -98,16 +75,6 @@ impl ControllerServer {
     pub fn controller(&self) -> &QuorumController {
         &self.controller
     }
-
-    fn on_request(&mut self, reply_to: ReplyTo, request: Request, env: &mut Env<'_>) {
-        match Addressee::of(&request) {
-            Addressee::Raft | Addressee::RaftForOperators => self.raft.on_request(reply_to, request, env),
-            Addressee::Controller | Addressee::ControllerForOperators => {
-                self.controller.on_request(reply_to, request, &mut self.raft, env);
-            }
-            Addressee::Nobody => env.push(Effect::HangUp { connection: reply_to.connection }),
-        }
-    }
 }
 
 impl Node for ControllerServer {
@@ -125,7 +92,9 @@ impl Node for ControllerServer {
             }
             Input::Channel { to, channel: Channel::Raft, event } => self.raft.on_channel(to, event, env),
             Input::Answer { call, answer } => self.raft.on_answer(call, answer, env),
-            Input::Request { reply_to, request, .. } => self.on_request(reply_to, request, env),
+            Input::Request { reply_to, request, .. } => {
+                dispatch(reply_to, request, &mut self.controller, &mut self.raft, env)
+            }
             Input::Wake => {
                 self.raft.on_wake(env);
                 self.controller.on_wake(&mut self.raft, env);

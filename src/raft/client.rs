@@ -24,6 +24,7 @@ use crate::client::backoff::ExponentialBackoff;
 use crate::client::connections::Route;
 use crate::client::{ClientSettings, NetworkClient, Readiness};
 use crate::command::ProducerRecord;
+use crate::common::Component;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, DirectoryId, LeaderEpoch, NodeId, Offset};
@@ -42,9 +43,6 @@ use std::sync::Arc;
 
 /// How long a leader that stops waits for another one.
 const SHUTDOWN_TIMEOUT: Micros = Micros::from_millis(5000);
-
-/// Its calls among those of its node.
-const PART: u8 = 5;
 
 /// What the quorum has to tell.
 #[derive(Clone, PartialEq, Debug)]
@@ -161,7 +159,7 @@ impl RaftClient {
             rules: era.rules,
             log_rules: LogRules::of(era),
             log_defaults,
-            network: NetworkClient::new(era.clone(), settings, Vec::new()).of_part(PART),
+            network: NetworkClient::new(era.clone(), settings, Vec::new()).of_part(Component::Raft.number()),
             peers: Peers::default(),
             log: None,
             election: Election::default(),
@@ -238,7 +236,7 @@ impl RaftClient {
 
     /// Whether a call of this node was made here.
     pub fn has_made(&self, call: CallId) -> bool {
-        call.part() == PART
+        call.part() == Component::Raft.number()
     }
 
     /// The process has started.

@@ -14,7 +14,7 @@ use super::records::{TransactionState, write_key};
 use super::timers::Task;
 use super::{TRANSACTION_STATE_TOPIC, requests};
 use crate::config::BrokerConfig;
-use crate::coordinator::{Asker, Store, is_valid_id, partition_for};
+use crate::coordinator::{Asker, LoadState, OwnedPartitions, Store, WriteQueue, is_valid_id, partition_for};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
@@ -29,27 +29,6 @@ use std::sync::Arc;
 
 /// A text that no copy is made of.
 pub(super) type Name = Arc<str>;
-
-/// A partition that this broker coordinates.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct Owned {
-    /// The leader epoch in which it took it over: its own epoch as a coordinator.
-    pub epoch: LeaderEpoch,
-    pub stage: Stage,
-}
-
-/// How far a coordinator is with a partition.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Stage {
-    /// It has yet to read it.
-    Loading,
-    /// It answers for its ids.
-    Serving,
-    /// It still does, although its replica is deleted (rule `removed-coordinator`).
-    Removed,
-    /// It was elected again after that, and the loading never ends.
-    Stuck,
-}
 
 /// Who is told what became of a change.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -88,15 +67,13 @@ pub struct TransactionCoordinator {
     pub(super) partitions: i32,
     /// The cluster's `transaction.version`.
     pub(super) transaction_version: i16,
-    pub(super) owned: BTreeMap<i32, Owned>,
+    pub(super) owned: OwnedPartitions<LeaderEpoch>,
     pub(super) ids: BTreeMap<Name, TransactionMetadata>,
     /// Markers on their way.
     pub markers: Markers,
-    wanted: Vec<Store>,
-    pending: BTreeMap<u64, Pending>,
+    writes: WriteQueue<Pending>,
     /// That transactions are complete, which the log did not take.
     refused: Vec<(Name, LeaderEpoch, TransitMetadata)>,
-    tickets: u64,
     /// InitProducerId requests that wait for a producer id, by ticket.
     pub(super) unnamed: BTreeMap<u64, (Asker, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
@@ -111,13 +88,11 @@ impl TransactionCoordinator {
             transaction_version: 0,
             config: Arc::clone(config),
             era: Arc::clone(era),
-            owned: BTreeMap::new(),
+            owned: OwnedPartitions::new(),
             ids: BTreeMap::new(),
             markers: Markers::default(),
-            wanted: Vec::new(),
-            pending: BTreeMap::new(),
+            writes: WriteQueue::new(),
             refused: Vec::new(),
-            tickets: 0,
             unnamed: BTreeMap::new(),
             timers: Timers::default(),
         }
@@ -151,23 +126,22 @@ impl TransactionCoordinator {
 
     /// Whether it has read this partition and answers for its ids.
     pub fn coordinates(&self, partition: i32) -> bool {
-        self.owned.get(&partition).is_some_and(|owned| owned.stage == Stage::Serving)
+        self.owned.state(partition) == Some(LoadState::Active)
     }
 
     /// What is to be written since this was asked last.
     pub fn take_stores(&mut self) -> Vec<Store> {
-        std::mem::take(&mut self.wanted)
+        self.writes.take_unsent()
     }
 
     /// Whether anything is to be written.
     pub fn wants_to_store(&self) -> bool {
-        !self.wanted.is_empty()
+        self.writes.has_unsent()
     }
 
     /// A number by which an answer finds its way back.
     pub(super) fn ticket(&mut self) -> u64 {
-        self.tickets += 1;
-        self.tickets
+        self.writes.next_ticket()
     }
 
     /// The epoch in which it coordinates an id.
@@ -175,13 +149,11 @@ impl TransactionCoordinator {
     /// # Errors
     /// If the transactional id is not valid, or this broker is not its coordinator, or is still loading it.
     pub(super) fn epoch_for(&self, id: &str) -> Result<LeaderEpoch, KafkaError> {
-        match self.owned.get(&partition_for(id, self.partitions)) {
+        match self.owned.get(partition_for(id, self.partitions)) {
             _ if !is_valid_id(id) => Err(KafkaError::InvalidRequest),
             None => Err(KafkaError::NotCoordinator),
-            Some(Owned { stage: Stage::Loading | Stage::Stuck, .. }) => {
-                Err(KafkaError::CoordinatorLoadInProgress)
-            }
-            Some(owned) => Ok(owned.epoch),
+            Some((LoadState::Loading | LoadState::Stuck, _)) => Err(KafkaError::CoordinatorLoadInProgress),
+            Some((LoadState::Active | LoadState::Removed, epoch)) => Ok(epoch),
         }
     }
 
@@ -208,20 +180,20 @@ impl TransactionCoordinator {
         let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
         // As long as the transaction itself may take.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
-        self.wanted.push(Store {
+        let write = Store {
             ticket,
             partition: self.partition_of(id),
             records: vec![(write_key(id), value)],
             producer: None,
             acks: Acks::All,
             timeout,
-        });
-        self.pending.insert(ticket, Pending { id: id.clone(), epoch, next, tells });
+        };
+        self.writes.push(write, Pending { id: id.clone(), epoch, next, tells });
     }
 
     /// What was to be written stands in the log, or does not.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let Some(Pending { id, epoch, next, tells }) = self.pending.remove(&ticket) else { return };
+        let Some(Pending { id, epoch, next, tells }) = self.writes.complete(ticket) else { return };
         let stored = match self.epoch_for(&id) {
             // It was lost meanwhile, and perhaps it is back.
             Ok(current) if current == epoch => stored.map_err(of_log),
@@ -273,11 +245,8 @@ impl TransactionCoordinator {
     pub(super) fn give_up_changes(&mut self, partition: i32, env: &mut Env<'_>) {
         let partitions = self.partitions;
         self.refused.retain(|(id, ..)| partition_for(id, partitions) != partition);
-        for (ticket, pending) in std::mem::take(&mut self.pending) {
-            match partition_for(&pending.id, partitions) == partition {
-                true => self.answer(pending.tells, Err(KafkaError::CoordinatorLoadInProgress), env),
-                false => _ = self.pending.insert(ticket, pending),
-            }
+        for pending in self.writes.abandon(|pending| partition_for(&pending.id, partitions) == partition) {
+            self.answer(pending.tells, Err(KafkaError::CoordinatorLoadInProgress), env);
         }
     }
 
@@ -386,7 +355,8 @@ mod tests {
             let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
             let mut coordinator = TransactionCoordinator::new(&Arc::new(config), &Arc::new(era));
             let mut env = TestEnv::new();
-            coordinator.owned.insert(0, Owned { epoch: LeaderEpoch(0), stage: Stage::Serving });
+            coordinator.owned.start_loading(0, LeaderEpoch(0));
+            coordinator.owned.transition(0, LoadState::Active);
             coordinator.on_removal(0, &mut env.env());
             if follows {
                 coordinator.on_resignation(0, &mut env.env());
@@ -408,7 +378,8 @@ mod tests {
         let mut env = TestEnv::new();
         let (id, epoch): (Name, _) = ("a".into(), LeaderEpoch(3));
         let partition = coordinator.partition_of(&id).partition;
-        coordinator.owned.insert(partition, Owned { epoch, stage: Stage::Serving });
+        coordinator.owned.start_loading(partition, epoch);
+        coordinator.owned.transition(partition, LoadState::Active);
         let now = TransitMetadata {
             producer: (7, 0),
             last_epoch: -1,

@@ -11,11 +11,11 @@
 //!
 //! A record that makes no sense ends the loading, as in Kafka: what stands behind it is not known.
 
-use super::coordinator::{Name, Owned, Stage, TransactionCoordinator};
+use super::coordinator::{Name, TransactionCoordinator};
 use super::metadata::TransactionMetadata;
 use super::records::{TransactionLogValue, TransactionState, read_key};
 use super::timers::Task;
-use crate::coordinator::{Reading, partition_for};
+use crate::coordinator::{LoadState, Reading, partition_for};
 use crate::ids::{LeaderEpoch, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::messages::schema::Malformed;
@@ -31,20 +31,17 @@ const LOADING: Micros = Micros::from_millis(5);
 impl TransactionCoordinator {
     /// This broker leads a partition from now on, or leads on in a newer epoch.
     pub fn on_election(&mut self, partition: i32, epoch: LeaderEpoch, now: Time) {
-        match self.owned.get_mut(&partition) {
-            Some(owned) if owned.stage == Stage::Removed => owned.stage = Stage::Stuck,
-            Some(_) => {}
-            None => {
-                self.owned.insert(partition, Owned { epoch, stage: Stage::Loading });
-                self.timers.set(Task::Load, now + LOADING);
-                self.begin_to_look(now);
-            }
+        if self.owned.start_loading(partition, epoch) {
+            self.timers.set(Task::Load, now + LOADING);
+            self.begin_to_look(now);
+        } else if self.owned.state(partition) == Some(LoadState::Removed) {
+            self.owned.transition(partition, LoadState::Stuck);
         }
     }
 
     /// The metadata log has changed a partition that this broker leads.
     pub(crate) fn on_change(&mut self, partition: i32, epoch: LeaderEpoch, env: &mut Env<'_>) {
-        let Some(is_new) = self.owned.get(&partition).map(|owned| owned.epoch != epoch) else { return };
+        let Some(is_new) = self.owned.get(partition).map(|(_, current)| current != epoch) else { return };
         if env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new)) {
             self.give_up_changes(partition, env);
             self.forget(partition);
@@ -55,24 +52,24 @@ impl TransactionCoordinator {
     /// This broker's replica of a partition is deleted.
     pub(crate) fn on_removal(&mut self, partition: i32, env: &mut Env<'_>) {
         let rule = self.era.rules.removed_coordinator;
-        match self.owned.get_mut(&partition).filter(|owned| owned.stage != Stage::Loading) {
-            Some(owned) if !env.decide(rule, |rule| rule.resigns()) => owned.stage = Stage::Removed,
-            _ => self.on_resignation(partition, env),
+        let is_loaded = self.owned.state(partition).is_some_and(|state| state != LoadState::Loading);
+        if is_loaded && !env.decide(rule, |rule| rule.resigns()) {
+            self.owned.transition(partition, LoadState::Removed);
+        } else {
+            self.on_resignation(partition, env);
         }
     }
 
     /// The partition to be read next.
     pub fn to_load(&self, now: Time) -> Option<TopicPartition> {
         self.timers.get(Task::Load).filter(|at| *at <= now)?;
-        let loading = self.owned.iter().find(|(_, owned)| owned.stage == Stage::Loading)?;
-        Some(TopicPartition { topic: self.topic(), partition: *loading.0 })
+        Some(TopicPartition { topic: self.topic(), partition: self.owned.next_to_load()? })
     }
 
     /// A partition was read.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
-        let Some(owned) = self.owned.get_mut(&partition) else { return };
-        owned.stage = Stage::Serving;
-        let epoch = owned.epoch;
+        let Some((_, epoch)) = self.owned.get(partition) else { return };
+        self.owned.transition(partition, LoadState::Active);
         let mut loaded = BTreeMap::new();
         let _ = reading.buffers.iter().flatten().try_for_each(|batch| take(&mut loaded, batch));
         for (id, value) in loaded {
@@ -100,7 +97,7 @@ impl TransactionCoordinator {
 
     /// Forgets a partition with its ids and their markers. Returns the ids.
     fn forget(&mut self, partition: i32) -> Vec<Name> {
-        self.owned.remove(&partition);
+        self.owned.resign(partition);
         let partitions = self.partitions;
         let gone: Vec<Name> =
             self.ids.keys().filter(|id| partition_for(id, partitions) == partition).cloned().collect();

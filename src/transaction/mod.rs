@@ -38,5 +38,4 @@ pub mod records;
 pub mod requests;
 pub mod timers;
 
-/// The topic that transactional ids live in.
-pub const TRANSACTION_STATE_TOPIC: &str = "__transaction_state";
+pub use crate::common::TRANSACTION_STATE_TOPIC;

@@ -15,6 +15,7 @@
 //! Version 1 is flexible, and written where the cluster's `transaction.version` is at least 1. No value is a tombstone: the id has
 //! expired.
 
+pub use crate::common::TransactionState;
 use crate::hash_order::HashOrder;
 use crate::ids::{ProducerIdAndEpoch, Topic, TopicPartition};
 use crate::messages::schema::{Malformed, Reader, Writer};
@@ -22,53 +23,6 @@ use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-
-/// How far the transaction of an id is (`TransactionState`).
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum TransactionState {
-    /// It has a producer, and no transaction yet.
-    Empty = 0,
-    /// It has partitions.
-    Ongoing = 1,
-    /// It is to be committed, and partitions are being told.
-    PrepareCommit = 2,
-    /// It is to be aborted, and partitions are being told.
-    PrepareAbort = 3,
-    /// All partitions know that it is committed.
-    CompleteCommit = 4,
-    /// All partitions know that it is aborted.
-    CompleteAbort = 5,
-    /// The id has expired. Never written.
-    Dead = 6,
-    /// Its producer is about to be fenced. Never written.
-    PrepareEpochFence = 7,
-}
-
-impl TransactionState {
-    /// Those that stand in the log.
-    const WRITTEN: [TransactionState; 6] = [
-        TransactionState::Empty,
-        TransactionState::Ongoing,
-        TransactionState::PrepareCommit,
-        TransactionState::PrepareAbort,
-        TransactionState::CompleteCommit,
-        TransactionState::CompleteAbort,
-    ];
-
-    /// Kafka's name of it.
-    pub fn name(self) -> &'static str {
-        match self {
-            TransactionState::Empty => "Empty",
-            TransactionState::Ongoing => "Ongoing",
-            TransactionState::PrepareCommit => "PrepareCommit",
-            TransactionState::PrepareAbort => "PrepareAbort",
-            TransactionState::CompleteCommit => "CompleteCommit",
-            TransactionState::CompleteAbort => "CompleteAbort",
-            TransactionState::Dead => "Dead",
-            TransactionState::PrepareEpochFence => "PrepareEpochFence",
-        }
-    }
-}
 
 /// A transactional id as its record has it.
 #[derive(Clone, PartialEq, Eq, Debug)]

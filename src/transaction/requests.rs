@@ -12,6 +12,7 @@ use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetad
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
 use crate::coordinator::Asker;
+use crate::coordinator::LoadState;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
@@ -240,7 +241,7 @@ impl TransactionCoordinator {
             producer_id: known.now.producer.0,
             state: known.now.state,
         });
-        let transactions = match self.owned.keys().all(|partition| self.coordinates(*partition)) {
+        let transactions = match self.owned.states().all(|state| state == LoadState::Active) {
             true => Ok(listed.collect()),
             false => Err(KafkaError::CoordinatorLoadInProgress),
         };

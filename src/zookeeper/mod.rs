@@ -12,8 +12,6 @@
 //! Left out: the ensemble (leader, quorum, loss of its disks), ACLs, and everything that Kafka does not use. A restart
 //! of the process would begin with an empty tree: the ensemble as such does not die here. Cut it off or pause it.
 
-pub mod znode;
-
 #[cfg(test)]
 pub(crate) mod bench;
 mod sessions;
@@ -26,6 +24,7 @@ mod session_tests;
 #[cfg(test)]
 mod tests;
 
+pub use crate::common::znode;
 use crate::ids::{BrokerId, ConnectionId, ControllerEpoch, NodeId, TopicPartition, ZkVersion};
 use crate::messages::Request;
 use crate::messages::zookeeper::{

@@ -10,9 +10,9 @@ pub use zookeeper::{CarriedOut, Control, lifecycle, shutdown, to_controller, top
 
 use crate::broker::data_plane::DataPlane;
 use crate::ids::{CallId, ControllerEpoch, NodeId};
+use crate::messages::Response;
 use crate::messages::zookeeper::WatchEvent;
-use crate::messages::{Request, Response};
-use crate::node::{Channel, ChannelEvent, Disconnected, Env, ReplyTo};
+use crate::node::{Channel, ChannelEvent, Disconnected, Env};
 use crate::phases::Phase;
 use crate::time::Time;
 use kraft::KRaftControl;
@@ -71,39 +71,10 @@ impl ControlPlane {
         }
     }
 
-    /// Takes a request to a controller of a quorum that runs in the same process. Returns any other.
-    #[inline]
-    pub fn take_for_controller(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        request: Request,
-        env: &mut Env<'_>,
-    ) -> Option<Request> {
-        match self {
-            ControlPlane::ZooKeeper(_) => Some(request),
-            ControlPlane::KRaft(control) => control.take_for_controller(reply_to, from, request, env),
-        }
-    }
-
     /// The broker there is taken for dead, if there is a controller here that can do that.
     pub fn give_up(&mut self, node: NodeId, env: &mut Env<'_>) {
         if let ControlPlane::KRaft(control) = self {
             control.give_up(node, env);
-        }
-    }
-
-    /// A request that is none of the data plane's.
-    pub fn on_request(
-        &mut self,
-        reply_to: ReplyTo,
-        request: Request,
-        data: &mut DataPlane,
-        env: &mut Env<'_>,
-    ) {
-        match self {
-            ControlPlane::ZooKeeper(control) => control.on_request(reply_to, request, data, env),
-            ControlPlane::KRaft(control) => control.on_request(reply_to, request, env),
         }
     }
 

@@ -3,7 +3,7 @@
 //! The group leader compares the assignment with the partitions that members claimed in JoinGroup. A member that has
 //! missed a rebalance claims partitions that other members own by then.
 
-use crate::consumer::assignor::Assignor;
+use crate::common::Assignor;
 use crate::era::Release;
 
 rule! {

@@ -103,7 +103,7 @@ impl<T> Courier<T> {
     /// An answer, if it is one of these.
     pub fn on_response(&mut self, call: CallId, response: &Response, now: Time) -> Option<T> {
         self.in_flight.take_if(|in_flight| *in_flight == call)?;
-        if refuses(response) == Some(KafkaError::NotController) {
+        if response.controller_error() == Some(KafkaError::NotController) {
             self.not_before = now + RETRY_BACKOFF;
             return None;
         }
@@ -138,17 +138,5 @@ impl<T> Courier<T> {
         let waits = self.in_flight.is_some() || self.is_connecting;
         let sends = if waits { Time::NEVER } else { self.not_before };
         Some(sends.min(until)).filter(|at| *at != Time::NEVER)
-    }
-}
-
-/// The error of a request as a whole.
-fn refuses(response: &Response) -> Option<KafkaError> {
-    match response {
-        Response::BrokerRegistration(answer) => answer.epoch.as_ref().err().copied(),
-        Response::BrokerHeartbeat(answer) => answer.state.as_ref().err().copied(),
-        Response::AlterPartition(answer) => answer.error,
-        Response::AllocateProducerIds(answer) => answer.block.as_ref().err().copied(),
-        Response::AssignReplicasToDirs(answer) => answer.partitions.as_ref().err().copied(),
-        _ => response.refusal().map(|refusal| refusal.error),
     }
 }

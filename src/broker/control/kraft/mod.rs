@@ -19,10 +19,12 @@ mod directories;
 mod lifecycle;
 mod publisher;
 
+use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::{DataPlane, Wish};
 use crate::broker::groups::InternalTopic;
 use crate::client::backoff::ExponentialBackoff;
 use crate::client::{ClientSettings, NetworkClient};
+use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerEpoch, CallId, ControllerEpoch, DirectoryId, IncarnationId, NodeId, Offset};
@@ -32,7 +34,7 @@ use crate::messages::allocate_producer_ids::AllocateProducerIdsRequest;
 use crate::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use crate::messages::broker_registration::BrokerRegistrationRequest;
 use crate::messages::create_topics::CreateTopicsRequest;
-use crate::messages::{Request, Response};
+use crate::messages::{Request, Response, Route};
 use crate::metadata::features;
 use crate::metadata::fields::ConfigResourceType;
 use crate::metadata::image::{Change, MetadataImage};
@@ -41,7 +43,7 @@ use crate::metadata::snapshot::SnapshotGenerator;
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, ExitReason, Input, Purpose, ReplyTo};
 use crate::note::{BrokerNote, Note};
 use crate::quorum::QuorumController;
-use crate::quorum::server::Addressee;
+use crate::quorum::server::{dispatch, route};
 use crate::raft::QuorumConfig;
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::time::{Micros, Time};
@@ -55,9 +57,6 @@ const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// How long an operator's request is handed on for.
 const FORWARDING: Micros = Micros::from_millis(60_000);
-
-/// Its calls among those of the broker.
-const PART: u8 = 6;
 
 /// What a request to the controller is for, beside registration and heartbeats.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -123,7 +122,8 @@ impl KRaftControl {
                 .node(config.id)
                 .map(|_| Box::new(QuorumController::new(config.id, config, era))),
             snapshots: SnapshotGenerator::new(config),
-            network: NetworkClient::new((**era).clone(), settings, Vec::new()).of_part(PART),
+            network: NetworkClient::new((**era).clone(), settings, Vec::new())
+                .of_part(Component::KRaftControllerChannels.number()),
             lifecycle: Lifecycle::new(),
             directory: DirectoryId::default(),
             assigns_at: Time::NEVER,
@@ -193,29 +193,36 @@ impl KRaftControl {
         }
     }
 
-    /// Takes a request to the controller in the same process, whatever the broker does. Returns any other.
-    pub(in crate::broker) fn take_for_controller(
-        &mut self,
-        reply_to: ReplyTo,
-        from: NodeId,
-        request: Request,
-        env: &mut Env<'_>,
-    ) -> Option<Request> {
-        let Some(controller) = &mut self.controller else { return Some(request) };
-        let is_server = || {
+    /// Whether a request is for the controller in this process. An admin request is for the controller only if a broker
+    /// has forwarded it: a client sends it to the broker.
+    #[inline]
+    pub(in crate::broker) fn is_for_local_controller(
+        &self,
+        context: RequestContext,
+        request: &Request,
+    ) -> bool {
+        let is_from_server = || {
             let mut brokers = self.image.brokers.values().map(|broker| broker.node);
+            let from = context.from;
             self.quorum.voters.iter().any(|voter| voter.node == from) || brokers.any(|node| node == from)
         };
-        match Addressee::of(&request) {
-            Addressee::Raft => self.raft.on_request(reply_to, request, env),
-            Addressee::Controller => controller.on_request(reply_to, request, &mut self.raft, env),
-            Addressee::ControllerForOperators if is_server() => {
-                controller.on_request(reply_to, request, &mut self.raft, env);
+        self.controller.is_some()
+            && match route(request) {
+                Route::Raft | Route::Controller => true,
+                Route::RaftAdmin | Route::ControllerAdmin => is_from_server(),
+                Route::Broker => false,
             }
-            Addressee::RaftForOperators if is_server() => self.raft.on_request(reply_to, request, env),
-            _ => return Some(request),
-        }
-        None
+    }
+
+    /// Passes a request to the controller in this process, whatever the state of the broker.
+    pub(in crate::broker) fn on_controller_request(
+        &mut self,
+        context: RequestContext,
+        request: Request,
+        env: &mut Env<'_>,
+    ) {
+        let controller = self.controller.as_mut().expect("this process is a controller");
+        dispatch(context.reply_to, request, controller, &mut self.raft, env);
     }
 
     /// The broker there is taken for dead.
@@ -225,24 +232,9 @@ impl KRaftControl {
         }
     }
 
-    /// A request that is none of the data plane's: an operator's is handed on to the controller.
-    pub(in crate::broker) fn on_request(&mut self, reply_to: ReplyTo, request: Request, env: &mut Env<'_>) {
-        match request {
-            Request::CreateTopics(_)
-            | Request::DeleteTopics(_)
-            | Request::CreatePartitions(_)
-            | Request::IncrementalAlterConfigs(_)
-            | Request::ElectLeaders(_)
-            | Request::UpdateFeatures(_)
-            | Request::AddRaftVoter(_)
-            | Request::RemoveRaftVoter(_)
-            | Request::AlterPartitionReassignments(_)
-            | Request::ListPartitionReassignments(_) => {
-                self.forwarded.ask(request, Some(reply_to), env.now + FORWARDING);
-            }
-            // Not for a broker.
-            _ => env.push(Effect::HangUp { connection: reply_to.connection }),
-        }
+    /// Forwards an admin request to the active controller.
+    pub(in crate::broker) fn forward(&mut self, context: RequestContext, request: Request, env: &Env<'_>) {
+        self.forwarded.ask(request, Some(context.reply_to), env.now + FORWARDING);
     }
 
     /// A connection of the control plane has changed.

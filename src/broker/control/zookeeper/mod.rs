@@ -1,17 +1,17 @@
 //! The control plane of clusters with ZooKeeper: this broker's session, its controller, and what the active controller
 //! tells it.
 //!
-//! | part                | calls | what it is for                                                            |
-//! |---------------------|-------|---------------------------------------------------------------------------|
-//! | [`Session`]         | 1     | ZooKeeper; owned here, lent to whoever uses it                            |
-//! | [`KafkaController`] | 2     | the controller, active in one broker of the cluster                       |
-//! | [`ToController`]    | 4     | AlterPartition, ControlledShutdown and AllocateProducerIds                |
-//! | [`TopicConfigs`]    |       | settings of topics                                                        |
-//! | `lifecycle`         |       | start, registration, session expiry                                       |
-//! | `requests`          |       | LeaderAndIsr, StopReplica, UpdateMetadata                                 |
-//! | `isr_writer`        |       | ISRs that leaders write themselves                                        |
-//! | `shutdown`          |       | controlled shutdown and the end                                           |
-//! | `offsets_topic`, `producer_ids` | | what the data plane needs besides                                   |
+//! | part                | what it is for                                                            |
+//! |---------------------|---------------------------------------------------------------------------|
+//! | [`Session`]         | ZooKeeper; owned here, lent to whoever uses it                            |
+//! | [`KafkaController`] | the controller, active in one broker of the cluster                       |
+//! | [`ToController`]    | AlterPartition, ControlledShutdown and AllocateProducerIds                |
+//! | [`TopicConfigs`]    | settings of topics                                                        |
+//! | `lifecycle`         | start, registration, session expiry                                       |
+//! | `requests`          | LeaderAndIsr, StopReplica, UpdateMetadata                                 |
+//! | `isr_writer`        | ISRs that leaders write themselves                                        |
+//! | `shutdown`          | controlled shutdown and the end                                           |
+//! | `offsets_topic`, `producer_ids` | what the data plane needs besides                                   |
 
 pub(in crate::broker) mod isr_writer;
 pub mod lifecycle;
@@ -25,13 +25,14 @@ pub mod topic_configs;
 pub use requests::{CarriedOut, Control};
 
 use crate::broker::data_plane::{DataPlane, Wish};
+use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::controller::KafkaController;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, ControllerEpoch, NodeId};
+use crate::messages::Response;
 use crate::messages::zookeeper::WatchEvent;
-use crate::messages::{Request, Response};
-use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, ReplyTo};
+use crate::node::{Channel, ChannelEvent, Disconnected, Env, ReplyTo};
 use crate::phases::Phase;
 use crate::time::Time;
 use crate::zookeeper::session::{Session, SessionEvent};
@@ -44,10 +45,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use to_controller::ToController;
 use topic_configs::TopicConfigs;
-
-const SESSION: u8 = 1;
-const CONTROLLER: u8 = 2;
-const TO_CONTROLLER: u8 = 4;
 
 /// What ties one broker to ZooKeeper and to the controller.
 #[derive(Clone, Debug)]
@@ -74,9 +71,14 @@ impl ZooKeeperControl {
         node: NodeId,
     ) -> ZooKeeperControl {
         ZooKeeperControl {
-            session: Session::new(config.zookeeper_session_timeout, SESSION),
-            controller: Arc::new(KafkaController::new(config, era, node, CONTROLLER)),
-            to_controller: ToController::new(config, era, TO_CONTROLLER),
+            session: Session::new(config.zookeeper_session_timeout, Component::ZooKeeperSession.number()),
+            controller: Arc::new(KafkaController::new(
+                config,
+                era,
+                node,
+                Component::ZooKeeperController.number(),
+            )),
+            to_controller: ToController::new(config, era, Component::ZooKeeperControllerChannel.number()),
             configs: Arc::new(TopicConfigs::new(era, &config.topic_defaults)),
             lifecycle: Lifecycle::new(),
             requests: Control::new(),
@@ -113,36 +115,9 @@ impl ZooKeeperControl {
         self.shutdown.as_ref().is_some_and(Shutdown::is_closing)
     }
 
-    /// A request that is none of the data plane's.
-    pub(in crate::broker) fn on_request(
-        &mut self,
-        reply_to: ReplyTo,
-        request: Request,
-        data: &mut DataPlane,
-        env: &mut Env<'_>,
-    ) {
-        match request {
-            Request::LeaderAndIsr(_) | Request::StopReplica(_) | Request::UpdateMetadata(_) => {
-                self.on_control(reply_to, request, data, env);
-            }
-            Request::ControlledShutdown(request) => {
-                let controller = Arc::make_mut(&mut self.controller);
-                controller.on_controlled_shutdown(request, reply_to, &mut self.session, env);
-            }
-            Request::AlterPartition(request) => {
-                let controller = Arc::make_mut(&mut self.controller);
-                controller.on_alter_partition(request, reply_to, &mut self.session, env);
-            }
-            Request::ElectLeaders(_)
-            | Request::AlterPartitionReassignments(_)
-            | Request::ListPartitionReassignments(_) => {
-                let controller = Arc::make_mut(&mut self.controller);
-                controller.on_admin_request(request, reply_to, &mut self.session, env);
-            }
-            Request::AllocateProducerIds(request) => self.allocate_producer_ids(&request, reply_to, env),
-            // Not for a broker.
-            _ => env.push(Effect::HangUp { connection: reply_to.connection }),
-        }
+    /// The controller in this broker, and the ZooKeeper session that it uses.
+    pub(in crate::broker) fn controller_mut(&mut self) -> (&mut KafkaController, &mut Session) {
+        (Arc::make_mut(&mut self.controller), &mut self.session)
     }
 
     /// A connection of the control plane has changed.
@@ -178,19 +153,19 @@ impl ZooKeeperControl {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        match call.part() {
-            SESSION => {
+        match Component::of(call) {
+            Component::ZooKeeperSession => {
                 let events = self.session.on_answer(call, answer, env);
                 self.on_session_events(events, data, env);
             }
-            CONTROLLER => {
+            Component::ZooKeeperController => {
                 Arc::make_mut(&mut self.controller).on_answer(call, answer, &mut self.session, env);
             }
-            TO_CONTROLLER => {
+            Component::ZooKeeperControllerChannel => {
                 let heard = self.to_controller.on_answer(call, answer, env);
                 self.on_heard(heard, data, env);
             }
-            part => unreachable!("no part {part} makes calls"),
+            other => unreachable!("{other:?} is not a part of the ZooKeeper control plane"),
         }
     }
 

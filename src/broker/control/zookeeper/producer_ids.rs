@@ -43,7 +43,7 @@ impl ZooKeeperControl {
     }
 
     /// A broker asks this one, as the controller, for a block.
-    pub(super) fn allocate_producer_ids(
+    pub(in crate::broker) fn allocate_producer_ids(
         &mut self,
         request: &AllocateProducerIdsRequest,
         reply_to: ReplyTo,

@@ -112,7 +112,7 @@ impl Default for Control {
 
 impl ZooKeeperControl {
     /// A control request arrived.
-    pub(super) fn on_control(
+    pub(in crate::broker) fn on_control(
         &mut self,
         reply_to: ReplyTo,
         request: Request,

@@ -5,7 +5,7 @@
 //! Left out: `exclude.internal.topics=false`; patterns that brokers match (KIP-848); what only Java's expressions know, as
 //! looking ahead and behind.
 
-use crate::coordinator::is_internal;
+use super::is_internal;
 use crate::ids::Topic;
 use regex_lite::Regex;
 

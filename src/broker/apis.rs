@@ -1,0 +1,189 @@
+//! The entry point for every request that a broker receives (`KafkaApis`).
+//!
+//! 1. In a process that is also a KRaft controller, requests for the controller go to the controller.
+//! 2. A broker that is shutting down, or whose ports are closed during start-up, closes the connection.
+//! 3. A broker that is still starting parks the request until it runs.
+//! 4. [`Broker::handle`] calls the handler of the request's API. Its `match` has no wildcard for the API, so a new API
+//!    does not compile until it has a handler for both control planes.
+
+use super::Broker;
+use super::control::ControlPlane::{KRaft, ZooKeeper};
+use crate::coordinator::Asker;
+use crate::ids::NodeId;
+use crate::messages::Request;
+use crate::node::{Effect, Env, ReplyTo};
+
+/// What a handler knows about a request besides its body (`RequestContext`).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) struct RequestContext {
+    /// Where the response is sent.
+    pub reply_to: ReplyTo,
+    /// The node that sent the request.
+    pub from: NodeId,
+    /// The API version of the request.
+    pub version: i16,
+}
+
+impl RequestContext {
+    /// The part of the context that a coordinator keeps until it responds.
+    pub fn asker(self) -> Asker {
+        Asker { to: self.reply_to, version: self.version }
+    }
+
+    fn close_connection(self, env: &mut Env<'_>) {
+        env.push(Effect::HangUp { connection: self.reply_to.connection });
+    }
+}
+
+impl Broker {
+    /// Accepts a request from the network.
+    #[inline]
+    pub(super) fn on_request(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
+        if let KRaft(control) = &mut self.control
+            && control.is_for_local_controller(context, &request)
+        {
+            control.on_controller_request(context, request, env);
+        } else if self.control.is_closing() || self.is_closed() {
+            context.close_connection(env);
+        } else if self.control.is_running() {
+            self.handle(context, request, env);
+        } else {
+            self.parked.push((context, request));
+        }
+    }
+
+    /// Handles the requests that arrived during start-up, once the broker runs.
+    pub(super) fn handle_parked(&mut self, env: &mut Env<'_>) {
+        if !self.parked.is_empty() && self.control.is_running() {
+            for (context, request) in std::mem::take(&mut self.parked) {
+                self.handle(context, request, env);
+            }
+        }
+    }
+
+    /// Calls the handler of a request. The handler responds now or in a later step.
+    fn handle(&mut self, context: RequestContext, request: Request, env: &mut Env<'_>) {
+        let RequestContext { reply_to, from, version } = context;
+        let data = &mut self.data;
+        match (request, &mut self.control) {
+            // Partitions.
+            (Request::Produce(request), _) => data.on_produce(context, request, env),
+            (Request::Fetch(request), _) => data.replicas.on_fetch(reply_to, from, version, request, env),
+            (Request::ListOffsets(request), _) => {
+                data.replicas.on_list_offsets(reply_to, from, version, request, env);
+            }
+            (Request::OffsetsForLeaderEpoch(request), _) => {
+                data.replicas.on_offsets_for_leader_epoch(reply_to, from, version, request, env);
+            }
+            (Request::DeleteRecords(request), _) => data.replicas.on_delete_records(reply_to, request, env),
+            (Request::DescribeProducers(request), _) => {
+                env.reply(reply_to, data.describe_producers(&request).into());
+            }
+            (Request::Metadata(request), _) => env.reply(reply_to, data.metadata(&request, version).into()),
+
+            // Consumer groups.
+            (Request::FindCoordinator(request), _) => data.on_find_coordinator(context, &request, env),
+            (Request::JoinGroup(request), _) => {
+                data.group_coordinator().on_join(context.asker(), request, env)
+            }
+            (Request::SyncGroup(request), _) => {
+                data.group_coordinator().on_sync(context.asker(), request, env)
+            }
+            (Request::Heartbeat(request), _) => {
+                data.group_coordinator().on_heartbeat(context.asker(), &request, env);
+            }
+            (Request::LeaveGroup(request), _) => {
+                data.group_coordinator().on_leave(context.asker(), request, env)
+            }
+            (Request::OffsetCommit(request), _) => data.on_offset_commit(context, request, env),
+            (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, &request, env),
+
+            // Idempotence and transactions.
+            (Request::InitProducerId(request), _) => data.on_init_producer_id(context, request, env),
+            (Request::AddPartitionsToTxn(request), _) => {
+                data.on_add_partitions_to_txn(context, &request, env)
+            }
+            (Request::AddOffsetsToTxn(request), _) => data.on_add_offsets_to_txn(context, &request, env),
+            (Request::TxnOffsetCommit(request), _) => data.on_txn_offset_commit(context, request, env),
+            (Request::EndTxn(request), _) => data.on_end_txn(context, &request, env),
+            (Request::WriteTxnMarkers(request), _) => data.on_write_txn_markers(reply_to, request, env),
+            (Request::ListTransactions(_), _) => {
+                env.reply(reply_to, data.with_transactions().coordinator.list().into());
+            }
+            (Request::DescribeTransactions(request), _) => {
+                let coordinator = &data.with_transactions().coordinator;
+                env.reply(reply_to, coordinator.describe(&request.transactional_id).into());
+            }
+
+            // With ZooKeeper: requests from the controller, and to the controller in this broker.
+            (
+                request @ (Request::LeaderAndIsr(_) | Request::StopReplica(_) | Request::UpdateMetadata(_)),
+                ZooKeeper(control),
+            ) => control.on_control(reply_to, request, data, env),
+            (Request::ControlledShutdown(request), ZooKeeper(control)) => {
+                let (controller, session) = control.controller_mut();
+                controller.on_controlled_shutdown(request, reply_to, session, env);
+            }
+            (Request::AlterPartition(request), ZooKeeper(control)) => {
+                let (controller, session) = control.controller_mut();
+                controller.on_alter_partition(request, reply_to, session, env);
+            }
+            (Request::AllocateProducerIds(request), ZooKeeper(control)) => {
+                control.allocate_producer_ids(&request, reply_to, env);
+            }
+            (
+                Request::LeaderAndIsr(_)
+                | Request::StopReplica(_)
+                | Request::UpdateMetadata(_)
+                | Request::ControlledShutdown(_)
+                | Request::AlterPartition(_)
+                | Request::AllocateProducerIds(_),
+                KRaft(_),
+            ) => context.close_connection(env),
+
+            // Admin requests that both kinds of controller handle.
+            (
+                request @ (Request::ElectLeaders(_)
+                | Request::AlterPartitionReassignments(_)
+                | Request::ListPartitionReassignments(_)),
+                control,
+            ) => match control {
+                ZooKeeper(control) => {
+                    let (controller, session) = control.controller_mut();
+                    controller.on_admin_request(request, reply_to, session, env);
+                }
+                KRaft(control) => control.forward(context, request, env),
+            },
+
+            // Admin requests that only a KRaft controller handles. With ZooKeeper, the simulated admin tools write to
+            // ZooKeeper directly.
+            (
+                request @ (Request::CreateTopics(_)
+                | Request::DeleteTopics(_)
+                | Request::CreatePartitions(_)
+                | Request::IncrementalAlterConfigs(_)
+                | Request::UpdateFeatures(_)
+                | Request::AddRaftVoter(_)
+                | Request::RemoveRaftVoter(_)),
+                control,
+            ) => match control {
+                ZooKeeper(_) => context.close_connection(env),
+                KRaft(control) => control.forward(context, request, env),
+            },
+
+            // APIs that a broker's listener does not expose.
+            (
+                Request::Vote(_)
+                | Request::BeginQuorumEpoch(_)
+                | Request::EndQuorumEpoch(_)
+                | Request::FetchSnapshot(_)
+                | Request::BrokerRegistration(_)
+                | Request::BrokerHeartbeat(_)
+                | Request::ControllerRegistration(_)
+                | Request::AssignReplicasToDirs(_)
+                | Request::ZooKeeper(_),
+                _,
+            ) => context.close_connection(env),
+        }
+    }
+}

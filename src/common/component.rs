@@ -1,0 +1,45 @@
+//! The components of a broker process that send requests.
+
+use crate::ids::CallId;
+
+/// A component of a broker that sends requests. Its number is part of each [`CallId`], so that the broker can pass a
+/// response to the component that sent the request.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Component {
+    /// The ZooKeeper client.
+    ZooKeeperSession = 1,
+    /// The controller of a cluster with ZooKeeper.
+    ZooKeeperController = 2,
+    /// The replica fetchers.
+    Fetchers = 3,
+    /// The channel to the controller of a cluster with ZooKeeper.
+    ZooKeeperControllerChannel = 4,
+    /// The Raft client of the metadata log.
+    Raft = 5,
+    /// The channels to the KRaft controller.
+    KRaftControllerChannels = 6,
+    /// The sender of transaction markers and verification requests.
+    Transactions = 7,
+}
+
+impl Component {
+    /// The component that made a call.
+    #[inline]
+    pub fn of(call: CallId) -> Component {
+        match call.part() {
+            1 => Component::ZooKeeperSession,
+            2 => Component::ZooKeeperController,
+            3 => Component::Fetchers,
+            4 => Component::ZooKeeperControllerChannel,
+            5 => Component::Raft,
+            6 => Component::KRaftControllerChannels,
+            7 => Component::Transactions,
+            part => unreachable!("a broker has no component {part}"),
+        }
+    }
+
+    /// The number of the component in a [`CallId`].
+    pub fn number(self) -> u8 {
+        self as u8
+    }
+}

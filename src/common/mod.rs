@@ -1,0 +1,23 @@
+//! Types that the base layer (messages, notes, commands, settings, rules) shares with the processes above it.
+//!
+//! They are defined here so that no import runs from the base up into a process. Each public type is re-exported by the
+//! module of the process that it belongs to, and that is its public path.
+
+mod application;
+mod assignor;
+mod component;
+mod controller_states;
+mod coordinator_states;
+mod internal_topics;
+mod quorum;
+pub mod rebalance_event;
+pub mod topic_pattern;
+pub mod znode;
+
+pub use application::{Commits, Portion, Processing};
+pub use assignor::{Assignor, CustomAssignor, Deals};
+pub(crate) use component::Component;
+pub use controller_states::{PartitionState, ReplicaState};
+pub use coordinator_states::{Reason, TransactionState};
+pub use internal_topics::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC, is_internal};
+pub use quorum::{OffsetAndEpoch, QuorumConfig, Voter};

@@ -1,0 +1,114 @@
+//! The partitions of an internal topic that a coordinator owns, and whether it has loaded them.
+
+use std::collections::BTreeMap;
+
+/// The state of a partition that a coordinator owns.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum LoadState {
+    /// The broker leads the partition, and the coordinator has not read it yet.
+    Loading,
+    /// The coordinator has read the partition and serves requests for it.
+    Active,
+    /// The coordinator still serves requests, although the replica was deleted (rule `removed-coordinator`).
+    Removed,
+    /// Loading never finishes (rules `load-buffer` and `removed-coordinator`).
+    Stuck,
+}
+
+impl LoadState {
+    fn may_follow(self, previous: LoadState) -> bool {
+        match self {
+            LoadState::Loading => false,
+            LoadState::Active => previous == LoadState::Loading,
+            LoadState::Removed => previous != LoadState::Loading,
+            LoadState::Stuck => matches!(previous, LoadState::Loading | LoadState::Removed),
+        }
+    }
+}
+
+/// The partitions that a coordinator owns. `Epoch` is the coordinator epoch, or `()` for a coordinator without one.
+#[derive(Clone, Debug)]
+pub(crate) struct OwnedPartitions<Epoch> {
+    partitions: BTreeMap<i32, (LoadState, Epoch)>,
+}
+
+impl<Epoch: Copy> OwnedPartitions<Epoch> {
+    pub fn new() -> Self {
+        OwnedPartitions { partitions: BTreeMap::new() }
+    }
+
+    /// Takes ownership of a partition, which must then be loaded. Returns false if it was owned already.
+    pub fn start_loading(&mut self, partition: i32, epoch: Epoch) -> bool {
+        let is_new = !self.partitions.contains_key(&partition);
+        self.partitions.entry(partition).or_insert((LoadState::Loading, epoch));
+        is_new
+    }
+
+    /// The lowest partition that waits to be loaded.
+    pub fn next_to_load(&self) -> Option<i32> {
+        let loading = self.partitions.iter().find(|(_, (state, _))| *state == LoadState::Loading);
+        loading.map(|(partition, _)| *partition)
+    }
+
+    /// Changes the state of a partition.
+    ///
+    /// # Panics
+    /// If the partition is not owned, or the transition is not valid.
+    pub fn transition(&mut self, partition: i32, next: LoadState) {
+        let (state, _) = self.partitions.get_mut(&partition).expect("the coordinator owns the partition");
+        assert!(
+            next.may_follow(*state),
+            "coordinator partition {partition} cannot go from {state:?} to {next:?}"
+        );
+        *state = next;
+    }
+
+    /// Gives up a partition. Returns whether it was owned.
+    pub fn resign(&mut self, partition: i32) -> bool {
+        self.partitions.remove(&partition).is_some()
+    }
+
+    /// The state of a partition and the epoch in which it was taken over, if it is owned.
+    pub fn get(&self, partition: i32) -> Option<(LoadState, Epoch)> {
+        self.partitions.get(&partition).copied()
+    }
+
+    /// The state of a partition, if it is owned.
+    pub fn state(&self, partition: i32) -> Option<LoadState> {
+        self.get(partition).map(|(state, _)| state)
+    }
+
+    /// The states of all owned partitions.
+    pub fn states(&self) -> impl Iterator<Item = LoadState> {
+        self.partitions.values().map(|(state, _)| *state)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.partitions.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_second_election_neither_reloads_a_partition_nor_changes_its_epoch() {
+        let mut owned = OwnedPartitions::new();
+        assert!(owned.start_loading(7, 1) && owned.start_loading(3, 1));
+        assert_eq!(owned.next_to_load(), Some(3));
+        owned.transition(3, LoadState::Active);
+        assert!(!owned.start_loading(3, 2));
+        assert_eq!((owned.get(3), owned.next_to_load()), (Some((LoadState::Active, 1)), Some(7)));
+        assert!(owned.resign(3) && !owned.resign(3));
+    }
+
+    #[test]
+    #[should_panic(expected = "cannot go from Active to Active")]
+    fn a_partition_cannot_be_loaded_twice() {
+        let mut owned = OwnedPartitions::new();
+        owned.start_loading(0, ());
+        owned.transition(0, LoadState::Active);
+        owned.transition(0, LoadState::Active);
+    }
+}

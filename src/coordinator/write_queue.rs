@@ -1,0 +1,56 @@
+//! A coordinator's writes, from the moment they are queued until they are committed or fail.
+
+use super::Store;
+use std::collections::BTreeMap;
+
+/// The writes of one coordinator. Each has an `Operation`: what the coordinator must do when the write completes.
+#[derive(Clone, Debug)]
+pub(crate) struct WriteQueue<Operation> {
+    /// Writes that the broker has not taken yet.
+    unsent: Vec<Store>,
+    /// The operation of each write that has not completed, by ticket.
+    pending: BTreeMap<u64, Operation>,
+    last_ticket: u64,
+}
+
+impl<Operation> WriteQueue<Operation> {
+    pub fn new() -> Self {
+        WriteQueue { unsent: Vec::new(), pending: BTreeMap::new(), last_ticket: 0 }
+    }
+
+    /// Returns a number that this queue has not returned before.
+    pub fn next_ticket(&mut self) -> u64 {
+        self.last_ticket += 1;
+        self.last_ticket
+    }
+
+    /// Queues a write whose ticket came from [`WriteQueue::next_ticket`].
+    pub fn push(&mut self, write: Store, operation: Operation) {
+        let replaced = self.pending.insert(write.ticket, operation);
+        assert!(replaced.is_none(), "two writes have ticket {}", write.ticket);
+        self.unsent.push(write);
+    }
+
+    /// Whether the broker has writes to take.
+    pub fn has_unsent(&self) -> bool {
+        !self.unsent.is_empty()
+    }
+
+    /// Takes the writes that the broker must append, oldest first.
+    pub fn take_unsent(&mut self) -> Vec<Store> {
+        std::mem::take(&mut self.unsent)
+    }
+
+    /// Takes the operation of a write that was committed or failed. Returns `None` if the operation was abandoned.
+    pub fn complete(&mut self, ticket: u64) -> Option<Operation> {
+        self.pending.remove(&ticket)
+    }
+
+    /// Stops waiting for the operations that match, and returns them, oldest first. Their writes are not cancelled.
+    pub fn abandon(&mut self, matches: impl Fn(&Operation) -> bool) -> Vec<Operation> {
+        let (abandoned, kept): (BTreeMap<_, _>, _) =
+            std::mem::take(&mut self.pending).into_iter().partition(|(_, operation)| matches(operation));
+        self.pending = kept;
+        abandoned.into_values().collect()
+    }
+}
