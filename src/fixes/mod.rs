@@ -1,97 +1,100 @@
-//! Every known fix of Kafka's brokers and Java clients since 0.10.2: what a release does otherwise than the one before it, how much
-//! that matters, and what of it is here.
+//! Every known fix in Kafka's brokers and Java clients since 0.10.2: what changed, how much it matters, and whether the
+//! simulator models it.
 //!
-//! `brokers.tsv` and `clients.tsv` are the data, a line for each behaviour:
+//! The data is in `brokers.tsv` and `clients.tsv`, with one line for each change of behaviour. The columns are:
 //!
-//! 1. the number of the issue at Apache, or `PR` and that of a pull request;
-//! 2. the first release of each branch that has the fix (a later `.0` that has it from the start may be missing);
-//! 3. the releases that brought the flaw, likewise; empty where it was always so, or is not known;
-//! 4. the part; 5. the weight ([`Weight`], 1 to 3);
-//! 6. what has it here: rules by name, `settings` (a default that changed), `code` (a difference of releases without a rule), or
-//!    `-` and a reason ([`WhyNot`]);
-//! 7. what happens before the fix; 8. what happens after it; 9. where in Kafka's source;
-//! 10. in some lines a mark: `kraft` if only clusters without ZooKeeper have the flaw though its part is in all, `price` if the change
-//!     makes something worse, or breaks what has worked.
+//! 1. the Apache issue number, or `PR` and the number of a pull request;
+//! 2. the first release of each branch that has the fix (a later `.0` that has it from the start may be omitted);
+//! 3. the first release of each branch that has the bug; empty if the bug was always there, or its origin is unknown;
+//! 4. the component;
+//! 5. the severity ([`Weight`], 1 to 3);
+//! 6. how the simulator models it: rule names, `settings` (a changed default), `code` (a release difference without a
+//!    rule), or `-` and the reason why it does not ([`WhyNot`]);
+//! 7. the behaviour before the fix;
+//! 8. the behaviour after the fix;
+//! 9. the location in Kafka's source;
+//! 10. an optional mark: `kraft` if only KRaft clusters have the bug although all clusters have the component, or
+//!     `price` if the change makes something worse or breaks something that worked.
 
 use crate::era::{Era, Release};
 use std::sync::LazyLock;
 
-/// What a release does otherwise than the one before it.
+/// A change in Kafka's behaviour from one release to the next.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Fix {
-    /// `KAFKA-12257` or `PR 2596`.
+    /// The issue or pull request, such as `KAFKA-12257` or `PR 2596`.
     pub number: String,
-    /// The first release of each branch that has it.
+    /// The first release of each branch that has the fix.
     pub first_in: Vec<Release>,
-    /// The releases that brought the flaw, likewise; none if it was always there.
+    /// The first release of each branch that has the bug. Empty if the bug was always there.
     pub introduced: Vec<Release>,
-    /// Whose code it is in: whom to upgrade.
+    /// Whether the brokers or the clients must be upgraded to get the fix.
     pub side: Side,
-    /// The part of a broker or client.
+    /// The broker or client component that the fix changes.
     pub part: &'static str,
-    /// How much it matters.
+    /// The severity of the bug.
     pub weight: Weight,
-    /// What of it is here.
+    /// How the simulator models the fix, if at all.
     pub here: Here,
-    /// What happens without the fix.
+    /// The behaviour without the fix.
     pub before: &'static str,
-    /// What happens with it.
+    /// The behaviour with the fix.
     pub after: &'static str,
-    /// Where in Kafka's source.
+    /// The location of the fix in Kafka's source.
     pub place: &'static str,
-    /// `kraft`, `price`, or nothing.
+    /// The optional last column: `kraft`, `price`, or empty.
     mark: &'static str,
 }
 
-/// Who has a fix.
+/// Whether a fix is in the brokers or in the clients.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Side {
     /// Brokers and controllers.
     Broker,
-    /// Producers, consumers, and what operators use.
+    /// Producers, consumers and admin tools.
     Client,
 }
 
-/// How much a fix matters.
+/// The severity of the bug that a fix addresses.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Weight {
-    /// An incident ends otherwise.
+    /// The bug changes the outcome of an incident.
     Outcome = 1,
-    /// A pause, a storm of requests, or what somebody is told.
+    /// The bug causes a pause, a flood of requests, or a misleading response.
     Nuisance = 2,
-    /// Rarely met.
+    /// The bug is rarely encountered.
     Rare = 3,
 }
 
-/// What of a fix is here.
+/// How the simulator models a fix.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Here {
-    /// These rules have both sides.
+    /// These rules model the behaviour before and after the fix.
     Rules(Vec<&'static str>),
     /// A setting's default differs by release.
     Settings,
-    /// Something else differs by release.
+    /// The simulator's code differs by release, without a rule.
     Code,
-    /// Nothing.
+    /// The fix is not modelled, for this reason.
     Left(WhyNot),
 }
 
 macro_rules! reasons {
     ($($reason:ident($name:literal): $text:literal,)*) => {
-        /// Why a fix makes no difference here.
+        /// The reason why the simulator does not model a fix.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum WhyNot { $(#[doc = $text] $reason,)* }
 
         impl WhyNot {
-            /// All of them.
+            /// All reasons.
             pub const ALL: &'static [WhyNot] = &[$(WhyNot::$reason,)*];
 
-            /// Its name in the data.
+            /// Returns the reason's name in the `.tsv` files.
             pub fn name(self) -> &'static str {
                 match self { $(WhyNot::$reason => $name,)* }
             }
 
-            /// As a sentence.
+            /// Returns the reason as a sentence for users.
             pub fn text(self) -> &'static str {
                 match self { $(WhyNot::$reason => $text,)* }
             }
@@ -100,57 +103,61 @@ macro_rules! reasons {
 }
 
 reasons! {
-    NotYet("not-yet"): "Not built yet: every release here does as the newest ones do.",
-    Threads("threads"): "It takes two threads of a process, and a process here does one thing at a time.",
-    Load("load"): "Memory, processor time and very large numbers are not simulated.",
-    Buffers("buffers"): "A request leaves its sender whole: there are no buffers that could change while it is sent.",
-    Transactions("transactions"): "Of transactions only the main differences are built: here every release does as the newest ones do.",
-    NewProtocol("new-protocol"): "The group protocol of KIP-848 is not built yet.",
-    Compaction("compaction"): "Logs are not compacted.",
-    Retention("retention"): "Records are not deleted by age or size.",
-    Directories("directories"): "A broker has one log directory.",
-    Commands("commands"): "The command or call does not exist here.",
-    Security("security"): "There is no security, and there are no quotas.",
-    Addresses("addresses"): "A node is known by its name: there are no addresses to look up.",
-    Formats("formats"): "Message formats are not converted or mixed.",
-    LiveSettings("live-settings"): "Settings of running brokers are changed without ZooKeeper only.",
-    Mixed("mixed"): "No node changes its release during a run.",
-    Migration("migration"): "The move from ZooKeeper is left out.",
-    NewCoordinator("new-coordinator"): "The group coordinator that 4.0 has brought is not built: here every release has the older one.",
-    Ensemble("ensemble"): "There is one ZooKeeper. It never loses its data, and ends a session in one step.",
-    NoCause("no-cause"): "No fault and no setting that exists here leads to it in a release that has the flaw.",
+    NotYet("not-yet"): "Not implemented yet: every simulated release behaves like the newest ones.",
+    Threads("threads"): "The bug needs two threads in one process, and simulated processes are single-threaded.",
+    Load("load"): "Memory, CPU time and very large counts are not simulated.",
+    Buffers("buffers"): "Requests are sent in one step: the simulator has no buffers that could change during a send.",
+    Transactions("transactions"): "Only the main changes to transactions are simulated: for this one, every release behaves like \
+         the newest ones.",
+    NewProtocol("new-protocol"): "The group protocol of KIP-848 is not implemented yet.",
+    Compaction("compaction"): "Log compaction is not simulated.",
+    Retention("retention"): "Retention by age or size is not simulated.",
+    Directories("directories"): "A simulated broker has only one log directory.",
+    Commands("commands"): "The simulator does not have this command or API call.",
+    Security("security"): "Security and quotas are not simulated.",
+    Addresses("addresses"): "Simulated nodes have names but no addresses, so there are no DNS lookups.",
+    Formats("formats"): "The simulator does not convert or mix message formats.",
+    LiveSettings("live-settings"): "Dynamic broker settings are simulated only for KRaft clusters.",
+    Mixed("mixed"): "A simulated node cannot change its release during a run.",
+    Migration("migration"): "The migration from ZooKeeper to KRaft is not simulated.",
+    NewCoordinator("new-coordinator"): "The new group coordinator of 4.0 is not implemented: every simulated release uses the old one.",
+    Ensemble("ensemble"): "ZooKeeper is simulated as one server, which never loses data and expires a session in one step.",
+    NoCause("no-cause"): "No fault or setting that the simulator supports triggers the bug in an affected release.",
 }
 
 impl Fix {
-    /// All of them: brokers first, by part, weight and number.
+    /// Returns all fixes: those of brokers first, by component, severity and number.
     pub fn all() -> &'static [Fix] {
         static ALL: LazyLock<Vec<Fix>> = LazyLock::new(|| {
             let files =
                 [(Side::Broker, include_str!("brokers.tsv")), (Side::Client, include_str!("clients.tsv"))];
             let lines = files.iter().flat_map(|(side, text)| text.lines().map(move |line| (*side, line)));
-            lines.filter(|(_, line)| !line.starts_with('#')).map(|(side, line)| read(side, line)).collect()
+            lines
+                .filter(|(_, line)| !line.starts_with('#'))
+                .map(|(side, line)| parse_line(side, line))
+                .collect()
         });
         &ALL
     }
 
-    /// Whether a release behaves as described in `before`.
+    /// Returns whether `release` has the bug, that is, behaves as described in `before`.
     pub fn is_flaw_of(&self, release: Release) -> bool {
         let has_part = !self.is_of_quorum() || Era::of(release).has_quorum();
         let has_come = self.introduced.is_empty() || release.has_change(&self.introduced);
         has_part && has_come && !release.has_change(&self.first_in)
     }
 
-    /// Whether it concerns clusters without ZooKeeper alone.
+    /// Returns whether the fix affects only KRaft clusters.
     pub fn is_of_quorum(&self) -> bool {
         matches!(self.part, "kraft-controller" | "raft") || self.mark == "kraft"
     }
 
-    /// Whether the change makes something worse, or breaks what has worked.
+    /// Returns whether the change makes something worse, or breaks something that worked.
     pub fn has_price(&self) -> bool {
         self.mark == "price"
     }
 
-    /// The rules that have it.
+    /// Returns the names of the rules that model the fix.
     pub fn rules(&self) -> &[&'static str] {
         match &self.here {
             Here::Rules(rules) => rules,
@@ -159,16 +166,16 @@ impl Fix {
     }
 }
 
-/// A line of the data. The tests read all of them.
-fn read(side: Side, line: &'static str) -> Fix {
+/// Parses one line of a `.tsv` file. Panics on a malformed line: the tests parse every line.
+fn parse_line(side: Side, line: &'static str) -> Fix {
     let cells: Vec<&str> = line.split('\t').collect();
     let [number, first_in, introduced, part, weight, here, before, after, place, ref mark @ ..] = cells[..]
     else {
         panic!("nine columns are expected: {line}")
     };
-    assert!(matches!(mark, [] | ["kraft" | "price"]), "no mark: {line}");
+    assert!(matches!(mark, [] | ["kraft" | "price"]), "the tenth column must be `kraft` or `price`: {line}");
     let releases = |text: &str| -> Vec<Release> {
-        let one = |word| Release::numbered(word).unwrap_or_else(|| panic!("no release: {word}"));
+        let one = |word| Release::numbered(word).unwrap_or_else(|| panic!("not a release number: {word}"));
         text.split_whitespace().map(one).collect()
     };
     Fix {
@@ -181,14 +188,14 @@ fn read(side: Side, line: &'static str) -> Fix {
             "1" => Weight::Outcome,
             "2" => Weight::Nuisance,
             "3" => Weight::Rare,
-            _ => panic!("no weight: {weight}"),
+            _ => panic!("the weight must be 1, 2 or 3: {weight}"),
         },
         here: match (here, here.strip_prefix('-')) {
             ("settings", _) => Here::Settings,
             ("code", _) => Here::Code,
             (_, Some(why)) => {
                 let known = WhyNot::ALL.iter().find(|reason| reason.name() == why);
-                Here::Left(*known.unwrap_or_else(|| panic!("no reason: {why}")))
+                Here::Left(*known.unwrap_or_else(|| panic!("unknown reason for leaving a fix out: {why}")))
             }
             (rules, None) => Here::Rules(rules.split(',').collect()),
         },

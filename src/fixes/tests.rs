@@ -1,4 +1,4 @@
-//! The ledger is complete, names rules that there are, and agrees with them about releases.
+//! Checks that the list of fixes is complete, names only existing rules, and agrees with them about releases.
 
 use super::*;
 use crate::era::RELEASES;
@@ -6,7 +6,7 @@ use crate::rules::Rules;
 use std::collections::BTreeSet;
 
 fn fix(number: &str) -> &'static Fix {
-    Fix::all().iter().find(|fix| fix.number == number).expect("it is known")
+    Fix::all().iter().find(|fix| fix.number == number).expect("the fix is listed")
 }
 
 fn release(text: &str) -> Release {
@@ -15,26 +15,26 @@ fn release(text: &str) -> Release {
 
 #[test]
 fn a_fix_counts_from_its_first_release_on_each_branch() {
-    // First in 2.8.1 and 3.0.0; the flaw came with 2.2.0.
+    // Fixed in 2.8.1 and 3.0.0. The bug was introduced in 2.2.0.
     let deleted_topic = fix("KAFKA-12257");
     for (of, is_missing) in
         [("2.1.1", false), ("2.2.0", true), ("2.7.2", true), ("2.8.0", true), ("4.4.0", false)]
     {
         assert_eq!(deleted_topic.is_flaw_of(release(of)), is_missing, "{of}: {deleted_topic:?}");
     }
-    // A release between two branches that have it has it not.
+    // A branch between two fixed branches does not have the fix.
     let branches = [release("2.4.1"), release("2.6.0")];
     let has = |of: &str| release(of).has_change(&branches);
     assert_eq!(["2.4.0", "2.4.1", "2.5.1", "2.6.0", "3.0.0"].map(has), [false, true, false, true, true]);
 }
 
 #[test]
-fn each_fix_is_told_in_full_and_names_rules_that_there_are() {
+fn each_fix_is_complete_and_names_existing_rules() {
     let rules = Rules::list();
     let mut seen = BTreeSet::new();
     for fix in Fix::all() {
-        assert!(seen.insert((&fix.number, fix.before)), "{} stands twice", fix.number);
-        assert!(fix.before.ends_with('.') && fix.after.ends_with('.'), "{} has no sentence", fix.number);
+        assert!(seen.insert((&fix.number, fix.before)), "{} is listed twice", fix.number);
+        assert!(fix.before.ends_with('.') && fix.after.ends_with('.'), "{} lacks a full stop", fix.number);
         assert!(!fix.first_in.is_empty() && !fix.place.is_empty(), "{}", fix.number);
         for rule in fix.rules() {
             assert!(rules.iter().any(|known| known.name == *rule), "{}: there is no rule {rule}", fix.number);
@@ -43,17 +43,17 @@ fn each_fix_is_told_in_full_and_names_rules_that_there_are() {
     assert!(seen.len() > 700, "{}", seen.len());
 }
 
-/// The newest release before this one that has the flaw.
-fn last_with(fix: &Fix, release: Release) -> Option<Release> {
+/// Returns the newest release before `release` that has the bug.
+fn last_affected_release(fix: &Fix, release: Release) -> Option<Release> {
     RELEASES.iter().rev().find(|earlier| **earlier < release && fix.is_flaw_of(**earlier)).copied()
 }
 
 #[test]
-fn rules_change_where_their_fixes_came() {
+fn rules_change_in_the_releases_of_their_fixes() {
     let mut wrong = Vec::new();
     for fix in Fix::all().iter().filter(|fix| !fix.rules().is_empty()) {
         for first in fix.first_in.iter().filter(|first| RELEASES.contains(first)) {
-            let Some(last) = last_with(fix, *first) else { continue };
+            let Some(last) = last_affected_release(fix, *first) else { continue };
             let (before, after) = (Rules::of(last).values(), Rules::of(*first).values());
             let changes =
                 |rule: &&str| before.iter().zip(&after).any(|(old, new)| old.0 == *rule && old != new);
@@ -62,5 +62,5 @@ fn rules_change_where_their_fixes_came() {
             }
         }
     }
-    assert!(wrong.is_empty(), "no rule changes where these came:\n{}", wrong.join("\n"));
+    assert!(wrong.is_empty(), "no rule changes in the release of these fixes:\n{}", wrong.join("\n"));
 }
