@@ -373,8 +373,8 @@ pub const GAINS: [&str; 2] = [RECORDS_WRITTEN, RECORDS_READ];
 /// The longest uninterrupted duration of an outage, and its total duration.
 type Times = (Micros, Micros);
 
-/// Describes one kind of outage: names the worst partition, and counts the others. Returns `None` if no partition had
-/// it.
+/// Describes one kind of outage: names the worst partition, and counts the others.
+/// Returns `None` if no partition had such an outage.
 fn outage_in_words(what: &str, all: Vec<(Times, String)>) -> Option<String> {
     let all: Vec<_> = all.into_iter().filter(|((longest, _), _)| *longest > Micros::ZERO).collect();
     let ((longest, total), worst) = all.iter().rev().max_by_key(|((longest, _), _)| *longest)?;

@@ -87,7 +87,8 @@ impl Out {
             .for_each(|note| self.error(&format!("note: {}: {note}\n", ready.parsed.source.name)));
     }
 
-    /// Writes a line about an output file: to standard error if the file is a pipe or a device, which may be standard output.
+    /// Writes a line about an output file: to standard error if the file is a pipe or a device, which may be
+    /// standard output.
     pub fn about_file(&mut self, file: &Path, line: &str) {
         if is_stream(file) { self.error(&format!("{line}\n")) } else { self.line(line) }
     }

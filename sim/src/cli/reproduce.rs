@@ -1,7 +1,7 @@
 //! Whether `trial replay` reproduces the failure that a line or a file records, and if not, which other seeds do.
 //!
-//! A failure depends on exact timing, so a version that models Kafka more closely may lose it for one seed although the flaw is
-//! still there.
+//! A failure depends on exact timing, so a version that models Kafka more closely may lose it for one seed
+//! although the bug is still there.
 
 use super::jobs;
 use super::new::quoted;
@@ -28,7 +28,8 @@ pub struct Recorded {
 }
 
 impl Recorded {
-    /// Trial prints a line with `plan=` or `fails=` only for a trial that fails. A line without them records no failure.
+    /// Trial prints a line with `plan=` or `fails=` only for a trial that fails. A line without them records
+    /// no failure.
     pub fn of_line(asked: &Asked, words: &[String]) -> Option<Recorded> {
         match line::recorded_failure(words) {
             Some(property) => Some(Recorded { properties: vec![property.to_owned()] }),
@@ -106,7 +107,8 @@ impl Recorded {
     }
 }
 
-/// Runs a plan with another seed, skipping steps that cannot be carried out then. Returns the result and the steps that ran.
+/// Runs a plan with another seed, skipping steps that cannot be carried out then. Returns the result and the
+/// steps that ran.
 pub fn with_seed(ready: &Ready, seed: u64) -> Result<(RunResult, Scenario), Problem> {
     let plan = ready.scenario();
     let plan = Scenario { seed: Some(seed), phases: plan.phases_from(seed), ..plan.clone() };

@@ -1,5 +1,5 @@
-//! The timeline of a run: the cluster's state at every moment of the story, stored as changes. `trial view` displays
-//! it.
+//! The timeline of a run: the cluster's state at every moment of the story, stored as changes.
+//! `trial view` displays it.
 //!
 //! 1. The timeline is recorded only on request ([`World::keep_moments`](crate::world::World::keep_moments)). No hash
 //!    depends on it.
