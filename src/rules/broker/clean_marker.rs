@@ -3,8 +3,8 @@
 //! Before 2.8 the broker deleted the file only after it had loaded all logs. A start that failed earlier left the file
 //! behind, and the next start trusted logs that had not been loaded. (An unreadable log ends the start with a
 //! KafkaException. From 1.0 to 2.7 other errors of a directory were caught, and the file was deleted.) In KAFKA-10471
-//! the damage was to the time index, whose file is preallocated while a broker runs. The simulator does not preallocate
-//! it.
+//! the damage was to the time index, whose file is preallocated while a broker runs. The simulator does not
+//! preallocate that file.
 
 use crate::era::Release;
 
