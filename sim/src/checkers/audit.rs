@@ -1,21 +1,23 @@
-//! The auditor: at the end of a run, what became of every record that an application sent.
+//! The audit: the final state of every record that an application sent, computed at the end of a run.
 //!
-//! For each: whether it was acknowledged and how, where copies are now (running replicas, and the disks of brokers that
-//! are down or damaged), and for one that is lost who threw away the last copy, when, by which rule, and whether the operator's
-//! settings allowed it.
+//! For each send, the audit records whether and how it was acknowledged, and which nodes have a copy (running replicas,
+//! and the disks of brokers that are down or damaged). For a lost record it also records which broker dropped the last
+//! copy, when, by which rule, and whether the operator's settings allowed the loss.
 //!
-//! A record that an operator has deleted is not lost: it is below the log start offset. A batch of which some records are
-//! below it and some are not is still there.
+//! A record that an operator has deleted is not lost: it is below the log start offset. A batch that is only partly
+//! below the log start offset counts as kept.
 //!
-//! What was promised is the record, not its place. A producer that tries again may write it twice, and be told of the one
-//! or the other; if the batch it was told of is gone and the current leader still has the other (the same bytes: the CRC
-//! covers all but offset and leader epoch), the record is not lost. That the offset was given away is broken all the same,
-//! and told by `leader-completeness` and `consistent-read`. With `LogAppendTime` the two differ, and the record counts as lost.
+//! An acknowledgement guarantees the record, not its offset. A producer that retries may write a record twice, and
+//! receive the offset of either copy. If the acknowledged batch is gone and the current leader still has the other copy
+//! (the same bytes: the CRC covers everything except offset and leader epoch), the record is not lost. The reuse of its
+//! offset is still a violation, which `leader-completeness` and `consistent-read` report. With `LogAppendTime` the two
+//! copies differ, and the record counts as lost.
 //!
-//! Where a record went that was never acknowledged, nobody was told: then the logs are searched for its first value.
+//! The offset of an unacknowledged record is unknown, so the audit searches the logs for the send's first value.
 //!
-//! A run may have sent a million records. Of each the ledger has the send, and the auditor keeps a word on what became of it, the
-//! same one for all that share their fate; an [`Audited`] is put together from both when somebody looks ([`Records`]).
+//! A run may send a million records. To save memory, the ledger stores the sends, and the audit stores one shared
+//! outcome for consecutive sends of a partition that ended the same way. [`Records`] builds an [`Audited`] from both on
+//! demand.
 
 use super::history::{Deletion, Ghost, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
@@ -34,43 +36,43 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
-/// Everything that was sent.
+/// The final state of every record that was sent in a run.
 #[derive(Clone, Default, Debug)]
 pub struct Audit {
-    /// A record (or batch) each, oldest first.
+    /// One entry for each send (a record or a batch), oldest first.
     pub records: Records,
-    /// Those that are lost.
+    /// The entries of `records` that are lost.
     lost: Vec<Audited>,
-    /// What was to be sent and never was: its producer was down, or the run was over.
+    /// Records that were scheduled but never sent, because their producer was down or the run ended first.
     pub never_sent: Vec<NeverSent>,
-    /// What transactions have left in the logs.
+    /// The transactional batches in the leaders' logs, each with the outcome of its transaction.
     pub(super) written: Written,
 }
 
-/// A list of [`Audited`] that is written out once somebody wants it as such. Whoever needs one after the other takes
+/// A list of [`Audited`] that is built when it is first used as a slice. To iterate without building the list, use
 /// [`Records::each`].
 #[derive(Clone, Default, Debug)]
 pub struct Records {
     sends: SharedList<Send>,
-    /// Of each send.
+    /// The audit result of each send, in the order of `sends`.
     accounts: Vec<Arc<Account>>,
     written_out: OnceLock<Vec<Audited>>,
 }
 
-/// What became of a send, besides what the ledger says.
+/// The audit result of a send: the facts that the ledger does not have.
 #[derive(PartialEq, Debug)]
 struct Account {
     name: Arc<str>,
-    /// The error's name in the producer's era, if it failed.
+    /// The name of the error in the producer's release. Empty if the send did not fail.
     error: &'static str,
-    /// The batch it was found in, if nobody was told.
+    /// The batch that a search of the logs found, if the producer received no offset.
     found: Option<BatchInfo>,
     copies: Arc<[Arc<str>]>,
     fate: Fate,
 }
 
 impl Records {
-    /// One after the other; none is kept.
+    /// Returns the entries one by one, without storing them.
     pub fn each(&self) -> impl Iterator<Item = Audited> {
         self.sends.iter().zip(&self.accounts).map(|(send, account)| Audited::of(send, account))
     }
@@ -93,41 +95,41 @@ impl<'a> IntoIterator for &'a Records {
     }
 }
 
-/// Records that an application wanted to send and never has.
+/// Records that an application was scheduled to send but never sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NeverSent {
-    /// The name of a record; none of a workload's.
+    /// The name of the record. `None` for the unnamed records of a workload.
     pub name: Option<String>,
-    /// How many they are.
+    /// The number of records.
     pub records: u64,
-    /// Whose.
+    /// The producer that should have sent the records.
     pub producer: NodeId,
 }
 
-/// One send, accounted for.
+/// The audit entry of one send.
 #[derive(Clone, Debug)]
 pub struct Audited {
-    /// What it is called.
+    /// The name of the send's first record.
     pub name: Arc<str>,
-    /// Whether that is a name; else it is its size.
+    /// Whether `name` is a name that the scenario gave. If false, `name` is the record's size.
     pub is_named: bool,
-    /// How many records were sent with it, itself among them.
+    /// The number of records in the send.
     pub count: u64,
-    /// For how many sends of its application it stands.
+    /// The number of the application's `send()` calls that this entry represents.
     pub sends: u64,
-    /// Where it was sent.
+    /// The partition that the records were sent to.
     pub partition: TopicPartition,
-    /// By whom.
+    /// The producer that sent the records.
     pub producer: NodeId,
-    /// With which acknowledgement.
+    /// The producer's `acks` setting.
     pub acks: Acks,
-    /// What the application was told.
+    /// The result that the application received.
     pub told: Told,
-    /// The batch it became, if that is known.
+    /// The batch in the log that contains the send, if known.
     pub batch: Option<BatchInfo>,
-    /// Names of the nodes that hold it: one list for all records that the same nodes hold.
+    /// The names of the nodes that have a copy. Consecutive records on the same nodes share one list.
     pub copies: Arc<[Arc<str>]>,
-    /// What became of it.
+    /// The final state of the record.
     pub fate: Fate,
 }
 
@@ -149,16 +151,17 @@ impl Audited {
     }
 }
 
-/// What an application was told of a record: put into words only for those who read them, as most records are kept.
+/// The result that an application received for a record. Formatted only on demand, because most results are never
+/// shown.
 #[derive(Clone, Debug)]
 pub struct Told {
     outcome: Outcome,
     acks: Acks,
-    /// The error's name in the producer's era, if it failed.
+    /// The name of the error in the producer's release. Empty if the send did not fail.
     error: &'static str,
 }
 
-/// The name of the error with which a send has failed, in the producer's era; the empty text if it has not.
+/// Returns the name that a send's error has in the producer's release, or an empty string if the send did not fail.
 fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
     match send.outcome {
         Outcome::Open | Outcome::Acked(..) => "",
@@ -168,12 +171,12 @@ fn error_of(send: &Send, nodes: &Nodes) -> &'static str {
 }
 
 impl Told {
-    /// What it was told.
+    /// Returns the outcome that the application received.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
     }
 
-    /// Kafka's name of the error in the producer's era, if it failed.
+    /// Returns Kafka's name of the error in the producer's release, or an empty string if the send did not fail.
     pub fn error(&self) -> &'static str {
         self.error
     }
@@ -183,8 +186,8 @@ impl fmt::Display for Told {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let acks = acks_name(self.acks);
         match self.outcome {
-            Outcome::Open => write!(f, "nothing yet, acks={acks}"),
-            // Nobody answers such a request: it counts as done once it is sent.
+            Outcome::Open => write!(f, "no result yet, acks={acks}"),
+            // A request with `acks=0` has no response: it counts as complete once it is sent.
             Outcome::Acked(at, _) if self.acks == Acks::None => {
                 write!(f, "sent at {} ms, acks={acks}", at.millis())
             }
@@ -197,47 +200,49 @@ impl fmt::Display for Told {
     }
 }
 
-/// What became of a record.
+/// The final state of a record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// The current leader has it.
+    /// The current leader has the record.
     Kept,
-    /// The batch that was acknowledged is gone, and the current leader has the producer's other attempt, at this offset.
+    /// The acknowledged batch is gone, but the current leader has another attempt of the same send, at this offset.
     Duplicate(Offset),
-    /// It was never promised, and is not there (or nobody can say).
+    /// Kafka gave no guarantee for the record: the send was not acknowledged, or its batch is unknown.
     NotPromised,
-    /// The current leader has the batch, but what is below this offset was deleted by an operator.
+    /// The current leader has the batch, but an operator deleted the records below this offset.
     KeptFrom(Offset),
-    /// An operator had it deleted: the log starts here.
+    /// An operator deleted the record. The value is the log start offset.
     Deleted(Offset),
-    /// An operator had its topic deleted.
+    /// An operator deleted the record's topic.
     TopicDeleted,
-    /// It belongs to a transaction that was aborted.
+    /// The record belongs to an aborted transaction.
     Aborted,
-    /// It belongs to a transaction without an end.
+    /// The record belongs to a transaction that is still open.
     Open,
-    /// It belongs to a transaction that is committed, as its application was told, and this marker has aborted it.
+    /// The application was told that the record's transaction committed, but the marker at this offset aborted the
+    /// record.
     Torn(Offset),
-    /// Nobody leads, or who leads cannot read it; these copies wait for another leader.
+    /// The partition has no leader, or the leader's copy is damaged. Other replicas have the record and may be elected.
     Waiting,
-    /// It was acknowledged, and the partition goes on without it.
+    /// The record was acknowledged, but the partition no longer has it.
     Lost {
-        /// `acks=1`, `unclean-election`, `power-loss`; `None` if nothing allowed it.
+        /// The cause that allows the loss, such as `acks=1`, `unclean-election` or `power-loss`. `None` if there is
+        /// none.
         declared: Option<&'static str>,
-        /// Who threw it away, when and why.
+        /// Which broker dropped the record, when and why.
         how: String,
     },
 }
 
 impl Fate {
-    /// Whether the current leader has it, or a duplicate of it.
+    /// Returns whether the current leader has the record or a duplicate of it.
     pub fn is_kept(&self) -> bool {
         matches!(self, Fate::Kept | Fate::KeptFrom(_) | Fate::Duplicate(_))
     }
 }
 
 impl Audit {
-    /// Accounts for every send. `on_disk` reads what a node's disk holds of a partition, whether it runs or not.
+    /// Audits every send. `on_disk` reads a partition's batches from a node's disk, whether or not the node is running.
     pub fn new(
         history: &History,
         ledger: &Ledger,
@@ -257,7 +262,8 @@ impl Audit {
             let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
             copies.clear();
             if let (Some(ghost), Some(last)) = (ghost, send.last_batch().or(found)) {
-                // Sends are gone through in about the order of the logs, and all logs hold nearly the same.
+                // Sends are roughly in log order and the replicas' logs are nearly equal, so the last index is a good
+                // hint.
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(ghost, last, nodes, place, &mut disks));
             }
@@ -271,7 +277,8 @@ impl Audit {
                             strangers.get_or_insert_with(send.partition, || strangers_of(ghost, ledger));
                         nowhere(send, strangers)
                     }
-                    // Only who is told nothing (`acks=0`) is looked for by the name of his record.
+                    // A batch found by record name counts only with `acks=0`, where the producer never receives an
+                    // offset.
                     Some(ghost) => {
                         let found = found.filter(|_| send.acks == Acks::None);
                         let fate = fate(ghost, send, send.last_batch().or(found), nodes, &copies);
@@ -287,7 +294,7 @@ impl Audit {
                     Arc::clone(&named.1)
                 },
             };
-            // Nearly always it is that of the send before it in its partition.
+            // The result is nearly always equal to that of the partition's previous send, so the two share it.
             match last.get(&send.partition) {
                 Some(last) if **last == account => Arc::clone(last),
                 _ => {
@@ -310,7 +317,7 @@ impl Audit {
         Audit { records, lost, never_sent: Vec::new(), written }
     }
 
-    /// What the batch at this offset is called, if it belongs to a transaction.
+    /// Returns the name of the first named record in the batch at this offset, if the batch is transactional.
     pub(crate) fn in_transaction_at(&self, partition: TopicPartition, offset: Offset) -> Option<String> {
         let covers =
             |batch: &RecordBatch| (batch.header.base_offset..batch.header.next_offset()).contains(&offset);
@@ -318,7 +325,7 @@ impl Audit {
         names_in(batch).first().map(RecordName::to_string)
     }
 
-    /// Names of the records that are lost, with the declaration that allowed it.
+    /// Returns the lost records, each with the cause that allows the loss, if there is one.
     pub fn lost(&self) -> impl Iterator<Item = (&Audited, Option<&'static str>)> {
         self.lost.iter().filter_map(|record| match record.fate {
             Fate::Lost { declared, .. } => Some((record, declared)),
@@ -327,19 +334,19 @@ impl Audit {
     }
 }
 
-/// What disks hold: each log is read once, and only if somebody asks.
+/// A cache of the logs on the nodes' disks. Each log is read on first use.
 struct Disks<'a> {
     read: &'a dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,
-    /// The batches of a log, by offset.
+    /// The batches of each replica's log, sorted by offset.
     logs: BTreeMap<(NodeId, TopicPartition), Vec<BatchInfo>>,
-    /// The batches in which a record of this name stands, and on whose disk.
+    /// For each record name, the batches that contain it and the nodes that store them.
     named: BTreeMap<TopicPartition, BTreeMap<RecordName, Vec<(NodeId, BatchInfo)>>>,
-    /// What the leader's log says of transactions, and the names of their records.
+    /// For each transactional batch in the leader's log: the outcome of its transaction and the names of its records.
     decided: BTreeMap<TopicPartition, BTreeMap<Offset, (Decided, Vec<RecordName>)>>,
 }
 
 impl Disks<'_> {
-    /// Whether a batch can be read there.
+    /// Returns whether the batch can be read from the node's disk.
     fn hold(&mut self, node: NodeId, partition: TopicPartition, batch: &BatchInfo) -> bool {
         let read = self.read;
         let log = self.logs.entry((node, partition)).or_insert_with(|| {
@@ -352,7 +359,7 @@ impl Disks<'_> {
         log[from..].iter().take_while(|held| held.base_offset == batch.base_offset).any(|held| held == batch)
     }
 
-    /// What became of a record that the leader has, if it belongs to a transaction: that depends on its end.
+    /// Adjusts the `fate` of a transactional record that the leader has, according to how its transaction ended.
     fn in_transaction(&mut self, ghost: &Ghost, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
@@ -369,9 +376,9 @@ impl Disks<'_> {
             log.iter().filter_map(named).collect()
         });
         match decided.get(&batch.base_offset) {
-            // It was taken for one that had come late.
+            // The broker treated the send as a duplicate of a delayed batch, and did not append it.
             Some((_, names)) if send.is_named() && !names.contains(&send.record) => {
-                Fate::Lost { declared: None, how: "another record stands where it is said to be".to_owned() }
+                Fate::Lost { declared: None, how: "a different record is at its offset".to_owned() }
             }
             Some((Decided::Aborted(marker), _)) if transaction.end == End::Committed => Fate::Torn(*marker),
             Some((Decided::Aborted(_), _)) => Fate::Aborted,
@@ -380,9 +387,9 @@ impl Disks<'_> {
         }
     }
 
-    /// The batch of a send whose producer was not told where it is: the current leader's, or anybody's.
+    /// Searches the logs for a send whose producer received no offset. Prefers the current leader's batch.
     fn find(&mut self, ghost: &Ghost, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
-        // What has no name may be many, and is counted only.
+        // Unnamed records cannot be told apart, so they are only counted.
         if send.batch.is_some() || !send.is_named() {
             return None;
         }
@@ -408,13 +415,13 @@ impl Disks<'_> {
     }
 }
 
-/// What the records of a batch are called, but for those that have no name.
+/// Returns the names of the named records in a batch.
 fn names_in(batch: &RecordBatch) -> Vec<RecordName> {
     let records = batch.records().map_while(Result::ok);
     records.map(|record| RecordName::of(record.value.as_deref())).filter(RecordName::is_named).collect()
 }
 
-/// Who has a copy of a batch. `place`: about where it is in a log.
+/// Returns the nodes that have a copy of a batch. `place` is a hint for the batch's index in a log, and is updated.
 fn holders<'a>(
     ghost: &'a Ghost,
     batch: BatchInfo,
@@ -444,8 +451,9 @@ fn has_damaged_copy(ghost: &Ghost, seen: &Seen, batch: &BatchInfo) -> bool {
     ghost.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
 }
 
-/// How many records a partition has of which nobody knows who sent them, and whether the current leader has them: without one, the
-/// most of any log. Where batches are appended as they are sent, whoever sent one with `acks=0` is known.
+/// Returns the number of records in a partition whose sender is unknown, and whether they were counted in the current
+/// leader's log. Without a leader, returns the highest count of any replica. The count is 0 if leaders append batches
+/// unchanged, because every `acks=0` batch is then identified by its CRC.
 fn strangers_of(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
     if ledger.keeps_bytes(ghost.partition) {
         return (0, false);
@@ -460,8 +468,8 @@ fn strangers_of(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
     }
 }
 
-/// A record of a producer that waits for no answer, and that no leader is known to have appended. `strangers`: how many records
-/// in the log may be such, since its leader has written them with other bytes.
+/// Returns the fate of an `acks=0` send that no leader is known to have appended. `strangers` is the number of records
+/// in the log that could belong to such sends, because the leader rewrote their bytes.
 fn nowhere(send: &Send, (strangers, are_kept): &mut (u64, bool)) -> Fate {
     if !send.is_named()
         && let Some(left) = strangers.checked_sub(send.count as u64)
@@ -469,7 +477,7 @@ fn nowhere(send: &Send, (strangers, are_kept): &mut (u64, bool)) -> Fate {
         *strangers = left;
         return if *are_kept { Fate::Kept } else { Fate::NotPromised };
     }
-    Fate::Lost { declared: Some("acks=0"), how: "no leader has ever had it".to_owned() }
+    Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended it".to_owned() }
 }
 
 fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, copies: &[NodeId]) -> Fate {
@@ -483,7 +491,7 @@ fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, cop
     if ghost.deletion == Deletion::Begun && leader.is_none_or(|leader| !copies.contains(&leader.node)) {
         return Fate::TopicDeleted;
     }
-    // Its bytes may be on disk all the same. What a crash has brought back is there again.
+    // A deleted record's bytes may still be on disk. If a crash has undone the deletion, the record counts as kept.
     let start = leader.map_or(ghost.deleted, |leader| leader.start.min(ghost.ordered));
     if start > batch.last_offset {
         return Fate::Deleted(start);
@@ -497,7 +505,7 @@ fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, cop
             if let Some(other) = duplicate(&leader.batches, &batch) {
                 return Fate::Duplicate(other.base_offset);
             }
-            // The leader cannot read its copy; whoever has a good one may lead some day.
+            // The leader's copy is damaged, but a replica with an intact copy may be elected later.
             if has_damaged_copy(ghost, leader, &batch) && !copies.is_empty() {
                 return Fate::Waiting;
             }
@@ -517,15 +525,15 @@ fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, cop
             .rev()
             .find(|(old, _)| old.batch == batch)
             .and_then(|(_, declared)| *declared)
-            // Nobody has led without it yet.
+            // No leader has been elected without the batch yet.
             .or_else(|| ghost.excuse(&batch))
             .map(|d| d.name()),
     };
     let damaged = ghost.replicas.iter().find(|seen| seen.alive && has_damaged_copy(ghost, seen, &batch));
     let how = match ghost.last_drop(&batch) {
         _ if damaged.is_some() && copies.is_empty() => {
-            let node = damaged.map_or("nobody", |seen| nodes.name(seen.node));
-            format!("the only copy left, on {node}, fails its CRC")
+            let node = damaged.map_or("a broker", |seen| nodes.name(seen.node));
+            format!("the only remaining copy, on {node}, fails its CRC check")
         }
         Some(drop) => {
             format!("{} dropped it at {} ms by {}", nodes.name(drop.node), drop.at.millis(), drop.why)

@@ -1,16 +1,16 @@
-//! What clients alone can tell: the anomalies that Jepsen's tests of Kafka look for, by their names, in what the
-//! applications of a run sent, were told, and read.
+//! The anomalies that clients alone can observe, found in what the applications sent, received and read. They are the
+//! anomalies of Jepsen's Kafka tests, and have the same names.
 //!
-//! Nothing of a broker counts here, and nothing is excused: a position that `auto.offset.reset` has moved looks like records
-//! that were skipped, for `poll` says nothing of it. So this verdict and that of the checkers may differ, and the report says
-//! why ([`Anomaly::because`]).
+//! Broker state is not used and there are no exceptions. For example, a position that `auto.offset.reset` has moved
+//! looks like skipped records, because `poll` does not report the reset. These results may therefore differ from the
+//! property checkers', and the report says why ([`Anomaly::because`]).
 //!
-//! A record is known by the batch that it stands in, and that by its CRC, which covers all but offset and leader epoch: a batch
-//! that is written twice is a duplicate.
+//! A record is identified by its batch, and a batch by its CRC, which covers everything except offset and leader epoch.
+//! A batch that is written twice is a duplicate.
 //!
-//! Of records in transactions nobody misses those that were not committed.
+//! Records of transactions that were not committed do not count as missing.
 //!
-//! Left out: duplicates whose producer has numbered them anew.
+//! Left out: duplicates to which the producer gave new sequence numbers.
 
 use super::history::{History, find};
 use super::ledger::{Outcome, Send};
@@ -25,24 +25,24 @@ use std::sync::Arc;
 /// A kind of anomaly.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Kind {
-    /// A record was acknowledged, somebody has read beyond it, and nobody was given it.
+    /// A record was acknowledged and a consumer has read past its offset, but no consumer received it.
     LostWrite,
-    /// A record stands at two offsets.
+    /// A record was read at two offsets.
     Duplicate,
-    /// A consumer was given records behind others that it was not given.
+    /// A consumer received later records without receiving some earlier ones.
     PollSkip,
-    /// A consumer was given records again, or earlier ones.
+    /// A consumer's position moved back, so that it received records again or received earlier ones.
     NonmonotonicPoll,
-    /// A producer's later record stands before an earlier one.
+    /// A producer's later record has a lower offset than an earlier one.
     NonmonotonicSend,
-    /// Two records were read at one offset, or one was read where another was acknowledged.
+    /// Two different records were read at one offset, or a record was read where another was acknowledged.
     InconsistentOffsets,
-    /// A record was acknowledged, and no consumer has come to it yet.
+    /// A record was acknowledged, but no consumer has reached its offset yet.
     Unseen,
 }
 
 impl Kind {
-    /// Jepsen's name of it.
+    /// Returns Jepsen's name for the anomaly.
     pub fn name(self) -> &'static str {
         match self {
             Kind::LostWrite => "lost-write",
@@ -55,7 +55,7 @@ impl Kind {
         }
     }
 
-    /// The properties that say the same from inside, and why it is no violation where none of them is violated.
+    /// Returns the properties that correspond to the anomaly, and its explanation if none of them is violated.
     fn inside(self) -> (&'static [&'static str], &'static str) {
         match self {
             Kind::LostWrite => (
@@ -66,55 +66,55 @@ impl Kind {
                     "no-silent-gap",
                     "whole-transaction",
                 ],
-                "a declared loss, or the reader started after it",
+                "a loss that the settings allow, or the consumer started at a later offset",
             ),
             Kind::Duplicate => (
                 &["exactly-once-append", "appended-once"],
-                "a producer that is not idempotent may write twice what it sends twice",
+                "a retry without idempotence may write a record twice",
             ),
             Kind::PollSkip => {
-                (&["no-silent-gap", "reset-for-cause"], "its position was reset, as auto.offset.reset says")
+                (&["no-silent-gap", "reset-for-cause"], "auto.offset.reset moved the consumer's position")
             }
             Kind::NonmonotonicPoll => {
-                (&["reset-for-cause", "start-is-told"], "its position was reset, as auto.offset.reset says")
+                (&["reset-for-cause", "start-is-told"], "auto.offset.reset moved the consumer's position")
             }
             Kind::NonmonotonicSend => {
-                (&["producer-order"], "what is in flight at once may change its order when it is sent again")
+                (&["producer-order"], "retries may reorder requests that are in flight together")
             }
-            Kind::InconsistentOffsets => {
-                (&["offset-unique", "consistent-read", "leader-completeness"], "after a declared loss")
-            }
+            Kind::InconsistentOffsets => (
+                &["offset-unique", "consistent-read", "leader-completeness"],
+                "after a loss that the settings allow",
+            ),
             Kind::Unseen => (&["consumers-arrive", "consumer-progress", "fetch-progress"], "not read yet"),
         }
     }
 }
 
-/// What looks wrong to clients.
+/// The occurrences of one kind of anomaly that clients have observed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Anomaly {
-    /// What kind.
+    /// The kind of the anomaly.
     pub kind: Kind,
-    /// Which records, or where.
+    /// The names or offsets of the affected records.
     pub about: Vec<String>,
-    /// How many of these a loss has brought about.
+    /// The number of entries in `about` that a loss of records has caused.
     pub by_loss: usize,
 }
 
 impl Anomaly {
-    /// Why the checkers call it no violation, if they do not.
+    /// Returns why the anomaly is not a violation, or `None` if a corresponding property is violated.
     pub fn because(&self, violations: &[Violation]) -> Option<&'static str> {
         let (properties, why) = self.kind.inside();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
         let why = match (self.kind, self.by_loss) {
             (_, 0) => why,
-            (Kind::Unseen, all) if all == self.about.len() => "lost before anybody read it",
-            (Kind::Unseen, _) => "not read yet, or lost before anybody read it",
+            (Kind::Unseen, all) if all == self.about.len() => "lost before any consumer read it",
+            (Kind::Unseen, _) => "not read yet, or lost before any consumer read it",
             (Kind::NonmonotonicSend, all) if all == self.about.len() => {
-                "what stood behind it was lost, and its offset is used again"
+                "an earlier record was lost, and its offset was reused"
             }
             (Kind::NonmonotonicSend, _) => {
-                "what is in flight at once may change its order when it is sent again, and offsets of what was lost are \
-                 used again"
+                "retries may reorder requests that are in flight together, and the offsets of lost records are reused"
             }
             _ => why,
         };
@@ -122,12 +122,12 @@ impl Anomaly {
     }
 }
 
-/// What consumers were given, as far as only the moment tells.
+/// The consumers' positions, and the anomalies that can be detected only at the time of a poll.
 #[derive(Clone, Default, Debug)]
 pub(super) struct ClientSide {
-    /// Where each consumer stands, since its application or its group last sent it somewhere.
+    /// Each consumer's position after its last poll. A seek, an assignment or a rebalance clears it.
     stands: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
-    /// How far anybody has read.
+    /// The highest position that any consumer has reached in each partition.
     read_to: Arc<BTreeMap<TopicPartition, Offset>>,
     found: Arc<BTreeSet<(Kind, TopicPartition, Offset)>>,
 }
@@ -150,7 +150,7 @@ impl ClientSide {
         }
     }
 
-    /// Offsets in a new topic with the same name are not compared with offsets in the deleted one.
+    /// Forgets a deleted partition, so that its offsets are not compared with those of a new topic with the same name.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.stands).retain(|(_, of), _| *of != partition);
         Arc::make_mut(&mut self.read_to).remove(&partition);
@@ -163,7 +163,7 @@ impl ClientSide {
         }
     }
 
-    /// A consumer is told something. `differs`: an offset at which a reader before was given another record.
+    /// Checks a delivery to a consumer. `differs` is an offset at which an earlier read returned a different record.
     pub(super) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, differs: Option<Offset>) {
         match delivery {
             Delivery::Polled { partition, from, position, batches, .. } => {
@@ -188,17 +188,17 @@ impl ClientSide {
                     next = next.max(batch.header.next_offset());
                 }
             }
-            // Where it goes on in what it is given, its group says.
+            // After a rebalance, the group's committed offsets determine where the consumer continues.
             Delivery::Rebalanced(event) => self.forget(node, |known| event.partitions().contains(known)),
             _ => {}
         }
     }
 }
 
-/// What was found of one kind: by where it stands and which send it is, what it is called and whether a loss has brought it about.
+/// The anomalies of one kind, by send, partition and offset. Each has a label and whether a loss caused it.
 type Found = BTreeMap<(Option<SendId>, TopicPartition, Offset), (String, bool)>;
 
-/// What looks wrong to the clients of a run, at its end.
+/// Returns the anomalies that the clients have observed by the end of a run.
 pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let Checks { history, ledger, client_side, .. } = checks;
     let mut all: BTreeMap<Kind, Found> = BTreeMap::new();
@@ -207,7 +207,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     let mut tell = |kind, (partition, offset): (TopicPartition, Offset), send: Option<&Send>, by_loss| {
         let name = match send {
             Some(send) if send.is_named() || is_only_one => send.called_at(offset),
-            // Every partition has such an offset.
+            // The offset alone would be ambiguous, because there are several partitions.
             Some(_) => format!("{partition} #{offset}"),
             None => format!("{partition} offset {offset}"),
         };
@@ -217,7 +217,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     for (kind, partition, offset) in client_side.found.iter() {
         tell(*kind, (*partition, *offset), None, false);
     }
-    // By CRC, every offset at which a batch was read.
+    // For each partition and CRC, every offset at which such a batch was read.
     let mut read: BTreeMap<TopicPartition, BTreeMap<u32, Vec<Offset>>> = BTreeMap::new();
     for partition in client_side.read_to.keys() {
         let by_crc = read.entry(*partition).or_default();
@@ -227,7 +227,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
         for (crc, offsets) in by_crc.iter().filter(|(_, offsets)| offsets.len() > 1) {
             let sends = offsets.iter().filter_map(|offset| ledger.sent_as(*partition, (*offset, *crc)));
             let sends: Vec<&Send> = sends.collect();
-            // An application may send the same thing twice.
+            // Two different sends with the same bytes are not a duplicate.
             if sends.windows(2).all(|pair| pair[0].id == pair[1].id) {
                 tell(Kind::Duplicate, (*partition, offsets[1]), sends.first().copied(), false);
             }
@@ -272,8 +272,8 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
     all.into_iter().map(anomaly).collect()
 }
 
-/// How many records stand twice in a log, and how many changed their order, as far as clients have noticed. Who is given an offset
-/// that a loss has freed has not changed his order.
+/// Returns the number of duplicated records and the number of reordered records that clients have observed. A record
+/// that reuses the offset of a lost record does not count as reordered.
 pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
     let all = anomalies(checks);
     let count = |kind: Kind| {
@@ -283,7 +283,8 @@ pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
     (count(Kind::Duplicate), count(Kind::NonmonotonicSend))
 }
 
-/// Which batches are gone: the leader has them no more, though nobody ordered that; without a leader, some log has dropped them.
+/// Finds lost batches: those that the leader lacks although they were not deleted or, without a leader, that some
+/// replica has dropped.
 struct Gone<'a> {
     history: &'a History,
     dropped: BTreeMap<TopicPartition, BTreeSet<(Offset, u32)>>,
@@ -303,7 +304,7 @@ impl Gone<'_> {
     }
 }
 
-/// Whether somebody was given a record. Of one whose batch nobody knows it cannot be said that nobody was.
+/// Returns whether a consumer has received a send's batch. A send whose batch is unknown counts as received.
 fn is_read(send: &Send, read: &BTreeMap<u32, Vec<Offset>>) -> bool {
     send.batch.is_none_or(|batch| read.contains_key(&batch.crc))
 }
@@ -329,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_position_that_jumps_looks_wrong_unless_the_application_has_asked_for_it() {
+    fn a_position_jump_is_an_anomaly_unless_the_application_seeks() {
         let (reader, partition) = (NodeId(5), TopicPartition::new("t", 0));
         let mut side = ClientSide::default();
         side.on_delivery(reader, &polled(0, 3), None);
@@ -338,7 +339,7 @@ mod tests {
         side.on_handed(reader, &Handed::Position(partition));
         side.on_delivery(reader, &polled(9, 10), None);
         side.on_delivery(NodeId(6), &polled(2, 3), None);
-        assert_eq!(kinds(&side), [], "it has sought that, and the other one begins");
+        assert_eq!(kinds(&side), [], "one consumer did a seek, and the other has just started");
         side.on_delivery(reader, &polled(8, 9), None);
         assert_eq!(kinds(&side), [Kind::NonmonotonicPoll]);
         side.on_delivery(reader, &polled(11, 12), Some(Offset(11)));
@@ -346,7 +347,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_checkers_say_too_needs_no_explanation() {
+    fn an_anomaly_that_violates_a_property_has_no_explanation() {
         let anomaly = Anomaly { kind: Kind::NonmonotonicSend, about: vec!["m1".to_owned()], by_loss: 0 };
         assert!(anomaly.because(&[]).is_some());
         let violation = Violation {

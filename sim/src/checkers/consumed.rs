@@ -1,9 +1,9 @@
-//! What applications were given by their consumers, have committed, and had thrown at them: counted in every run.
+//! Counts of the records that applications have consumed, their commits, and their exceptions. Maintained in every run.
 //!
-//! A record is known by its partition, its offset and the epoch of the leader that appended it: no leader writes two at one
-//! offset. So it is known how many records were read at all, and how many of them a group, or a consumer without one, was given more
-//! than once. (Formats before v2 know no epoch: there a record that took the place of a lost one counts as the
-//! same.)
+//! A record is identified by its partition, its offset and the epoch of the leader that appended it, because no leader
+//! writes two records at one offset. That gives the number of distinct records read, and the number that a group, or a
+//! consumer without a group, received more than once. Message formats before v2 have no epoch, so there a record that
+//! replaced a lost one counts as the same record.
 
 use crate::world::nodes::{Nodes, Process};
 use kafka::command::Delivery;
@@ -12,34 +12,34 @@ use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// All consumers of a run together.
+/// The totals of all consumers in a run.
 #[derive(Clone, Default, Debug)]
 pub struct Consumed {
-    /// Records that `poll` returned, each time that it did.
+    /// The number of records that `poll` returned, including repeats.
     pub records: u64,
-    /// Which records it returned.
+    /// The offsets that `poll` returned, by partition and leader epoch.
     read: Arc<BTreeMap<(TopicPartition, LeaderEpoch), Read>>,
-    /// Commits that were done.
+    /// The number of successful offset commits.
     pub commits: u64,
-    /// Commits that failed, by Kafka's name of the error.
+    /// The number of failed offset commits, by Kafka's name of the error.
     pub failed_commits: Arc<BTreeMap<String, u64>>,
-    /// Calls of `poll` that threw, by the exception.
+    /// The number of `poll` calls that threw, by exception.
     pub failed_polls: Arc<BTreeMap<String, u64>>,
-    /// Calls about transactions that threw, by the call and the exception.
+    /// The number of transaction calls that threw, by call and exception.
     pub failed_calls: Arc<BTreeMap<String, u64>>,
-    /// How many records were read of topics that are deleted since, and how many of them more than once.
+    /// The number of records read from topics that were later deleted, and how many of them were read more than once.
     of_deleted: (u64, u64),
 }
 
 impl Consumed {
-    /// How many records were read, and how many of them a group was given more than once.
+    /// Returns the number of distinct records read, and how many of them one group or consumer received more than once.
     pub fn distinct(&self) -> (u64, u64) {
         self.read
             .values()
             .fold(self.of_deleted, |(once, again), read| (once + read.once.count, again + read.again.count))
     }
 
-    /// A topic of the same name will have the same offsets and epochs, and other records.
+    /// Moves a deleted partition's counts to `of_deleted`, because a new topic with its name reuses offsets and epochs.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let (once, again) = &mut self.of_deleted;
         Arc::make_mut(&mut self.read).retain(|(of, _), read| {
@@ -50,7 +50,7 @@ impl Consumed {
         });
     }
 
-    /// Counts a delivery from a deleted topic apart from the records of the new topic with the same name.
+    /// Counts a delivery from a deleted topic separately from the records of the new topic with the same name.
     pub(super) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let of_current_topics = std::mem::take(&mut self.read);
         self.on_delivery(node, delivery, nodes);
@@ -71,7 +71,7 @@ impl Consumed {
                 let read = Arc::make_mut(&mut self.read);
                 for header in batches.iter().map(|batch| &batch.header) {
                     let (start, end) = (header.base_offset.max(*from), header.next_offset().min(*position));
-                    // Where a log was compacted, or holds marks of its own, it has fewer records than offsets.
+                    // A compacted batch, or a range with control records, has fewer records than offsets.
                     let records = (end - start).clamp(0, i64::from(header.records_count)) as u64;
                     if records > 0 {
                         self.records += records;
@@ -108,14 +108,14 @@ impl Consumed {
     }
 }
 
-/// Who reads for itself.
+/// The unit for which repeated reads are counted: a group, or a consumer without a group.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Reader {
     Group(Arc<str>),
     Alone(NodeId),
 }
 
-/// What was read of one partition, of what one leader appended.
+/// The offsets that were read in one partition and leader epoch.
 #[derive(Clone, Default, Debug)]
 struct Read {
     once: Spans,
@@ -124,12 +124,12 @@ struct Read {
 }
 
 impl Read {
-    /// Somebody reads these records from `start` up to `end`.
+    /// Records that `reader` has read `records` records in the offset range `start..end`.
     fn add(&mut self, reader: &Reader, start: Offset, end: Offset, records: u64) {
         if !self.by_reader.contains_key(reader) {
             self.by_reader.insert(reader.clone(), Spans::default());
         }
-        let own = self.by_reader.get_mut(reader).expect("it is there by now");
+        let own = self.by_reader.get_mut(reader).expect("the reader was just inserted");
         for (from, to) in own.common(start, end) {
             self.again.add(from, to, records.min((to - from) as u64));
         }
@@ -138,7 +138,7 @@ impl Read {
     }
 }
 
-/// Spans of offsets that do not touch, in order, and how many records they hold.
+/// Sorted offset ranges that neither overlap nor touch, and the number of records in them.
 #[derive(Clone, Default, Debug)]
 struct Spans {
     spans: Vec<(Offset, Offset)>,
@@ -146,14 +146,15 @@ struct Spans {
 }
 
 impl Spans {
-    /// What of this span is in them.
+    /// Returns the parts of the range `start..end` that these ranges cover.
     fn common(&self, start: Offset, end: Offset) -> Vec<(Offset, Offset)> {
         let first = self.spans.partition_point(|(_, to)| *to <= start);
         let inside = self.spans[first..].iter().take_while(|(from, _)| *from < end);
         inside.map(|(from, to)| ((*from).max(start), (*to).min(end))).collect()
     }
 
-    /// Takes in a span with so many records, of which some may be in them.
+    /// Adds the range `start..end`, which has `records` records. Records that are already covered are not counted
+    /// again.
     fn add(&mut self, start: Offset, end: Offset, records: u64) {
         let known: u64 = self.common(start, end).iter().map(|(from, to)| (*to - *from) as u64).sum();
         self.count += records.saturating_sub(known);
@@ -180,7 +181,7 @@ mod tests {
         assert_eq!(add(0, 5), (5, 0));
         assert_eq!(add(10, 12), (7, 0));
         assert_eq!(add(4, 11), (12, 2), "the records at 4 and 10 are read again");
-        assert_eq!(add(0, 12), (12, 12), "now all are");
+        assert_eq!(add(0, 12), (12, 12), "all records have been read twice");
         assert_eq!(add(12, 13), (13, 12));
         assert_eq!(read.once.spans, [(Offset(0), Offset(13))]);
     }
@@ -190,7 +191,11 @@ mod tests {
         let mut read = Read::default();
         for reader in [Reader::Alone(NodeId(7)), Reader::Group("a group".into()), Reader::Alone(NodeId(8))] {
             read.add(&reader, Offset(0), Offset(10), 3);
-            assert_eq!((read.once.count, read.again.count), (3, 0), "each reads for itself");
+            assert_eq!(
+                (read.once.count, read.again.count),
+                (3, 0),
+                "different readers do not repeat each other"
+            );
         }
         read.add(&Reader::Alone(NodeId(7)), Offset(0), Offset(10), 3);
         assert_eq!((read.once.count, read.again.count), (3, 3));

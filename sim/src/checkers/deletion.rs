@@ -3,8 +3,9 @@
 //! 1. A topic is checked until it is gone from ZooKeeper or from the metadata log. Then every checker forgets its partitions, and a
 //!    new topic with the same name is checked from an empty log.
 //! 2. A replica that still has the id of the deleted topic is not a replica of the new topic ([`Nodes::replica`]).
-//! 3. Clients are not told topic ids with their records. A response belongs to the deleted topic if a log of that topic explains it
-//!    and the log of the new topic does not. Only the properties that compare a response with no log are checked for it.
+//! 3. Clients receive no topic id with their records. A response belongs to the deleted topic if it matches a log of
+//!    that topic and not the log of the new topic. For such a response, only the properties that need no log are
+//!    checked.
 
 use super::history::{Ghost, History, holding};
 use super::ledger::{Ledger, Outcome, Send};
@@ -17,17 +18,17 @@ use kafka::ids::{NodeId, Topic, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::time::Time;
 
-/// What the last event had to do with deleted topics.
+/// The effects of topic deletion in the last event.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Deletions {
-    /// The partitions that were deleted in it.
+    /// The partitions that were deleted in the event.
     pub partitions: Vec<TopicPartition>,
-    /// The indexes of its deliveries that came from a deleted topic.
+    /// The indexes of the event's deliveries that came from a deleted topic.
     pub deliveries: Vec<usize>,
 }
 
 impl Checks {
-    /// Every checker forgets the partitions that were deleted in this event.
+    /// Makes every checker forget the partitions that were deleted in this event.
     pub(super) fn forget_deleted_topics(&mut self, nodes: &Nodes) {
         self.deletions = Deletions::default();
         let version = nodes.control_plane().partition_states_version();
@@ -46,7 +47,7 @@ impl Checks {
         }
     }
 
-    /// Takes in a delivery if it comes from a deleted topic. Returns whether it does.
+    /// Handles a delivery if it comes from a deleted topic. Returns whether it did.
     pub(super) fn take_if_of_deleted_topic(
         &mut self,
         (node, delivery): (NodeId, &Delivery),
@@ -82,7 +83,8 @@ impl Checks {
     }
 }
 
-/// Whether a group runs a `transform` whose output topic is deleted and not created again. Its application blocks in `send()`.
+/// Returns whether a group runs a `transform` whose output topic is deleted and not created again. Such an application
+/// blocks in `send()`.
 pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &Context<'_>) -> bool {
     let transactions = &context.ledger.transactions;
     let is_deleted = |to: Topic| history.is_being_deleted(to, context.nodes);
@@ -94,7 +96,7 @@ pub(super) fn writes_to_deleted_topic(group: &str, history: &History, context: &
         })
 }
 
-/// The partition whose log a delivery says something about.
+/// Returns the partition whose log a delivery refers to, if any.
 #[inline]
 pub(super) fn partition_of(delivery: &Delivery) -> Option<TopicPartition> {
     match delivery {
@@ -142,7 +144,7 @@ fn is_of_deleted_topic(
     }
 }
 
-/// Whether a broker still leads a deleted partition with this name.
+/// Returns whether a broker still leads a deleted partition with this name.
 fn is_still_led(ghost: &Ghost, nodes: &Nodes) -> bool {
     nodes.brokers().any(|(node, broker)| {
         broker.replica(ghost.partition).is_some_and(|view| view.role == Role::Leader)

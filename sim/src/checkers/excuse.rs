@@ -1,27 +1,28 @@
-//! Why a partition may stay as it is when all has calmed down, though nobody is to blame: computed from the state, never
-//! from what a scenario did.
+//! The cases in which a partition or a client may make no progress in a stable cluster without a bug. They are computed
+//! from the cluster's state, never from the steps of the scenario.
 //!
-//! Nobody is left who may lead: every member of the ISR is down, and an election from outside of it is off (or nobody
-//! else runs either). Kafka waits then, and should: whoever may have a committed record is not there.
+//! A partition may have no eligible leader: every ISR member is down, and unclean leader election is disabled or no
+//! other replica is running. Kafka is right to wait, because only the ISR members are sure to have all committed
+//! records.
 //!
-//! A client may know nobody: every broker that its last metadata named is down. It asks those again and again, and never
-//! the addresses that it began with (until KIP-899, which up to 3.9 has to be asked for).
+//! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
+//! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
 
 use super::ghost::{Deletion, Ghost, Seen};
 use super::history::History;
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
 
-/// A partition that waits with good reason.
+/// A partition that makes no progress for a valid reason.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Excuse {
-    /// Which.
+    /// The partition that makes no progress.
     pub partition: TopicPartition,
-    /// Why, in words.
+    /// The reason, as text for a report.
     pub why: String,
 }
 
-/// All excuses there are now.
+/// Returns every partition that currently has a valid reason to make no progress.
 pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
     let of = |partition| {
         let why = excuse(history.get(partition)?, nodes)?;
@@ -30,13 +31,13 @@ pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
     history.partitions().filter_map(of).collect()
 }
 
-/// Whether every broker that a client knows is down.
+/// Returns whether every broker that a client knows is down.
 pub fn knows_nobody(client: NodeId, nodes: &Nodes) -> bool {
     known_brokers(client, nodes)
         .is_some_and(|known| known.iter().all(|node| nodes.slot(*node).status == Status::Down))
 }
 
-/// The brokers that a client knows of, if it is one.
+/// Returns the brokers that a client knows, or `None` if the node is not a producer or consumer.
 pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> {
     match &*nodes.slot(client).process {
         Process::Producer(producer) => Some(producer.known_brokers()),
@@ -45,7 +46,7 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
     }
 }
 
-/// Why this partition waits, if it may.
+/// Returns the valid reason for which a partition makes no progress, if it has one.
 pub fn excuse(ghost: &Ghost, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
     if ghost.deletion == Deletion::Begun {
@@ -64,10 +65,10 @@ pub fn excuse(ghost: &Ghost, nodes: &Nodes) -> Option<String> {
     }
     let isr: Vec<String> = state.isr.iter().map(BrokerId::to_string).collect();
     let verb = if isr.len() == 1 { "is" } else { "are all" };
-    Some(format!("its ISR [{}] {verb} down, and nobody else may lead", isr.join(",")))
+    Some(format!("its ISR [{}] {verb} down, and no other replica may be elected", isr.join(",")))
 }
 
-/// Whether the leader refuses whoever waits for the whole ISR.
+/// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.
 pub(super) fn is_below_minimum(ghost: &Ghost, nodes: &Nodes) -> bool {
     let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { return false };
     let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));

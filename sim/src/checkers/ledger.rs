@@ -1,16 +1,16 @@
-//! The ledger: every send of every producer, what its application was told, and which batch in the log it became.
+//! The ledger: every send of every producer, the result that its application received, and its batch in the log.
 //!
-//! There is this one. Checkers, conditions, stories and metrics ask here what became of a send; so it is kept also where
-//! nothing is checked, and then only knows what applications know.
+//! A run has one ledger. Checkers, conditions, stories and metrics all look up sends in it, so it is maintained even
+//! when no property is checked. In that case it holds only what the applications know.
 //!
-//! A send and a batch find each other when the producer is told the offset: the batch that stands there in the log of the
-//! broker that answered. In the message formats before v2, where every record stands for itself, a send finds the entries
-//! after it too: as many as it has records, stamped at the same time. Who is told no offset (`acks=0`) finds his batch by
-//! what left his producer (`unanswered.rs`).
+//! A send is matched with a batch when the producer receives the offset: it is the batch at that offset in the
+//! responding broker's log. In message formats before v2, where each record is a separate entry, the send also gets the
+//! following entries with the same timestamp, one for each of its records. With `acks=0` the producer receives no
+//! offset, and the batch is matched by its CRC (`unanswered.rs`).
 
 mod deprecated;
 
-#[allow(deprecated, reason = "a released name")]
+#[allow(deprecated, reason = "the name is part of the released API")]
 pub use deprecated::FirstValue;
 
 use super::Handed;
@@ -32,55 +32,57 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// What an application was told of a send.
+/// The result that an application received for a send.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// Nothing yet.
+    /// The send has no result yet.
     Open,
-    /// It is written: since when, and where (unknown with `acks=0`).
+    /// The send was acknowledged at this time, with this offset (`None` with `acks=0`).
     Acked(Time, Option<Offset>),
-    /// It failed; whether it may have been written all the same.
+    /// The send failed at this time with this error. The flag says whether it may have been written anyway.
     Failed(Time, ClientError, bool),
 }
 
-/// One send. There are as many as a run has records: what many have in common is kept once, and read as if it stood here.
+/// One send. A run may have very many, so the fields that sends have in common are in a shared [`Order`], reached by
+/// `Deref`.
 #[derive(Clone, Debug)]
 pub struct Send {
-    /// The application's handle.
+    /// The id by which the application refers to the send.
     pub id: SendId,
-    /// Where to; unknown as long as only the producer knows which partition it has chosen.
+    /// The target partition. Its number is unknown until the producer reports which partition it chose.
     pub partition: TopicPartition,
-    /// When the application sent it.
+    /// The time at which the application sent the records.
     pub at: Time,
-    /// What it was told.
+    /// The result that the application received.
     pub outcome: Outcome,
-    /// The batch it became, or the first entry, once it is known.
+    /// The send's batch in the log (its first entry in formats before v2), once that is known.
     pub batch: Option<BatchInfo>,
-    #[expect(clippy::box_collection, reason = "nearly no send has any: then it is one word")]
+    #[expect(clippy::box_collection, reason = "nearly always `None`, which then takes only one word")]
     rest: Option<Box<Vec<BatchInfo>>>,
-    /// Whether it was acknowledged by a topic that is deleted now.
+    /// Whether the topic that acknowledged the send has been deleted.
     pub is_deleted: bool,
-    /// Whether its producer's process ended before anybody could tell it something.
+    /// Whether the producer's process ended before the send had a result.
     pub is_orphan: bool,
     order: Arc<Order>,
 }
 
-/// What an application asks of its producer with a send: all of a workload ask the same.
+/// The parameters of a send. All sends of a workload have the same parameters and share one value.
 #[derive(PartialEq, Debug)]
 pub struct Order {
-    /// The producer.
+    /// The producer that sends the records.
     pub producer: NodeId,
-    /// What its first record is called.
+    /// The name of the first record.
     pub record: RecordName,
-    /// How many records it has.
+    /// The number of records.
     pub count: usize,
-    /// For how many sends of the application it stands: one, or one for each record if the producer has put them together.
+    /// The number of `send()` calls that the entry represents: one, or one for each record if the producer has merged
+    /// them.
     sends: usize,
-    /// With which acknowledgement.
+    /// The producer's `acks` setting.
     pub acks: Acks,
 }
 
-/// So many of the last sends are looked at for one with the same order: about one for each producer.
+/// The number of recent sends that are searched for an equal `Order` to share: about one for each producer.
 const NEAR: usize = 8;
 
 impl Deref for Send {
@@ -92,43 +94,43 @@ impl Deref for Send {
 }
 
 impl Send {
-    /// What it is called: by its first record.
+    /// Returns the name of the send's first record.
     pub fn name(&self) -> Arc<str> {
         self.record.text()
     }
 
-    /// For how many sends of its application it stands.
+    /// Returns the number of the application's `send()` calls that this entry represents.
     pub fn sends(&self) -> u64 {
         self.order.sends as u64
     }
 
-    /// The entries after the first, if it became several.
+    /// Returns the log entries after the first, if the send was stored as several entries.
     pub fn rest(&self) -> &[BatchInfo] {
         self.rest.as_deref().map_or(&[], Vec::as_slice)
     }
 
-    /// The batch it became, or the last entry: a log that holds it holds them all.
+    /// Returns the send's batch, or its last entry. A log that has the last entry has all of them.
     #[inline]
     pub fn last_batch(&self) -> Option<BatchInfo> {
         self.rest().last().copied().or(self.batch)
     }
 
-    /// Whether it became this batch, among others.
+    /// Returns whether `batch` is the send's batch or one of its entries.
     pub fn became(&self, batch: &BatchInfo) -> bool {
         self.batch.iter().chain(self.rest()).any(|own| own == batch)
     }
 
-    /// What it is called where it stands: by its name, or its offset.
+    /// Returns the send's name, or `#offset` if it has no name.
     pub fn called_at(&self, offset: Offset) -> String {
         if self.is_named() { self.name().to_string() } else { format!("#{offset}") }
     }
 
-    /// Whether its first record has a name.
+    /// Returns whether the send's first record has a name.
     pub fn is_named(&self) -> bool {
         self.record.is_named()
     }
 
-    /// How long its application has waited to be told, or had waited when it was.
+    /// Returns how long the application waited for the result, or has waited until `now` if there is none yet.
     pub fn waited(&self, now: Time) -> Micros {
         match self.outcome {
             Outcome::Open => now.since(self.at),
@@ -137,14 +139,14 @@ impl Send {
     }
 }
 
-/// Names of sends that are asked for one after the other: what only tells a size is made once for many.
+/// A cache for the names of consecutive sends: unnamed records of the same size share one string.
 #[derive(Default)]
 pub(super) struct Names {
     sized: Option<(usize, Arc<str>)>,
 }
 
 impl Names {
-    /// What a send is called.
+    /// Returns the name of a send.
     pub(super) fn of(&mut self, send: &Send) -> Arc<str> {
         match (&send.record, &self.sized) {
             (RecordName::Bytes(size), Some((known, name))) if size == known => Arc::clone(name),
@@ -154,40 +156,40 @@ impl Names {
     }
 }
 
-/// All sends, in the order of their handles.
+/// All sends of a run, ordered by send id.
 #[derive(Clone, Default, Debug)]
 pub struct Ledger {
     sends: SharedList<Send>,
-    /// Those whose applications have not been told yet.
+    /// The sends that have no result yet.
     open: Arc<BTreeSet<SendId>>,
-    /// The longest that was waited for each partition by those that were. Who failed before a partition was chosen waited for
-    /// the topic.
+    /// The longest wait for a result in each partition, among completed sends. A send that failed before its partition
+    /// was chosen counts for the topic.
     longest: Arc<BTreeMap<TopicPartition, Micros>>,
-    /// How many sends to a topic have a first record of this name.
+    /// The number of sends for each topic and first record name.
     alike: Arc<BTreeMap<(Topic, RecordName), u32>>,
-    /// What left producers that wait for no answer.
+    /// The `acks=0` batches that producers have sent and no leader has appended yet.
     unanswered: Unanswered,
-    /// Those of them that were under way when the run ended.
+    /// The `acks=0` sends that were still in flight when the run ended.
     under_way: BTreeSet<SendId>,
-    /// Partitions whose leaders append what was sent with `acks=0` as it is, so that it is found by its CRC.
+    /// The partitions whose leaders append `acks=0` batches unchanged, so that the batches can be found by CRC.
     keeps_bytes: BTreeSet<TopicPartition>,
-    /// The sends that were acknowledged, by offset and CRC of their batch.
+    /// The acknowledged sends of each partition, by the offset and CRC of their batch.
     by_batch: PartitionMap<SharedList<(Offset, u32, SendId)>>,
     producers: Arc<BTreeMap<NodeId, ProducerTerms>>,
-    /// Which of them belong to which transaction.
+    /// The transactions of the run, and the sends that belong to each.
     pub transactions: Transactions,
-    /// Whether `exactly-once-append` was named, and so holds for every producer.
+    /// Whether the scenario names `exactly-once-append`, so that it is checked for every producer.
     pub(super) once_for_all: bool,
 }
 
-/// What a producer's settings promise its application.
+/// The settings of a producer that determine its guarantees.
 #[derive(Copy, Clone, Debug)]
 struct ProducerTerms {
     acks: Acks,
     keeps_order: bool,
-    /// Whether it is idempotent.
+    /// Whether the producer is idempotent.
     numbers: bool,
-    /// `max.block.ms`.
+    /// The producer's `max.block.ms`.
     max_block: Micros,
 }
 
@@ -196,7 +198,8 @@ impl Ledger {
         let order_asked = in_force.iter().any(|name| name == super::producer_order::INFO.name);
         let terms = spec.nodes.iter().enumerate().filter_map(|(index, node)| match &node.kind {
             NodeKind::Producer(config) => {
-                // Without idempotence, more than one request in flight and retries may reorder: Kafka says so.
+                // Kafka documents that without idempotence, retries with several requests in flight may reorder
+                // records.
                 let keeps_order =
                     order_asked || config.max_in_flight == 1 || config.retries == 0 || config.idempotence;
                 let (acks, numbers) = (config.acks, config.idempotence);
@@ -216,7 +219,7 @@ impl Ledger {
         self.enter(producer, handed, 1, at);
     }
 
-    /// A producer has made one send of so many that had a record each.
+    /// Records that a producer has merged `count` single-record sends into one.
     pub(crate) fn on_taken(
         &mut self,
         producer: NodeId,
@@ -249,13 +252,14 @@ impl Ledger {
         };
         Arc::make_mut(&mut self.open).insert(send);
         *Arc::make_mut(&mut self.alike).entry((partition.topic, record.clone())).or_default() += sends as u32;
-        // Handles ascend as they are given out; a busy producer may take its command after a later one elsewhere.
+        // Send ids increase, but a busy producer may process its command after another producer has processed a later
+        // one.
         match self.sends.last() {
             Some(last) if last.id >= entry.id => {
                 let place = self.sends.partition_point(|known| known.id < entry.id);
                 assert!(
                     self.sends.get(place).is_none_or(|known| known.id != entry.id),
-                    "a handle is used once"
+                    "each send id is used only once"
                 );
                 self.sends.insert(place, entry);
             }
@@ -271,8 +275,8 @@ impl Ledger {
                     let ghost = history.get(*partition)?;
                     let seen = ghost.replica_of(*broker)?;
                     let there = holding(&seen.batches, offset).copied();
-                    // A leader tells an idempotent producer also of what its predecessor has appended.
-                    // Of several sends in a batch the first is remembered.
+                    // For an idempotent producer, a leader also acknowledges a batch that the previous leader appended.
+                    // If several sends share a batch, the ledger maps the batch to the first of them.
                     let shares =
                         |other: &Send| self.get(*send).is_some_and(|own| own.producer == other.producer);
                     let is_free = |batch: &BatchInfo| {
@@ -284,8 +288,9 @@ impl Ledger {
                     if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
                         return Some(batch);
                     }
-                    // An answer may be late: whoever gave it has cut the record by now, and follows another leader's.
-                    // Or it takes a record that it has cut for a duplicate, and another send stands there now.
+                    // The response may be delayed, and the broker may have truncated the record and become a follower
+                    // since. Or the broker treats a record that it has truncated as a duplicate, and a different send
+                    // is at that offset.
                     let own = there.filter(|batch| !repeats && ghost.has_led(seen.node, batch.epoch));
                     let own = own.or_else(|| ghost.cut_as_leader(seen.node, offset, self.get(*send)?.at));
                     own.or(there).or_else(|| ghost.committed_at(offset).map(|old| old.batch))
@@ -311,26 +316,26 @@ impl Ledger {
         }
     }
 
-    /// An application is told what became of a send.
+    /// Records the result that an application has received for a send.
     fn is_told(&mut self, send: SendId, partition: TopicPartition, outcome: Outcome) {
         let Some(entry) = self.get_mut(send) else { return };
         entry.partition = partition;
         entry.outcome = outcome;
-        // It has waited for as long as it took, whatever came of it.
+        // Failed sends count towards the longest wait too.
         let waited = entry.waited(Time::ZERO);
         let longest = Arc::make_mut(&mut self.longest).entry(partition).or_default();
         *longest = waited.max(*longest);
         Arc::make_mut(&mut self.open).remove(&send);
     }
 
-    /// A producer hands over a request that nobody answers.
+    /// Records that a producer has sent a produce request with `acks=0`.
     pub(crate) fn leaves_unanswered(&mut self, request: &ProduceRequest) {
         self.unanswered.leaves(request);
     }
 
-    /// A producer tells its application that a send is done which nobody answers.
+    /// Records that a producer has reported a send as complete without an offset, as it does with `acks=0`.
     pub(crate) fn is_done_unanswered(&mut self, send: SendId, partition: TopicPartition) {
-        // A duplicate may be answered without an offset (rule `forgotten-batch`).
+        // A duplicate may also be acknowledged without an offset (rule `forgotten-batch`).
         if self.get(send).is_some_and(|entry| entry.acks != Acks::None) {
             return;
         }
@@ -338,13 +343,13 @@ impl Ledger {
         self.unanswered.is_done(send, partition, records);
     }
 
-    /// Whether sends that nobody answers are on their way to this partition.
+    /// Returns whether `acks=0` batches have been sent to this partition and not appended yet.
     #[inline]
     pub(super) fn awaits_appends(&self, partition: TopicPartition) -> bool {
         self.unanswered.waits(partition)
     }
 
-    /// A leader has appended these batches: sends that nobody answers may have found their place.
+    /// Matches the batches that a leader has appended with the pending `acks=0` sends.
     pub(super) fn on_append<'a>(
         &mut self,
         partition: TopicPartition,
@@ -366,40 +371,40 @@ impl Ledger {
         }
     }
 
-    /// From now on a batch is known as this send.
+    /// Records that a batch belongs to this send.
     fn became(&mut self, partition: TopicPartition, batch: &BatchInfo, send: SendId) {
         let known = self.by_batch.get_or_insert_with(partition, SharedList::default);
         let key = (batch.base_offset, batch.crc);
         let place = known.partition_point(|(offset, crc, _)| (*offset, *crc) < key);
         match known.get(place) {
-            // Of several that share a batch the first is remembered.
+            // If several sends share a batch, keep the first.
             Some((offset, crc, _)) if (*offset, *crc) == key => {}
             _ => known.insert(place, (key.0, key.1, send)),
         }
     }
 
-    /// A request is under way at the end of a run: nobody knows what will become of its sends.
+    /// Records that a request is still in flight at the end of the run, so the outcome of its sends is unknown.
     pub(crate) fn is_under_way(&mut self, request: &ProduceRequest) {
         self.under_way.extend(self.unanswered.take_under_way(request));
     }
 
-    /// How many records were sent with `acks=0` and were still under way when the run ended.
+    /// Returns the number of `acks=0` records that were still in flight when the run ended.
     pub fn records_under_way(&self) -> u64 {
         self.under_way.iter().filter_map(|send| self.get(*send)).map(|send| send.count as u64).sum()
     }
 
-    /// Whether a leader of this partition has appended any batch of `acks=0` as it was sent.
+    /// Returns whether a leader of this partition has appended any `acks=0` batch unchanged.
     pub(super) fn keeps_bytes(&self, partition: TopicPartition) -> bool {
         self.keeps_bytes.contains(&partition)
     }
 
-    /// Whether a send that nobody answers has gone nowhere: no leader has appended it, and none will.
+    /// Returns whether an `acks=0` send was never appended by a leader and is not in flight either.
     pub(super) fn went_nowhere(&self, send: &Send) -> bool {
         let is_done = send.acks == Acks::None && matches!(send.outcome, Outcome::Acked(_, None));
         is_done && send.batch.is_none() && !self.under_way.contains(&send.id)
     }
 
-    /// A process is gone: nobody is left to be told what became of its sends.
+    /// Marks the pending sends of a producer whose process has ended as orphans.
     pub(super) fn on_end(&mut self, producer: NodeId) {
         if !self.producers.contains_key(&producer) {
             return;
@@ -408,11 +413,11 @@ impl Ledger {
         let is_left = |send: &SendId| self.get(*send).is_some_and(|send| send.producer == producer);
         let left: Vec<SendId> = self.open.iter().copied().filter(is_left).collect();
         for send in left {
-            self.get_mut(send).expect("it was just found").is_orphan = true;
+            self.get_mut(send).expect("the send was just found").is_orphan = true;
         }
     }
 
-    /// The entries that a send became besides its first.
+    /// Returns the log entries of a send after its first, in message formats before v2.
     fn entries_after(
         &self,
         send: SendId,
@@ -432,19 +437,19 @@ impl Ledger {
         log.iter_from(after).take(entry.count - 1).take_while(same).copied().collect()
     }
 
-    /// A topic that an operator had deleted is gone: whatever of this partition was acknowledged is gone with it.
+    /// Marks the acknowledged sends of a partition as deleted, after an operator has deleted its topic.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let of_partition =
             |send: &&Send| send.partition == partition && matches!(send.outcome, Outcome::Acked(..));
         let gone: Vec<SendId> = self.sends.iter().filter(of_partition).map(|send| send.id).collect();
         for send in gone {
-            self.get_mut(send).expect("it was just found").is_deleted = true;
+            self.get_mut(send).expect("the send was just found").is_deleted = true;
         }
         self.by_batch.remove(partition);
         self.transactions.topic_is_deleted(partition);
     }
 
-    /// A leader of a deleted topic has acknowledged a send.
+    /// Records an acknowledgement from a leader of a deleted topic.
     pub(super) fn acked_by_deleted_topic(
         &mut self,
         send: SendId,
@@ -459,7 +464,7 @@ impl Ledger {
     }
 
     fn index(&self, send: SendId) -> Option<usize> {
-        // Handles are given out one after the other: as far as all of them are here, each says where its send stands.
+        // Send ids are consecutive, so unless some are missing from the ledger, the id gives the index.
         let is_it = |index: &usize| self.sends.get(*index).is_some_and(|entry| entry.id == send);
         let near = send.0.checked_sub(self.sends.get(0)?.id.0)? as usize;
         if let Some(index) = Some(near).filter(is_it) {
@@ -474,12 +479,12 @@ impl Ledger {
         self.sends.get_mut(index)
     }
 
-    /// One send.
+    /// Returns the send with this id.
     pub fn get(&self, send: SendId) -> Option<&Send> {
         self.sends.get(self.index(send)?)
     }
 
-    /// What the author of a send's first record called it, if it has a name.
+    /// Returns the name of a send's first record, if it has one.
     pub fn own_name(&self, send: SendId) -> Option<Arc<str>> {
         match &self.get(send)?.record {
             RecordName::Own(name) => Some(Arc::clone(name)),
@@ -487,34 +492,35 @@ impl Ledger {
         }
     }
 
-    /// How many sends there are.
+    /// Returns the number of sends.
     pub fn count(&self) -> usize {
         self.sends.len()
     }
 
-    /// Whether another send to the same topic may have the same bytes: its first record is called the same.
+    /// Returns whether another send to the same topic may have the same bytes, because its first record has the same
+    /// name.
     pub fn is_sent_alike(&self, send: SendId) -> bool {
         self.get(send).is_none_or(|entry| self.times_sent(entry.partition.topic, &entry.record) > 1)
     }
 
-    /// How many sends to a topic have a first record of this name.
+    /// Returns the number of sends to a topic whose first record has this name.
     pub fn times_sent(&self, topic: Topic, record: &RecordName) -> u32 {
         self.alike.get(&(topic, record.clone())).copied().unwrap_or_default()
     }
 
-    /// The sends whose applications have not been told yet, oldest first.
+    /// Returns the sends that have no result yet, oldest first.
     pub fn open(&self) -> impl Iterator<Item = &Send> {
         self.open.iter().filter_map(|send| self.get(*send))
     }
 
-    /// The longest that anybody has waited to be told of a send to this partition, or has been waiting until now.
+    /// Returns the longest wait for the result of a send to this partition, including sends that still wait at `now`.
     pub fn longest_wait(&self, partition: TopicPartition, now: Time) -> Micros {
         let told = self.longest.get(&partition).copied().unwrap_or_default();
         let open = self.open().filter(|send| send.partition == partition);
         open.map(|send| send.waited(now)).fold(told, Micros::max)
     }
 
-    /// The longest wait of all, and of which partition.
+    /// Returns the longest wait for the result of any send, and that send's partition.
     pub fn longest_wait_of_all(&self, now: Time) -> Option<(TopicPartition, Micros)> {
         let mut waits = BTreeMap::clone(&self.longest);
         for send in self.open() {
@@ -524,17 +530,17 @@ impl Ledger {
         waits.into_iter().rev().max_by_key(|(_, waited)| *waited)
     }
 
-    /// All sends, oldest first, to be kept: they are shared until one of them changes.
+    /// Returns a copy-on-write snapshot of all sends, oldest first.
     pub(super) fn all_sends(&self) -> SharedList<Send> {
         self.sends.clone()
     }
 
-    /// All sends, oldest first.
+    /// Returns all sends, oldest first.
     pub fn sends(&self) -> impl Iterator<Item = &Send> {
         self.sends.iter()
     }
 
-    /// Whether `send()` may still block: `max.block.ms` has not passed since the application called it.
+    /// Returns whether `send()` may still block, because `max.block.ms` has not passed since the application called it.
     pub(super) fn may_block(&self, send: &Send, now: Time) -> bool {
         self.producers.get(&send.producer).is_some_and(|terms| send.waited(now) <= terms.max_block)
     }
@@ -543,17 +549,17 @@ impl Ledger {
         self.producers.get(&producer).is_some_and(|terms| terms.numbers)
     }
 
-    /// Whether a producer's settings promise that its records keep their order.
+    /// Returns whether a producer's settings guarantee the order of its records.
     pub fn keeps_order(&self, producer: NodeId) -> bool {
         self.producers.get(&producer).is_some_and(|terms| terms.keeps_order)
     }
 
-    /// The send that became a batch, if its application was told.
+    /// Returns the send that a batch belongs to, if that is known.
     pub fn send_of(&self, partition: TopicPartition, batch: &BatchInfo) -> Option<&Send> {
         self.sent_as(partition, (batch.base_offset, batch.crc))
     }
 
-    /// The same by the batch's offset and CRC.
+    /// Like [`Ledger::send_of`], for a batch that is given by its base offset and CRC.
     pub fn sent_as(&self, partition: TopicPartition, key: (Offset, u32)) -> Option<&Send> {
         let known = self.by_batch.get(partition)?;
         let (offset, crc, send) =
@@ -561,7 +567,7 @@ impl Ledger {
         if (*offset, *crc) == key { self.get(*send) } else { None }
     }
 
-    /// What a batch is called: its first value, or where it stands.
+    /// Returns a label for a batch: the name of its first record, or its offset.
     pub fn name(&self, partition: TopicPartition, batch: &BatchInfo) -> String {
         match self.send_of(partition, batch) {
             Some(send) => match send.rest().iter().position(|own| own == batch) {
@@ -572,7 +578,8 @@ impl Ledger {
         }
     }
 
-    /// What was promised about a committed batch, and when; a sentence goes on.
+    /// Returns the start of a report sentence that names a committed batch and says when it was acknowledged or
+    /// committed.
     pub fn promise(&self, ghost: &Ghost, committed: &Committed, nodes: &Nodes) -> String {
         let batch = &committed.batch;
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);
@@ -593,7 +600,7 @@ impl Ledger {
     }
 }
 
-/// `acks` as it is set.
+/// Returns the value of the `acks` setting as it is written in a configuration.
 pub fn acks_name(acks: Acks) -> &'static str {
     match acks {
         Acks::None => "0",
@@ -602,7 +609,7 @@ pub fn acks_name(acks: Acks) -> &'static str {
     }
 }
 
-/// A value as a name, or its size.
+/// Returns a record value as a name, or its size if it cannot be a name.
 pub fn name_of(value: &[u8]) -> Arc<str> {
     RecordName::of(Some(value)).text()
 }

@@ -1,21 +1,24 @@
-//! The properties: what Kafka promises, and what its mechanisms should keep. One claim a file.
+//! Checkers for the properties of a run: the guarantees that Kafka gives to users, and the invariants of its protocols.
 //!
-//! Three kinds. A *promise* is what users were told (acknowledged records, reads, order): in force in every era, excused
-//! only by what the operator declared. A *mechanism* is a protocol rule: in force from the release that introduced it
-//! ([`PropertyInfo::since`]), or earlier if a scenario names it. A *liveness* property says that something good happens
-//! at last; it is judged at the end of a run, and only where a scenario names it, having given the cluster its time.
+//! There are three kinds of property. A *promise* is a guarantee to users (acknowledged records, reads, order). It is
+//! checked in every release, and only a loss that the operator's settings allow excuses a violation. A *mechanism* is a
+//! protocol invariant. It is checked from the release that introduced it ([`PropertyInfo::since`]), or earlier if a
+//! scenario names it. A *liveness* property says that something eventually happens. It is checked at the end of a run,
+//! and only if the scenario names it and gives the cluster time to recover.
 //!
-//! How a run is watched:
+//! A run is checked as follows:
 //!
-//! 1. After every event the kernel says which replicas changed ([`Observed::marks`]). Nothing changed: nothing is done.
-//! 2. [`history`] compares each marked replica with what it last saw and makes one [`history::Change`] of it: what was
-//!    appended, what was cut, how the high watermark and the role moved. It also keeps the [`ghost`] of each partition: the
-//!    records that a leader's high watermark has passed.
-//! 3. Every checker looks at the change, through the node's read-only view, and pushes [`Finding`]s.
-//! 4. A finding becomes a [`Violation`] once per (property, partition, what); the run goes on.
+//! 1. After every event the kernel reports which replicas changed ([`Observed::marks`]). If none did, nothing is
+//!    checked.
+//! 2. [`history`] compares each changed replica with its last observed state and produces a [`history::Change`]: what
+//!    was appended or truncated, and how the high watermark and the role changed. It also maintains each partition's
+//!    committed log ([`ghost`]): the records that a leader's high watermark has passed.
+//! 3. Every checker inspects the change through the node's read-only view, and pushes [`Finding`]s.
+//! 4. A finding becomes a [`Violation`] once for each property, partition and offset. The run continues.
 //!
-//! Checkers read state, never notes. In tests each is compared with its own recomputation from scratch ([`full`]). The
-//! [`audit`] accounts for every record at the end; [`client_side`] says what clients alone would have noticed.
+//! Checkers read the state of nodes, never their notes. Tests compare each checker with a recomputation from scratch
+//! ([`full`]). The [`audit`] determines the final state of every record, and [`client_side`] finds the anomalies that
+//! clients alone could observe.
 
 pub mod audit;
 pub mod client_side;
@@ -30,7 +33,7 @@ pub mod properties;
 mod tests;
 mod unanswered;
 
-// Each is known by its own name, whatever room it stands in.
+// Each submodule is also reachable directly under `checkers`, whichever folder it is in.
 #[doc(no_inline)]
 pub use {from_scratch::*, memory::*, properties::*};
 
@@ -49,48 +52,48 @@ use ledger::Ledger;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// Whether a property was promised to users, is a rule of the protocol, or says that something happens at last.
+/// The kind of a property: a guarantee to users, a protocol invariant, or a liveness condition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum PropertyKind {
-    /// In force in every era.
+    /// A guarantee to users, checked in every release.
     Promise,
-    /// In force from the release that introduced it.
+    /// A protocol invariant, checked from the release that introduced it.
     Mechanism,
-    /// In force where a scenario names it, and judged at the end of the run.
+    /// A liveness condition, checked at the end of the run if the scenario names it.
     Liveness,
 }
 
-/// What is known of a property.
+/// The description of a property.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct PropertyInfo {
-    /// Its place in [`PROPERTIES`].
+    /// The property's index in [`PROPERTIES`].
     pub number: usize,
-    /// Its name in scenario files and stories.
+    /// The property's name in scenario files and stories.
     pub name: &'static str,
-    /// The claim, in a sentence.
+    /// One sentence that states the property.
     pub claim: &'static str,
-    /// What is so when it does not hold, as a headline.
+    /// A headline that describes a violation of the property.
     pub broken: &'static str,
-    /// Its name in the TLA+ specifications or the Jepsen reports.
+    /// The property's name in the TLA+ specifications or the Jepsen reports.
     pub also_called: &'static str,
-    /// Promise or mechanism.
+    /// Whether the property is a promise, a mechanism or a liveness condition.
     pub kind: PropertyKind,
-    /// The first release it is in force in.
+    /// The first release in which the property is checked by default.
     pub since: Release,
-    /// The KIP or KAFKA number behind `since`.
+    /// The KIP or KAFKA issue that introduced the guarantee.
     pub source: &'static str,
-    /// When it may be broken without being violated.
+    /// The exceptions: cases that do not count as violations.
     pub excused: &'static str,
 }
 
-/// Lists the properties.
+/// Defines `PROPERTIES` and the index of each property from a list of modules.
 macro_rules! properties {
     ($($module:ident,)*) => {
-        /// Every property, in the catalogue's order.
+        /// All properties, in the order in which the documentation lists them.
         pub const PROPERTIES: &[PropertyInfo] = &[$($module::INFO,)*];
 
-        /// The place of each, by the name of its module.
-        #[allow(non_camel_case_types, reason = "modules are called so")]
+        /// The index of each property in `PROPERTIES`, by the name of its module.
+        #[allow(non_camel_case_types, reason = "the variants are named after modules")]
         enum Place { $($module,)* }
     };
 }
@@ -157,60 +160,60 @@ properties! {
     exactly_one_result,
 }
 
-/// What a checker found: the same finding again says nothing new.
+/// A violation as a checker reports it, before duplicates are removed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
-    /// Which property.
+    /// The name of the violated property.
     pub property: &'static str,
-    /// Which partition.
+    /// The affected partition.
     pub partition: TopicPartition,
-    /// The offset it is about.
+    /// The affected offset.
     pub offset: Offset,
-    /// What was promised to whom and when, what happened, and which rule allowed it: a line each.
+    /// The lines of the report: what was guaranteed and when, what happened, and which rule caused it.
     pub report: Vec<String>,
 }
 
-/// A finding, with its moment.
+/// A violation of a property, with the time and event at which it was detected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// Which property.
+    /// The name of the violated property.
     pub property: &'static str,
-    /// Which partition.
+    /// The affected partition.
     pub partition: TopicPartition,
-    /// The offset it is about.
+    /// The affected offset.
     pub offset: Offset,
-    /// When.
+    /// The virtual time at which the violation was detected.
     pub at: Time,
-    /// The event after which it was seen.
+    /// The event after which the violation was detected.
     pub event: EventId,
-    /// The report, a line each.
+    /// The lines of the report.
     pub report: Vec<String>,
 }
 
-/// What every checker is lent.
+/// The state that every checker can read, and the list to which it adds findings.
 pub struct Context<'a> {
-    /// When.
+    /// The current virtual time.
     pub at: Time,
-    /// The event.
+    /// The event that is being checked.
     pub event: EventId,
-    /// The processes.
+    /// All nodes of the cluster, including clients.
     pub nodes: &'a Nodes,
-    /// Who sent what and what they were told.
+    /// The record of all sends and their results.
     pub ledger: &'a Ledger,
-    /// What is in force.
+    /// Whether each property is checked, indexed by `PropertyInfo::number`.
     force: &'a [bool],
-    /// What was found.
+    /// The findings of this event so far.
     findings: &'a mut Vec<Finding>,
 }
 
 impl Context<'_> {
-    /// Whether a property is in force.
+    /// Returns whether a property is checked in this run.
     fn in_force(&self, info: &PropertyInfo) -> bool {
         self.force[info.number]
     }
 
-    /// Reports a finding, if the property is in force. The report is only built if so, and not in line with what looks
-    /// at every change.
+    /// Reports a finding, if the property is checked in this run. The report is built only then, and this function is
+    /// not inlined, to keep the code that runs on every change small.
     #[cold]
     #[inline(never)]
     fn find(
@@ -223,7 +226,7 @@ impl Context<'_> {
         self.find_in(info, ghost.partition, offset, report);
     }
 
-    /// The same in a partition of which there is no ghost, such as the metadata log.
+    /// Like `find`, for a partition that has no `Ghost`, such as the metadata log.
     #[cold]
     #[inline(never)]
     fn find_in(
@@ -240,18 +243,18 @@ impl Context<'_> {
     }
 }
 
-/// All checkers of a run, and the auditor's ledger.
+/// All checkers of a run, and the ledger of sends.
 #[derive(Clone)]
 pub struct Checks {
     force: Arc<[bool]>,
     on: bool,
-    /// Replicas whose role, ISR or minimum is another since the last event, and those that are gone.
+    /// The replicas whose role, ISR or `min.insync.replicas` changed in the last event, and those that were deleted.
     pub(crate) turned: Vec<(NodeId, TopicPartition)>,
-    /// What was seen of every replica, and the ghost of every partition.
+    /// The last observed state of every replica, and the committed log of every partition.
     pub history: History,
-    /// Who sent what and what they were told.
+    /// The record of all sends and their results.
     pub ledger: Ledger,
-    /// What consumers were given, and what they were refused.
+    /// Counts of the records, commits and exceptions that consumers have delivered to their applications.
     pub consumed: consumed::Consumed,
     deletions: deletion::Deletions,
     end_offset_monotone: end_offset_monotone::EndOffsetMonotone,
@@ -305,8 +308,9 @@ impl Default for Checks {
 }
 
 impl Checks {
-    /// The checkers that watch such a world. `in_force`: mechanisms to be checked earlier than their release, and
-    /// promises that the contract would excuse. A mechanism is in force if every broker's release has it.
+    /// Creates the checkers for a cluster. `in_force` names additional properties to check: mechanisms before their
+    /// release, and promises that the client's settings would waive. By default a mechanism is checked if every
+    /// broker's release has it.
     pub fn new(spec: &WorldSpec, in_force: &[String]) -> Checks {
         let eras: Vec<&Era> =
             spec.nodes.iter().filter(|node| node.kind.is_broker()).map(|node| &node.era).collect();
@@ -321,42 +325,42 @@ impl Checks {
         Checks { force: force.collect(), on: true, ledger: Ledger::new(spec, in_force), ..Checks::default() }
     }
 
-    /// Nobody checks anything: only the ledger is kept.
+    /// Creates a `Checks` that checks no property and only maintains the ledger.
     pub fn none(spec: &WorldSpec) -> Checks {
         Checks { ledger: Ledger::new(spec, &[]), ..Checks::default() }
     }
 
-    /// Nothing is checked from now on; what applications are told is known all the same.
+    /// Stops checking properties. The ledger still records the results that applications receive.
     pub fn stop(&mut self) {
         *self = Checks { ledger: std::mem::take(&mut self.ledger), ..Checks::default() };
     }
 
-    /// Compares every checker with its recomputation from scratch from now on, and panics if they differ: for tests.
+    /// For tests: from now on, compares every checker with a recomputation from scratch, and panics if they differ.
     pub fn compare_with_full(&mut self) {
         self.full = Some(Box::default());
     }
 
-    /// Whether a property is in force in this run.
+    /// Returns whether the named property is checked in this run.
     pub fn in_force(&self, property: &str) -> bool {
         PROPERTIES.iter().any(|info| info.name == property && self.force[info.number])
     }
 
-    /// What was violated so far, in order.
+    /// Returns the violations so far, oldest first.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 
-    /// How often controllers of a quorum have died, and how many elections it has had.
+    /// Returns how often a KRaft controller has died, and how many quorum elections there were.
     pub fn quorum_figures(&self) -> (u64, u64) {
         self.quorum.figures()
     }
 
-    /// A node's wall clock was moved, or runs at another speed.
+    /// Records that a node's wall clock was changed, or runs at a different speed.
     pub fn clock_is_moved(&mut self, node: NodeId) {
         Arc::make_mut(&mut self.moved_clocks).insert(node);
     }
 
-    /// After an event: looks at what changed. Costs next to nothing when nothing did.
+    /// Checks what the last event changed. Returns quickly if nothing changed.
     pub fn observe(&mut self, observed: Observed<'_>, nodes: &Nodes) {
         self.turned.clear();
         if !self.on {
@@ -391,7 +395,7 @@ impl Checks {
         }
     }
 
-    /// Whether the event that was just observed may have given a replica another role, epoch or ISR.
+    /// Returns whether the event that was just observed may have changed a replica's role, leader epoch or ISR.
     #[inline]
     pub(crate) fn has_turned(&self, observed: &Observed<'_>) -> bool {
         if self.on { !self.turned.is_empty() } else { !observed.marks.is_empty() }
@@ -569,7 +573,7 @@ impl Checks {
         }
     }
 
-    /// The end of the run: claims that only the end can decide.
+    /// Checks the properties that can be decided only at the end of the run.
     pub fn finish(&mut self, at: Time, event: EventId, nodes: &Nodes, audit: &audit::Audit) {
         let mut findings = Vec::new();
         let Checks { force, history, ledger, groups, consumed, .. } = self;
@@ -596,7 +600,7 @@ impl Checks {
         }
     }
 
-    /// The run is over. What only served to watch it goes, before every record is accounted for: there are many.
+    /// Frees memory that only the per-event checks need, before the audit of all records allocates its own.
     pub(crate) fn run_is_over(&mut self) {
         if self.full.is_none() {
             self.history.forget_links();
@@ -638,8 +642,8 @@ fn check_change(change: &Change, view: &ReplicaView<'_>, ghost: &mut Ghost, cont
     look_again(lost_before, ghost, context);
 }
 
-/// Candidates are looked at once more if the ghost now follows another leader, or if a machine that lost something is
-/// whole again, and what its loss excused of others is excused no more.
+/// Checks the ISR members again if the committed log has lost records, or if a replica that had lost records is
+/// complete again, so that its loss no longer excuses other replicas.
 fn look_again(lost_before: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {

@@ -1,13 +1,13 @@
-//! Where the sends of producers went that wait for no answer (`acks=0`): nobody tells them an offset.
+//! Matches `acks=0` sends with batches in the log. Their producers receive no response, and so no offset.
 //!
-//! 1. When such a producer hands a request to its connection, its batches are written down by their CRC, which a leader
-//!    keeps.
-//! 2. At once it tells its application that they are done: these sends belong to the batches that have just left.
-//! 3. When a leader appends a batch of that CRC, its sends have found their place. Those that never do are lost.
+//! 1. When the producer writes a request to its connection, the CRC of each batch is recorded. A leader keeps the CRC.
+//! 2. The producer immediately reports the sends as complete. These sends belong to the batches that it has just sent.
+//! 3. When a leader appends a batch with that CRC, the sends are matched with it. Sends that are never matched are
+//!    lost.
 //!
-//! A leader writes other bytes where the topic stamps records (`LogAppendTime`), or where producer and broker speak different
-//! message formats. Then no place is found though the records are there: the auditor takes so many of them for written as the log has
-//! records that nobody else is known to have sent.
+//! A leader rewrites the bytes if the topic uses `LogAppendTime`, or if producer and broker use different message
+//! formats. Such sends are never matched although their records are in the log. The audit then counts as many of them
+//! as written as the log has records without a known sender.
 
 use kafka::command::SendId;
 use kafka::ids::TopicPartition;
@@ -17,17 +17,17 @@ use kafka::partition_map::PartitionMap;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What has left, and has not been appended yet.
+/// The `acks=0` batches that were sent and have not been appended yet.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Unanswered {
-    /// By partition and CRC of the batch: its sends. The same bytes may have been sent more than once.
+    /// The sends of each batch, by partition and CRC. The same bytes may have been sent more than once.
     left: Arc<PartitionMap<BTreeMap<u32, Vec<Vec<SendId>>>>>,
-    /// The batches, or the entries of older formats, that left last; how many of these have their send.
+    /// For each partition of the last request: the CRCs of its batches (entries before v2), and how many have a send.
     latest: Vec<(TopicPartition, Vec<u32>, usize)>,
 }
 
 impl Unanswered {
-    /// A request leaves that nobody answers.
+    /// Records the batches of an `acks=0` request that a producer sends.
     pub fn leaves(&mut self, request: &ProduceRequest) {
         let crcs = |(partition, set): &(TopicPartition, RecordSet)| {
             (*partition, set.entries().iter().map(|batch| batch.header.crc).collect(), 0)
@@ -35,10 +35,10 @@ impl Unanswered {
         self.latest = request.partitions.iter().map(crcs).collect();
     }
 
-    /// The application is told that a send of so many records is done: it was in what has just left.
+    /// Assigns a send of `records` records, which the producer has reported as complete, to the last request.
     pub fn is_done(&mut self, send: SendId, partition: TopicPartition, records: usize) {
         let Some((_, crcs, taken)) = self.latest.iter_mut().find(|(of, ..)| *of == partition) else { return };
-        // Several sends share a batch; before v2 each record is an entry of its own.
+        // Several sends share a batch. Before v2, each record is a separate entry.
         let (from, to) = match crcs.len() {
             1 => (0, 1),
             many => (*taken, (*taken + records).min(many)),
@@ -54,8 +54,8 @@ impl Unanswered {
         *taken += if crcs.len() == 1 { 1 } else { records };
     }
 
-    /// Takes out the sends of a request that is still under way when the run ends. Of several with the same bytes these left
-    /// last.
+    /// Removes and returns the sends of a request that is still in flight when the run ends. Among batches with the
+    /// same bytes, it takes the one that was sent last.
     pub fn take_under_way(&mut self, request: &ProduceRequest) -> Vec<SendId> {
         let mut taken = Vec::new();
         for (partition, set) in &request.partitions {
@@ -67,13 +67,13 @@ impl Unanswered {
         taken
     }
 
-    /// Whether anything has left for a partition that no leader has appended yet.
+    /// Returns whether a batch was sent to the partition that no leader has appended yet.
     #[inline]
     pub fn waits(&self, partition: TopicPartition) -> bool {
         !self.left.is_empty() && self.left.get(partition).is_some_and(|left| !left.is_empty())
     }
 
-    /// A leader appends a batch: the sends that it has, if they were waited for.
+    /// Removes and returns the sends of a batch that a leader has appended. Empty if no pending batch has this CRC.
     pub fn appended(&mut self, partition: TopicPartition, crc: u32) -> Vec<SendId> {
         if !self.waits(partition) {
             return Vec::new();

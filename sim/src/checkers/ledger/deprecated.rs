@@ -1,4 +1,4 @@
-//! Released names of the ledger that Trial itself no longer uses.
+//! Deprecated ledger items that remain because they are part of the released API.
 #![allow(deprecated, reason = "this file defines the deprecated names")]
 
 use super::Ledger;
@@ -21,7 +21,7 @@ pub enum FirstValue {
 }
 
 impl FirstValue {
-    /// What is kept of this value.
+    /// Returns the part of a value that the ledger stores.
     pub fn of(value: Option<&Bytes>) -> FirstValue {
         match value {
             None => FirstValue::None,
@@ -32,7 +32,7 @@ impl FirstValue {
 }
 
 impl Ledger {
-    /// Whether several sends of this node may share a batch: true for every producer.
+    /// Returns whether several sends of this node may share a batch, which is true for every producer.
     #[deprecated(since = "0.1.1", note = "the sends of every producer share batches")]
     pub fn gathers(&self, producer: NodeId) -> bool {
         self.producers.contains_key(&producer)

@@ -1,22 +1,22 @@
-//! Up to which offset two replicas of a partition are known to agree: what was compared once is not compared again.
+//! The offsets up to which pairs of replicas are known to agree, so that no range is compared twice.
 
 use kafka::ids::{NodeId, Offset};
 
 /// Two replicas, in the order in which a checker compares them.
 pub type Pair = (NodeId, NodeId);
 
-/// What is known of all pairs.
+/// For each pair of replicas, the offset below which their logs are known to agree.
 #[derive(Clone, Default, Debug)]
 pub struct Agreements(Vec<(Pair, Offset)>);
 
 impl Agreements {
-    /// These two agree below this offset.
+    /// Returns the offset below which the two replicas are known to agree.
     #[inline]
     pub fn upto(&self, pair: Pair) -> Offset {
         self.0.iter().find(|(of, _)| *of == pair).map_or(Offset::ZERO, |(_, upto)| *upto)
     }
 
-    /// These two have been compared, and agree below this offset.
+    /// Records that the two replicas agree below this offset.
     #[inline]
     pub fn set(&mut self, pair: Pair, upto: Offset) {
         match self.0.iter_mut().find(|(of, _)| *of == pair) {
@@ -25,7 +25,7 @@ impl Agreements {
         }
     }
 
-    /// A replica has cut its log to this offset: what comes behind is compared anew.
+    /// Records that a replica has truncated its log to `to`, so that later offsets are compared again.
     pub fn cut(&mut self, node: NodeId, to: Offset) {
         for ((one, other), upto) in &mut self.0 {
             if [*one, *other].contains(&node) {
@@ -34,7 +34,7 @@ impl Agreements {
         }
     }
 
-    /// A replica is gone.
+    /// Forgets all pairs with a replica that was deleted.
     pub fn forget(&mut self, node: NodeId) {
         self.0.retain(|((one, other), _)| ![*one, *other].contains(&node));
     }

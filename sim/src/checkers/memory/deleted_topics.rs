@@ -1,4 +1,4 @@
-//! What the logs of deleted topics held, so that a late response is not compared with a new topic of the same name.
+//! The batches of deleted topics, kept so that a late response is not compared with a new topic of the same name.
 //!
 //! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the deleted topic
 //! until it has read the deletion from the metadata log.
@@ -16,7 +16,7 @@ pub(in crate::checkers) struct DeletedTopics {
     partitions: BTreeMap<TopicPartition, Arc<DeletedPartition>>,
 }
 
-/// What the replicas of all deleted partitions with one name held.
+/// The batches that the replicas of all deleted partitions with one name had.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DeletedPartition {
     /// The base offset and CRC of every batch.
@@ -28,20 +28,20 @@ pub(in crate::checkers) struct DeletedPartition {
 }
 
 impl DeletedTopics {
-    /// The deleted partitions with this name, if there are any.
+    /// Returns the deleted partitions with this name, if there are any.
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&DeletedPartition> {
         self.partitions.get(&partition).map(Arc::as_ref)
     }
 
-    /// The topic of this partition is deleted now.
+    /// Records the batches of a partition whose topic has just been deleted.
     pub fn add(&mut self, ghost: &Ghost, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(ghost.partition).or_default());
         let held = ghost.replicas.iter().flat_map(|seen| seen.batches.iter());
         held.chain(ghost.drops.iter().map(|drop| &drop.batch)).for_each(|batch| deleted.add(batch, at));
     }
 
-    /// A replica of a deleted topic has changed, and has this log now.
+    /// Records the new batches in the log of a replica that still belongs to a deleted topic.
     pub fn on_log(&mut self, partition: TopicPartition, log: &[BatchInfo], at: Time) {
         let Some(deleted) = self.partitions.get_mut(&partition) else { return };
         for batch in log.iter().rev() {
@@ -54,7 +54,7 @@ impl DeletedTopics {
 }
 
 impl DeletedPartition {
-    /// Whether a replica held the batch with this base offset and CRC.
+    /// Returns whether a replica had the batch with this base offset and CRC.
     pub fn holds(&self, base_offset: Offset, crc: u32) -> bool {
         self.batches.contains(&(base_offset, crc))
     }

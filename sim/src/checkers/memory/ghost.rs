@@ -1,15 +1,16 @@
-//! The ghost of a partition, and what was seen of its replicas.
+//! The committed log of a partition, and the last observed state of its replicas.
 //!
-//! The *ghost* is the sequence of batches that some leader's high watermark has passed: what the cluster has committed to,
-//! whatever becomes of it. When committed batches are lost, by declaration or by
-//! violation, the ghost follows the new leader and remembers them in [`Ghost::lost`].
+//! The *committed log* is the sequence of batches that some leader's high watermark has passed, whatever happens to
+//! them later. It exists only in the checkers (ghost state, hence the name [`Ghost`]). When committed batches are lost,
+//! whether the settings allow that ([`Declared`]) or not, the committed log follows the new leader and the batches move
+//! to [`Ghost::lost`].
 //!
-//! What an operator has ordered to be deleted ([`Ghost::ordered`]) every replica may lack once one of them has deleted it
-//! ([`Ghost::deleted`]), even if a crash takes the start of its log back. A log that starts higher than anybody ordered has
-//! lost its beginning.
+//! Records that an operator has asked to delete ([`Ghost::ordered`]) may be missing from every replica once one replica
+//! has deleted them ([`Ghost::deleted`]), even if a crash lowers that replica's log start offset again. A log that
+//! starts above the requested offset has lost records.
 //!
-//! A batch is known by [`BatchInfo`]: offsets, epoch, CRC. Logs are compared batch by batch, never record by record. What
-//! grows with a log is a [`SharedList`], so that a fork copies none of it.
+//! A batch is identified by its [`BatchInfo`]: offsets, epoch and CRC. Logs are compared batch by batch, never record
+//! by record. Every list that grows with a log is a [`SharedList`], so that a fork of the simulation does not copy it.
 
 pub use super::logs::{Log, duplicate, find, first_disagreement, goes_on_alike, holding};
 
@@ -27,83 +28,84 @@ use kafka::time::Time;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A replica as it was last seen.
+/// The last observed state of a replica.
 #[derive(Clone, Debug)]
 pub struct Seen {
-    /// Where.
+    /// The node that hosts the replica.
     pub node: NodeId,
-    /// Its broker.
+    /// The id of the replica's broker.
     pub broker: BrokerId,
-    /// Whether its process runs.
+    /// Whether the broker's process is running.
     pub alive: bool,
-    /// Which life of the process it was seen in.
+    /// The incarnation of the broker's process in which the replica was observed.
     pub life: u32,
-    /// Its role.
+    /// The replica's role.
     pub role: Role,
-    /// The leader epoch it was in.
+    /// The replica's leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Its high watermark.
+    /// The replica's high watermark.
     pub high_watermark: Offset,
-    /// Log start offset.
+    /// The replica's log start offset.
     pub start: Offset,
-    /// Log end offset.
+    /// The replica's log end offset.
     pub end: Offset,
-    /// The ISR it holds, if it leads.
+    /// The ISR as the replica knows it, if the replica is the leader.
     pub isr: Vec<BrokerId>,
-    /// Its log.
+    /// The batches in the replica's log.
     pub batches: Log,
-    /// Its leader epoch cache.
+    /// The replica's leader epoch cache.
     pub epochs: Vec<EpochEntry>,
-    /// The ISR with what is proposed, if it leads.
+    /// The ISR including proposed members, if the replica is the leader.
     pub maximal_isr: Vec<BrokerId>,
-    /// Up to where its log was flushed.
+    /// The recovery point: the offset below which the log is flushed.
     pub flushed: Offset,
-    /// Whether its machine has lost power since it was last seen.
+    /// Whether the replica's machine has lost power since the replica was last observed.
     pub lost_power: bool,
-    /// How many committed batches, from the first, it is known to hold.
+    /// The length of the prefix of the committed log that the replica is known to have, in batches.
     pub complete: usize,
 }
 
-/// A batch that a replica threw away.
+/// A batch that was removed from a replica's log.
 #[derive(Clone, Debug)]
 pub struct Drop {
-    /// Which batch.
+    /// The removed batch.
     pub batch: BatchInfo,
-    /// Who.
+    /// The node whose replica dropped the batch.
     pub node: NodeId,
-    /// When.
+    /// The time at which the removal was observed.
     pub at: Time,
-    /// Why, in words: a rule's value, or a loss of power.
+    /// The cause, as text for a report: for example a rule and its value, or a power loss.
     pub why: Arc<str>,
-    /// Whether its machine lost it: power, or its disk.
+    /// Whether a power loss or disk damage removed the batch.
     pub by_loss: bool,
 }
 
 /// A committed batch.
 #[derive(Clone, Debug)]
 pub struct Committed {
-    /// The batch.
+    /// The batch's offsets, leader epoch and CRC.
     pub batch: BatchInfo,
-    /// When a leader's high watermark passed it.
+    /// The time at which a leader's high watermark passed the batch.
     pub at: Time,
-    /// Whose.
+    /// The leader whose high watermark passed the batch.
     pub by: NodeId,
-    /// `min.insync.replicas` of that moment: so many machines were promised to hold it, whatever is set later.
+    /// `min.insync.replicas` at commit time: the number of copies that were guaranteed, even if the setting changes
+    /// later.
     pub minimum: usize,
 }
 
-/// Why a loss is nobody's fault but the operator's.
+/// A cause of data loss that the operator's settings allow, so that the loss is not a violation.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Declared {
-    /// A leader from outside the ISR was allowed.
+    /// The operator allowed the election of a leader from outside the ISR.
     UncleanElection,
-    /// At least as many machines as the record was promised to (`min.insync.replicas` when it was committed) lost their
-    /// page cache or their disk.
+    /// At least `min.insync.replicas` machines (the value when the record was committed) lost their page cache or their
+    /// disk.
     PowerLoss,
 }
 
 impl Declared {
-    /// The name in scenario files.
+    /// Returns the name of the cause in scenario files.
     pub fn name(self) -> &'static str {
         match self {
             Declared::UncleanElection => "unclean-election",
@@ -112,131 +114,132 @@ impl Declared {
     }
 }
 
-/// How far a topic's deletion has come.
+/// The progress of a topic's deletion.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Deletion {
-    /// Nobody has asked for it.
+    /// No operator has requested the deletion.
     NotOrdered,
-    /// An operator has; nothing was deleted yet, and perhaps never will be (`delete.topic.enable`).
+    /// An operator has requested the deletion. No replica is deleted yet, and perhaps none will be
+    /// (`delete.topic.enable`).
     Ordered,
-    /// Replicas were deleted: what the partition held is gone, or will be.
+    /// At least one replica has been deleted, so the partition's records are gone or soon will be.
     Begun,
 }
 
-/// A partition's state in ZooKeeper, as last read.
+/// A partition's state in ZooKeeper or the metadata log, as last read.
 #[derive(Clone, Debug)]
 pub struct StateSeen {
-    /// The leader, or none.
+    /// The leader, or `BrokerId::NONE`.
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The ISR.
+    /// The controller's ISR.
     pub isr: Vec<BrokerId>,
-    /// Who is assigned to the partition, on both sides of a reassignment in progress.
+    /// The assigned replicas. During a reassignment, both the old and the new ones.
     pub assigned: Vec<BrokerId>,
-    /// Who is on the way out: the controller elects none of them any more, and the leader need not wait for them.
+    /// The replicas that are being removed. The controller does not elect them, and the leader need not wait for them.
     pub leaving: Vec<BrokerId>,
 }
 
-/// What became of a partition's state in ZooKeeper in one event.
+/// The change of a partition's state in ZooKeeper or the metadata log in one event.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StateChange {
-    /// Which partition.
+    /// The partition whose state changed.
     pub partition: TopicPartition,
-    /// Whether a controller made it: the leader epoch is another.
+    /// Whether a controller made the change, which is recognized by a new leader epoch.
     pub by_controller: bool,
-    /// The epoch of the controller that made the last controller-made change.
+    /// The epoch of the last controller that changed the partition's state.
     pub controller_epoch: ControllerEpoch,
-    /// The epoch of the controller elected last.
+    /// The epoch of the most recently elected controller.
     pub newest_controller: ControllerEpoch,
-    /// Who has entered the ISR.
+    /// The brokers that joined the ISR in this change.
     pub entered: Vec<BrokerId>,
 }
 
-/// One partition's ghost and replicas.
+/// The checkers' view of one partition: its committed log, its replicas and its state.
 #[derive(Clone, Debug)]
 pub struct Ghost {
-    /// Which partition.
+    /// The partition that this value describes.
     pub partition: TopicPartition,
-    /// What was committed, oldest first.
+    /// The committed log: all committed batches, oldest first.
     pub committed: SharedList<Committed>,
-    /// Where batches of a CRC stand in it, as far as anybody has asked.
+    /// An index from CRC to position in `committed`, extended on demand.
     pub by_crc: SharedIndex,
-    /// What was committed and lost, with the declaration that allowed it, if one did.
+    /// The committed batches that were lost, each with the cause that allows the loss, if there is one.
     pub lost: SharedList<(Committed, Option<Declared>)>,
-    /// How often committed batches were lost, and with them the history became another.
+    /// The number of times that committed batches were lost, which rewrites the committed log.
     pub rewrites: u32,
-    /// Below this offset it never did.
+    /// The lowest offset at which the committed log was ever rewritten.
     pub rewritten_from: Offset,
-    /// Its replicas, by node.
+    /// The last observed state of each replica, sorted by node.
     pub replicas: Vec<Seen>,
-    /// What replicas threw away, oldest first.
+    /// The batches that replicas have dropped, oldest first.
     pub drops: SharedList<Drop>,
-    /// Its state.
+    /// The partition's state in ZooKeeper or the metadata log.
     pub state: Option<StateSeen>,
-    /// The epoch of the last unclean election, if one happened.
+    /// The leader epoch of the last unclean election, if there was one.
     pub unclean: Option<LeaderEpoch>,
-    /// Whether the ghost must follow the unclean leader as soon as it leads.
+    /// Whether an uncleanly elected leader has yet to take over. When it does, the committed log follows its log.
     pub unclean_pending: bool,
-    /// Machines that lost something and have not been in the ISR complete since.
+    /// The nodes that have lost power or data, and have not since been in the ISR with all committed records.
     pub lossy: BTreeSet<NodeId>,
-    /// Machines whose disk was damaged: what their logs list need not be what can be read.
+    /// The nodes whose disk was damaged, so that batches listed in their logs may be unreadable.
     pub damaged: BTreeSet<NodeId>,
-    /// `min.insync.replicas` as the last leader held it.
+    /// The most recent leader's value of `min.insync.replicas`.
     pub min_insync_replicas: usize,
-    /// The lowest that any leader held: no record was promised to fewer machines.
+    /// The lowest `min.insync.replicas` that any leader has had. No record was guaranteed fewer copies.
     pub lowest_minimum: usize,
-    /// Every batch that was ever in a log, with the one before it: by offset, then epoch.
+    /// Every batch that was ever in a replica's log, with its predecessor, sorted by offset and then epoch.
     pub links: SharedList<Link>,
-    /// Offsets of an epoch that were given away once more, after power took, by declaration, what stood there.
+    /// The offsets that were reused within one leader epoch, after an allowed power loss or the deletion of a replica.
     pub given_anew: Vec<(Offset, LeaderEpoch)>,
-    /// Who appended as leader, by epoch.
+    /// The node that appended as leader in each leader epoch.
     pub appenders: Vec<(LeaderEpoch, NodeId)>,
-    /// What was read, by offset: no two overlap, the latest reader's is kept.
+    /// The batches that consumers have read, sorted by offset. Of overlapping batches, only the latest read is kept.
     pub reads: SharedList<Read>,
-    /// The sends that were acknowledged, by producer and handle, and their offsets; only of producers that keep order.
+    /// The producer, id and offset of acknowledged sends, sorted by id. Only for producers that guarantee order.
     pub sent: SharedList<(NodeId, SendId, Offset)>,
-    /// Below this offset an operator has ordered the records to be deleted.
+    /// An operator has requested the deletion of the records below this offset.
     pub ordered: Offset,
-    /// Below this offset some replica has deleted them.
+    /// At least one replica has deleted the records below this offset at an operator's request.
     pub deleted: Offset,
-    /// Whether an operator has ordered the topic to be deleted, and whether a replica was deleted since.
+    /// Whether an operator has requested the deletion of the topic, and whether a replica has been deleted since.
     pub deletion: Deletion,
-    /// Whether a topic of this name was deleted before: who was away then may bring some of it back.
+    /// Whether a topic with this name was deleted earlier. A broker that was offline then may still have its old log.
     pub is_made_anew: bool,
-    /// Up to which offset two replicas are known to agree.
+    /// The offset up to which each pair of replicas is known to agree, for `log-matching`.
     pub matched: Agreements,
-    /// Up to which offset a member of a leader's ISR is known to agree with it.
+    /// The offset up to which each ISR member is known to agree with its leader, for `weak-isr`.
     pub weakly_matched: Agreements,
-    /// Who has left the partition, or its ISR, and was deleted, and the leader epoch of that time.
+    /// The replicas that were deleted after leaving the assignment or the ISR, each with the leader epoch at that time.
     pub has_left: Vec<(NodeId, LeaderEpoch)>,
-    /// The last leader epoch in which a broker was not assigned, or on the way out.
+    /// For each broker, the last leader epoch in which it was unassigned or being removed.
     pub out: Vec<(BrokerId, LeaderEpoch)>,
-    /// Who was just deleted by an order that is over.
+    /// The replica that a stale StopReplica request has just deleted, until `stopped-in-turn` reports it.
     pub untimely: Option<Untimely>,
-    /// Members of the ISR, and since when they lack what their leader had then.
+    /// For each ISR member, an earlier log end offset of its leader that it must reach in time, for `isr-shrinks`.
     pub behind: Vec<Behind>,
 }
 
-/// A batch that some reader was given.
+/// A batch that a consumer has received.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Read {
-    /// Offset of its first record.
+    /// The offset of the batch's first record.
     pub base_offset: Offset,
-    /// Offset of its last record.
+    /// The offset of the batch's last record.
     pub last_offset: Offset,
-    /// Its CRC.
+    /// The batch's CRC.
     pub crc: u32,
 }
 
-/// A batch in some log, and the batch before it.
+/// A batch in a replica's log, and the batch before it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Link {
-    /// The batch.
+    /// The batch's offsets, leader epoch and CRC.
     pub batch: BatchInfo,
-    /// Epoch and CRC of the batch before it, if there was one.
+    /// The leader epoch and CRC of the preceding batch, if there was one.
     pub before: Option<(LeaderEpoch, u32)>,
-    /// In whose log it was seen first.
+    /// The node in whose log the batch was first observed.
     pub node: NodeId,
 }
 
@@ -276,17 +279,17 @@ impl Ghost {
         }
     }
 
-    /// The replica on a node.
+    /// Returns the replica on a node.
     pub fn replica(&self, node: NodeId) -> Option<&Seen> {
         self.replicas.iter().find(|seen| seen.node == node)
     }
 
-    /// The replica of a broker.
+    /// Returns the replica of a broker.
     pub fn replica_of(&self, broker: BrokerId) -> Option<&Seen> {
         self.replicas.iter().find(|seen| seen.broker == broker)
     }
 
-    /// The index of the replica that leads in the epoch ZooKeeper says, if its process runs and knows it.
+    /// Returns the index of the controller's chosen leader, if it is running and leads in the current leader epoch.
     #[inline]
     pub fn current_leader(&self) -> Option<usize> {
         let state = self.state.as_ref()?;
@@ -298,8 +301,8 @@ impl Ghost {
         })
     }
 
-    /// The current leader, and the first running member of the ISR that follows it in its epoch and is behind it, as
-    /// `is_behind(member, leader)` says.
+    /// Returns the current leader and the first running ISR member that follows it in its epoch and for which
+    /// `is_behind(member, leader)` is true.
     pub fn follower_behind(&self, is_behind: impl Fn(&Seen, &Seen) -> bool) -> Option<(&Seen, &Seen)> {
         let leader = &self.replicas[self.current_leader()?];
         let behind = self.replicas.iter().find(|seen| {
@@ -312,14 +315,14 @@ impl Ghost {
         Some((leader, behind?))
     }
 
-    /// Whether a replica is in the ISR that ZooKeeper holds.
+    /// Returns whether a replica is in the controller's ISR.
     #[inline]
     pub fn in_controller_isr(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| state.isr.contains(&seen.broker))
     }
 
-    /// Whether a replica leaves the partition, its reassignment being complete but for the ISR; or has left it, though the
-    /// leader may not have been told of the ISR without it.
+    /// Returns whether a reassignment is removing a replica and only the ISR change remains, or has already removed it.
+    /// The leader may not know the new ISR yet.
     #[inline]
     pub fn is_leaving(&self, seen: &Seen) -> bool {
         self.state.as_ref().is_some_and(|state| {
@@ -328,55 +331,56 @@ impl Ghost {
         })
     }
 
-    /// Whether a replica has left since `leader` was elected: if it is there again, it has begun anew.
+    /// Returns whether a replica was deleted since `leader` was elected. If it exists again, it started with an empty
+    /// log.
     #[inline]
     pub fn has_left_since(&self, seen: &Seen, leader: &Seen) -> bool {
         self.has_left.iter().any(|(node, epoch)| *node == seen.node && leader.leader_epoch <= *epoch)
     }
 
-    /// Whether a batch was written by a leader that an unclean election had deposed, or soon would: it was never part of
-    /// the history, whoever acknowledged it.
+    /// Returns whether a batch was written by a leader that an unclean election deposed, and never entered the
+    /// committed log, even if it was acknowledged.
     pub fn is_of_a_deposed_leader(&self, batch: &BatchInfo) -> bool {
         self.unclean.is_some_and(|unclean| batch.epoch < unclean)
             && self.committed_at(batch.base_offset).is_none_or(|old| old.batch != *batch)
             && !self.lost.iter().any(|(old, _)| old.batch == *batch)
     }
 
-    /// Whether somebody has appended as leader in this epoch.
+    /// Returns whether `node` has appended as leader in this epoch.
     pub fn has_led(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.appenders.iter().rev().any(|known| *known == (epoch, node))
     }
 
-    /// What a replica had appended at `offset` as leader, and has cut since.
+    /// Returns the batch at `offset` that a replica appended as leader and dropped at or after time `since`, if any.
     pub fn cut_as_leader(&self, node: NodeId, offset: Offset, since: Time) -> Option<BatchInfo> {
         let mut since = self.cut_at(node, offset).filter(|drop| drop.at >= since);
         since.find(|drop| self.has_led(node, drop.batch.epoch)).map(|drop| drop.batch)
     }
 
-    /// What a replica has lost or cut at `offset`, the latest first.
+    /// Returns the batches at `offset` that a replica has lost or truncated, latest first.
     pub fn cut_at(&self, node: NodeId, offset: Offset) -> impl Iterator<Item = &Drop> {
         let mine = self.drops.iter().rev().filter(move |drop| drop.node == node);
         mine.filter(move |drop| drop.batch.base_offset <= offset && offset <= drop.batch.last_offset)
     }
 
-    /// Behind the last committed batch.
+    /// Returns the offset after the last committed batch.
     pub fn committed_end(&self) -> Offset {
         self.committed.last().map_or(Offset::ZERO, |last| last.batch.last_offset + 1)
     }
 
-    /// The committed batch that begins at `offset`.
+    /// Returns the committed batch that starts at `offset`.
     pub fn committed_at(&self, offset: Offset) -> Option<&Committed> {
         let index = self.committed.partition_point(|old| old.batch.base_offset < offset);
         self.committed.get(index).filter(|old| old.batch.base_offset == offset)
     }
 
-    /// The committed batch that has `offset`, wherever it begins.
+    /// Returns the committed batch that contains `offset`.
     pub fn committed_with(&self, offset: Offset) -> Option<&Committed> {
         let index = self.committed.partition_point(|old| old.batch.last_offset < offset);
         self.committed.get(index).filter(|old| old.batch.base_offset <= offset)
     }
 
-    /// Whether somebody was given exactly this batch.
+    /// Returns whether a consumer has received exactly this batch.
     pub fn was_read(&self, batch: &BatchInfo) -> bool {
         let index = self.reads.partition_point(|read| read.base_offset < batch.base_offset);
         self.reads.get(index).is_some_and(|read| {
@@ -386,12 +390,13 @@ impl Ghost {
         })
     }
 
-    /// Who threw this batch away last, and why.
+    /// Returns the latest removal of this batch from any replica's log.
     pub fn last_drop(&self, batch: &BatchInfo) -> Option<&Drop> {
         self.drops.iter().rev().find(|drop| drop.batch == *batch)
     }
 
-    /// The first committed batch that a replica lacks, from those not yet known to be there; remembers how far it got.
+    /// Returns the index of the first committed batch that a replica lacks. Resumes at, and updates,
+    /// [`Seen::complete`].
     pub fn first_missing(&mut self, index: usize) -> Option<usize> {
         let Ghost { committed, replicas, deleted, .. } = self;
         let seen = &mut replicas[index];
@@ -406,7 +411,7 @@ impl Ghost {
         None
     }
 
-    /// The first committed batch, from the one of this number on, that a replica lacks and nothing excuses.
+    /// Returns the first committed batch, from index `from` on, that a replica lacks and was not allowed to lose.
     pub fn first_unexcused(&self, index: usize, from: usize) -> Option<&Committed> {
         let seen = &self.replicas[index];
         self.committed.iter_from(from).find(|old| {
@@ -416,7 +421,7 @@ impl Ghost {
         })
     }
 
-    /// Committed batches that a replica lacks, from the first on: at most so many.
+    /// Returns the first `most` committed batches that a replica lacks.
     pub fn missing(&mut self, index: usize, most: usize) -> Vec<Committed> {
         let Some(first) = self.first_missing(index) else { return Vec::new() };
         let seen = &self.replicas[index];
@@ -428,24 +433,24 @@ impl Ghost {
         all.filter(lacks).take(most).cloned().collect()
     }
 
-    /// Whether a replica lacks a committed batch, looked at from the first one on.
+    /// Returns whether a replica lacks any committed batch, checking the whole committed log.
     pub fn lacks(mut self, index: usize) -> bool {
         self.replicas[index].complete = 0;
         self.first_missing(index).is_some()
     }
 
-    /// A leader holds this `min.insync.replicas`.
+    /// Records a leader's value of `min.insync.replicas`.
     pub(in crate::checkers) fn set_minimum(&mut self, minimum: usize) {
         self.min_insync_replicas = minimum;
         self.lowest_minimum = self.lowest_minimum.min(minimum);
     }
 
-    /// The declaration that would excuse some loss now: of the record that was promised to the fewest machines.
+    /// Returns the cause that would currently allow the loss of the record with the fewest guaranteed copies, if any.
     pub fn declared(&self) -> Option<Declared> {
         self.declared_of(self.lowest_minimum.min(self.min_insync_replicas))
     }
 
-    /// The declaration that would excuse the loss of what stands, or stood, at this offset now.
+    /// Returns the cause that would currently allow the loss of the record that is, or was, at this offset, if any.
     pub fn declared_at(&self, offset: Offset) -> Option<Declared> {
         let covers = |old: &Committed| old.batch.base_offset <= offset && offset <= old.batch.last_offset;
         let index = self.committed.partition_point(|old| old.batch.last_offset < offset);
@@ -454,7 +459,7 @@ impl Ghost {
         self.declared_of(known.map_or(self.min_insync_replicas, |old| old.minimum))
     }
 
-    /// The declaration that would excuse the loss of a record that was promised to so many machines.
+    /// Returns the cause that would currently allow the loss of a record with `minimum` guaranteed copies, if any.
     fn declared_of(&self, minimum: usize) -> Option<Declared> {
         if self.unclean_pending {
             Some(Declared::UncleanElection)
@@ -465,21 +470,21 @@ impl Ghost {
         }
     }
 
-    /// Whether something committed was lost by declaration: an unclean election was held, or power took it.
+    /// Returns whether there has been an unclean election, or an allowed loss of committed records.
     #[inline]
     pub fn has_declared_loss(&self) -> bool {
         self.unclean.is_some()
             || !self.lost.is_empty() && self.lost.iter().any(|(_, declared)| declared.is_some())
     }
 
-    /// The declaration that would excuse the loss of this batch now: also if so many machines as count have lost it, and
-    /// have recovered from it otherwise, or if only a leader that an unclean election deposed ever counted it.
+    /// Returns the cause that would currently allow the loss of this batch, if any. That includes a batch that enough
+    /// machines lost before they recovered, and a batch that only a leader deposed by an unclean election committed.
     pub fn excuse(&self, batch: &BatchInfo) -> Option<Declared> {
         self.excuse_of(batch, self.minimum_of(batch))
     }
 
-    /// Whether the loss of this batch by power is declared: that of now, or that of the time when it was lost. Machines
-    /// that are whole again do not take it back.
+    /// Returns whether a power loss allows the loss of this batch, either now or when the batch was lost. The later
+    /// recovery of the machines does not change the result.
     pub fn is_lost_to_power(&self, batch: &BatchInfo) -> bool {
         self.excuse(batch) == Some(Declared::PowerLoss)
             || self
@@ -488,7 +493,8 @@ impl Ghost {
                 .any(|(old, declared)| old.batch == *batch && *declared == Some(Declared::PowerLoss))
     }
 
-    /// Whether the replica of a node was deleted, as one that had to leave, in this leader epoch or later.
+    /// Returns whether a node's replica was deleted in this leader epoch or later, after it left the assignment or the
+    /// ISR.
     pub fn was_deleted(&self, node: NodeId, epoch: LeaderEpoch) -> bool {
         self.has_left.iter().any(|(left, when)| *left == node && *when >= epoch)
     }
@@ -503,15 +509,16 @@ impl Ghost {
         self.declared_of(minimum).or_else(by_power).or_else(by_deposition)
     }
 
-    /// To how many machines a batch was promised: the setting of now if it was never committed.
+    /// Returns `min.insync.replicas` at the time when a batch was committed, or the current value if it never was.
     fn minimum_of(&self, batch: &BatchInfo) -> usize {
         let committed = self.committed_at(batch.base_offset).filter(|old| old.batch == *batch);
         let lost = || self.lost.iter().rev().map(|(old, _)| old).find(|old| old.batch == *batch);
         committed.or_else(lost).map_or(self.min_insync_replicas, |old| old.minimum)
     }
 
-    /// From committed batch `from` on the ghost follows this replica: what it lacks is lost, what it has there instead was
-    /// committed by it. Returns what is lost, unless that is declared.
+    /// Replaces the committed log, from index `from` on, with this replica's log. Batches that the replica lacks are
+    /// lost, and the batches that it has instead count as committed by it. Returns the lost batches whose loss is not
+    /// allowed.
     pub fn follow(
         &mut self,
         index: usize,
@@ -554,9 +561,10 @@ impl Ghost {
         undeclared
     }
 
-    /// Enters what a leader's high watermark, which was at `before`, has passed. Returns how many were committed before.
+    /// Adds the batches that a leader's high watermark has passed since `passed_before` to the committed log. Returns
+    /// the previous length of the committed log.
     ///
-    /// What an unclean election has deposed commits nothing any more; what it had committed before is not committed again.
+    /// A leader that an unclean election has deposed commits nothing, and its earlier batches are not committed again.
     pub(in crate::checkers) fn commit(&mut self, index: usize, passed_before: Offset, at: Time) -> usize {
         let before = self.committed.len();
         let seen = &self.replicas[index];
@@ -576,7 +584,7 @@ impl Ghost {
 }
 
 impl Ghost {
-    /// How many committed batches, from the first, a replica holds.
+    /// Returns the length of the prefix of the committed log that a replica has, in batches.
     pub(in crate::checkers) fn common_prefix(&self, index: usize) -> usize {
         let seen = &self.replicas[index];
         let held = |old: &&Committed| {
@@ -586,7 +594,8 @@ impl Ghost {
         self.committed.iter().take_while(held).count()
     }
 
-    /// A replica that lost something is whole again once it is in the ISR and lacks nothing. Says whether that is so now.
+    /// Removes a replica from `lossy` if it is in the ISR and has every committed record. Returns whether it was
+    /// removed.
     pub fn heal_lossy(&mut self, index: usize) -> bool {
         let node = self.replicas[index].node;
         let healed = !self.lossy.is_empty()
@@ -598,7 +607,7 @@ impl Ghost {
         healed && self.lossy.remove(&node)
     }
 
-    /// Remembers which of these brokers are not among the `replicas`, or are being removed, in the current leader epoch.
+    /// Records which of these brokers are not among the `replicas`, or are being removed, in the current leader epoch.
     ///
     /// The target of a reassignment counts only while the controller has it among the replicas: `/admin/reassign_partitions` still
     /// names the target of a cancelled reassignment while its replicas are deleted.
@@ -617,7 +626,7 @@ impl Ghost {
         }
     }
 
-    /// A replica was deleted: all its batches are dropped.
+    /// Removes a deleted replica, and records all its batches as dropped.
     pub(in crate::checkers) fn forget(&mut self, node: NodeId, at: Time) {
         if self.deletion == Deletion::Ordered {
             self.deletion = Deletion::Begun;
@@ -636,7 +645,7 @@ impl Ghost {
                 let epoch = self.state.as_ref().map_or(LeaderEpoch::NONE, |state| state.leader_epoch);
                 self.has_left.push((node, epoch));
             }
-            let why: Arc<str> = "deletion of the replica".into();
+            let why: Arc<str> = "the deletion of the replica".into();
             self.drops.extend(seen.batches.iter().map(|batch| Drop {
                 batch: *batch,
                 node,

@@ -1,8 +1,8 @@
-//! What was seen of consumer groups: when a generation began and who owns what in it, what is committed and where in the log
-//! that stands, and who coordinates.
+//! The observed state of consumer groups: when each generation started, which member owns each partition, the committed
+//! offsets and their position in the log, and the coordinators.
 //!
-//! A coordinator writes every change of a group into its partition of `__consumer_offsets`, so that is when it is looked at;
-//! and when it has read that partition.
+//! A coordinator writes every change of a group to its partition of `__consumer_offsets`. So groups are observed when
+//! that partition changes, and when a coordinator has loaded it.
 
 use super::history::{Ghost, History};
 use crate::world::nodes::{Nodes, Process, Status};
@@ -16,26 +16,27 @@ use kafka::time::{Time, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// One group.
+/// The observed state of one consumer group.
 #[derive(Clone, Debug)]
 pub(in crate::checkers) struct GroupSeen {
-    /// When it was first seen.
+    /// The time at which the group was first observed.
     pub first: Time,
-    /// Its generation.
+    /// The group's generation.
     pub generation: i32,
-    /// When that began, as far as the log knows.
+    /// The time at which the generation was first observed.
     pub since: Time,
-    /// What it has committed, and when that changed last.
+    /// The committed offset of each partition, and the time of its last change.
     pub committed: BTreeMap<TopicPartition, (Offset, Time)>,
-    /// What it has committed, as its newest coordinator has it.
+    /// The committed offset of each partition according to the group's latest coordinator.
     pub stands: BTreeMap<TopicPartition, Stands>,
-    /// The owners of each partition in the newest generation that has an assignment.
+    /// The owners of each partition in the latest generation that has an assignment.
     pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
-    /// Where in the log that generation begins.
+    /// The offset in `__consumer_offsets` at which that assignment took effect.
     pub owners_from: Offset,
-    /// When `owners` was looked at last.
+    /// The version of the group's assignment from which `owners` was computed.
     dealt_out: Option<DealtOut>,
-    /// Up to which change of a coordinator's offsets `committed` was looked at, and `stands`.
+    /// The coordinator and its count of offset changes when `committed` was last updated. The next field is for
+    /// `stands`.
     looked_at: Option<(Coordinator, u64)>,
     stood_at: Option<(Coordinator, u64)>,
 }
@@ -51,17 +52,17 @@ pub(in crate::checkers) enum Owner {
 }
 
 impl Owner {
-    /// The member with this `group.instance.id` and `client.id`.
+    /// Returns the owner with this `group.instance.id` and `client.id`.
     pub(in crate::checkers) fn of(instance: Option<&Arc<str>>, client: &str) -> Owner {
         instance.map_or_else(|| Owner::Dynamic(client.into()), |instance| Owner::Static(instance.clone()))
     }
 }
 
-/// Nobody in a group has another part as long as this is the same: who coordinates it, its generation and state, since
-/// when, and how often its coordinator has changed what its members have.
+/// The version of a group's assignment, which is unchanged while this tuple is: the coordinator, the generation, the
+/// group's state, the time of the last state change, and the coordinator's count of assignment changes.
 type DealtOut = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 
-/// A committed offset, and where its record stands in the log.
+/// A committed offset, and the offset of its commit record in `__consumer_offsets`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::checkers) struct Stands {
     pub offset: Offset,
@@ -69,7 +70,7 @@ pub(in crate::checkers) struct Stands {
 }
 
 impl GroupSeen {
-    /// Seen for the first time.
+    /// Creates the state of a group that is first observed at time `at`.
     pub(in crate::checkers) fn new(at: Time) -> GroupSeen {
         GroupSeen {
             first: at,
@@ -85,7 +86,7 @@ impl GroupSeen {
         }
     }
 
-    /// Returns the partitions of which something else may be committed now.
+    /// Updates the state from a coordinator's group. Returns the partitions whose committed offset may have changed.
     fn look(&mut self, group: &Group, by: Coordinator, log_end: Offset, at: Time) -> Vec<TopicPartition> {
         let dealt_out = (by, group.generation, group.state, group.state_since, group.changes.shares);
         if self.generation != group.generation {
@@ -101,9 +102,11 @@ impl GroupSeen {
                     owners.entry(partition).or_default().push(owner.clone());
                 }
             }
-            // Also within a generation: a group that was lost with its coordinator's log begins again with the same numbers.
+            // Owners can change within a generation: a group that was lost with its coordinator's log reuses generation
+            // ids.
             if self.owners_from == Offset(i64::MAX) || owners != self.owners {
-                // Commits of the generation before stand below, since none was taken while this one was dealt out.
+                // Commits of the previous generation are below `log_end`, because none is accepted during the
+                // assignment.
                 (self.owners, self.owners_from) = (owners, log_end);
             }
         }
@@ -119,7 +122,7 @@ impl GroupSeen {
         changed
     }
 
-    /// Takes over where its commits stand in the log, as its newest coordinator has it.
+    /// Copies the committed offsets, and the positions of their commit records, from the group's latest coordinator.
     fn stand(&mut self, group: &Group, by: Coordinator) {
         if self.stood_at.is_none_or(|(before, _)| before != by) {
             self.stands.clear();
@@ -136,7 +139,7 @@ impl GroupSeen {
     }
 }
 
-/// The partitions of which a group may have committed something else since it was looked at last.
+/// Returns the partitions whose committed offset may have changed since the version in `last`, and updates `last`.
 fn changed(group: &Group, by: Coordinator, last: &mut Option<(Coordinator, u64)>) -> Vec<TopicPartition> {
     let before = last.replace((by, group.changes.offsets)).filter(|(before, _)| *before == by);
     match before.and_then(|(_, offsets)| group.changes.since(offsets)) {
@@ -145,19 +148,19 @@ fn changed(group: &Group, by: Coordinator, last: &mut Option<(Coordinator, u64)>
     }
 }
 
-/// Who coordinates the groups of a partition: the epoch in which it leads, which process it is.
+/// The identity of a group coordinator: its leader epoch, its node and the incarnation of its process.
 type Coordinator = (LeaderEpoch, NodeId, u32);
 
-/// All groups.
+/// The observed state of all consumer groups.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct GroupsSeen {
     groups: Arc<BTreeMap<Arc<str>, GroupSeen>>,
     coordinators: Arc<BTreeMap<i32, Coordinator>>,
-    /// What may have been committed when groups were looked at last.
+    /// The groups and partitions whose committed offset may have changed in the last update.
     news: Arc<Vec<(Arc<str>, TopicPartition)>>,
 }
 
-/// The coordinator on a broker, if this is a partition of groups, and what it is as a leader of that. Only if it has read it.
+/// Returns a broker's group coordinator and its identity, if it has loaded this partition of `__consumer_offsets`.
 fn coordinator(
     nodes: &Nodes,
     node: NodeId,
@@ -173,7 +176,7 @@ fn coordinator(
 }
 
 impl GroupsSeen {
-    /// The coordinator on this broker, if it has taken over this partition since it was looked at last.
+    /// Returns a broker's group coordinator, if it has taken over this partition since the last update.
     pub(in crate::checkers) fn taken_over<'a>(
         &self,
         node: NodeId,
@@ -185,7 +188,7 @@ impl GroupsSeen {
         before.is_none_or(|before| before.0 <= now.0 && *before != now).then_some(groups)
     }
 
-    /// A replica has changed: if its broker coordinates groups there, they are looked at.
+    /// Updates the groups of a changed replica's partition, if the replica's broker coordinates them.
     pub(in crate::checkers) fn on_mark(
         &mut self,
         node: NodeId,
@@ -224,29 +227,29 @@ impl GroupsSeen {
         }
     }
 
-    /// What may have been committed when groups were looked at last.
+    /// Returns the groups and partitions whose committed offset may have changed in the last update.
     pub(in crate::checkers) fn news(&self) -> &[(Arc<str>, TopicPartition)] {
         &self.news
     }
 
-    /// All groups, by name.
+    /// Returns all groups, sorted by name.
     pub(in crate::checkers) fn all(&self) -> impl Iterator<Item = (&Arc<str>, &GroupSeen)> {
         self.groups.iter()
     }
 
-    /// A group.
+    /// Returns the group with this name.
     pub(in crate::checkers) fn get(&self, name: &str) -> Option<&GroupSeen> {
         self.groups.get(name)
     }
 }
 
-/// A group as its coordinator has it: of several that hold themselves for that, the one with the newest generation.
+/// Returns a group as its coordinator has it. If several brokers act as its coordinator, takes the highest generation.
 pub(in crate::checkers) fn current<'a>(nodes: &'a Nodes, name: &str) -> Option<&'a Group> {
     let known = nodes.brokers().filter_map(|(_, broker)| broker.groups().group(name));
     known.max_by_key(|group| group.generation)
 }
 
-/// The consumers that run and are, or want to be, in a group.
+/// Returns the running consumers that are members of a group or are trying to join it.
 pub(in crate::checkers) fn members<'a>(nodes: &'a Nodes, group: &str) -> Vec<(NodeId, &'a Member)> {
     let slots = nodes.slots.iter().enumerate().filter(|(_, slot)| slot.status != Status::Down);
     let members = slots.filter_map(|(index, slot)| match &*slot.process {
@@ -256,16 +259,16 @@ pub(in crate::checkers) fn members<'a>(nodes: &'a Nodes, group: &str) -> Vec<(No
     members.filter(|(_, member)| **member.membership.group() == *group).collect()
 }
 
-/// The partition of `__consumer_offsets` that a group belongs to: a finding about the group is about that.
+/// Returns a group's partition of `__consumer_offsets`. Violations about the group are reported for that partition.
 pub(in crate::checkers) fn home<'a>(history: &'a History, nodes: &Nodes, group: &str) -> Option<&'a Ghost> {
     let (_, broker) = nodes.brokers().next()?;
     let topic = broker.groups().topic();
-    // Who has never been asked about a group may not know how many partitions there are.
+    // A broker that has had no group request may not know the number of partitions, so count them here.
     let count = history.partitions().filter(|of| of.topic == topic).count();
     history.get(TopicPartition { topic, partition: partition_for(group, count.max(1) as i32) })
 }
 
-/// The same, while somebody leads it: without that the group has no coordinator.
+/// Like `home`, but returns `None` if the partition has no leader, so that the group has no coordinator.
 pub(in crate::checkers) fn coordinated_home<'a>(
     history: &'a History,
     nodes: &Nodes,

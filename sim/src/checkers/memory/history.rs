@@ -1,7 +1,7 @@
-//! What was seen of every replica, and what became of it: the ground on which all checkers stand.
+//! The observed state of every replica and its changes, which all checkers are based on.
 //!
-//! After an event each marked replica is compared with what was last seen of it, which costs what is new and not what is
-//! there. The outcome is a [`Change`], and the partition's ghost ([`super::ghost`]) has taken it in.
+//! After an event, each changed replica is compared with its last observed state. The cost depends on the size of the
+//! change, not of the log. The result is a [`Change`], and an updated committed log ([`super::ghost`]).
 
 use super::deleted_topics::DeletedTopics;
 pub use super::ghost::{
@@ -21,81 +21,82 @@ use kafka::zookeeper::znode::{ZnodeData, topic_path};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What became of one replica in one event.
+/// The change of one replica in one event.
 #[derive(Clone, Debug)]
 pub struct Change {
-    /// Where.
+    /// The node that hosts the replica.
     pub node: NodeId,
-    /// Index of the replica in [`Ghost::replicas`].
+    /// The index of the replica in [`Ghost::replicas`].
     pub index: usize,
-    /// How many batches it held in common with what was seen before: those from here on are new.
+    /// The number of batches that are unchanged since the last observation. The batches from this index on are new.
     pub kept: usize,
-    /// Whether batches were dropped, or the process is in another life.
+    /// Whether the replica dropped batches, or its process has restarted.
     pub cut: bool,
-    /// Whether role or leader epoch changed.
+    /// Whether the replica's role or leader epoch changed.
     pub role_changed: bool,
-    /// Whether it holds another ISR.
+    /// Whether the replica's ISR changed.
     pub isr_changed: bool,
-    /// Whether it leads, and `min.insync.replicas` is another.
+    /// Whether the replica is the leader and its `min.insync.replicas` changed.
     pub minimum_changed: bool,
-    /// Whether its leader epoch cache is another.
+    /// Whether the replica's leader epoch cache changed.
     pub epochs_changed: bool,
-    /// Whether its log starts higher than before.
+    /// Whether the replica's log start offset increased.
     pub start_rose: bool,
-    /// Who has come into its ISR, or is proposed to, while it leads in the same epoch.
+    /// The brokers that the replica added to its ISR, or proposed to add, while it remained leader in the same epoch.
     pub admitted: Vec<BrokerId>,
-    /// What it held when it was last seen, in another life, and should have kept.
+    /// The first batch that the replica lost in a restart although it should have kept it.
     pub lost_over_restart: Option<BatchInfo>,
-    /// Its high watermark before, in the same life.
+    /// The replica's previous high watermark. `None` if its process has restarted.
     pub high_watermark_before: Option<Offset>,
-    /// How many batches were committed before: those from here on were by this replica's high watermark.
+    /// The previous length of the committed log. This replica's high watermark committed the batches from this index
+    /// on.
     pub committed_from: usize,
 }
 
-/// All partitions.
+/// The observed state of all partitions.
 #[derive(Clone, Default, Debug)]
 pub struct History {
     ghosts: PartitionMap<Arc<Ghost>>,
-    /// The version of ZooKeeper's partition states that was read last.
+    /// The version of the controller's partition states that was read last.
     pub states_version: u64,
-    /// The same of assignments.
+    /// The version of the replica assignments that was read last.
     assignments_version: u64,
     /// The last result of `read_added` for each partition, unless it was empty.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
-    /// The names of the topics whose deletion an operator has ever requested. In KRaft mode, with the id that the name had last.
+    /// The topics whose deletion an operator has ever requested. In KRaft mode, each with its most recent topic id.
     to_delete: BTreeMap<Topic, Option<TopicId>>,
-    /// What the logs of deleted topics held.
+    /// The batches that the logs of deleted topics had.
     pub(in crate::checkers) deleted: DeletedTopics,
 }
 
 impl History {
-    /// Every partition known.
+    /// Returns every known partition.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
         self.ghosts.keys()
     }
 
-    /// Every partition's ghost.
+    /// Returns the observed state of every partition.
     pub fn ghosts(&self) -> impl Iterator<Item = &Ghost> {
         self.ghosts.values().map(|ghost| &**ghost)
     }
 
-    /// A partition's ghost, to read.
+    /// Returns the observed state of a partition.
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&Ghost> {
         self.ghosts.get(partition).map(|ghost| &**ghost)
     }
 
-    /// Which batch stood before which is not asked for any more.
+    /// Frees [`Ghost::links`] of every partition, which is not needed after the run.
     pub(in crate::checkers) fn forget_links(&mut self) {
         self.ghosts.values_mut().for_each(|ghost| Arc::make_mut(ghost).links = Default::default());
     }
 
-    /// A partition's ghost, to change.
+    /// Returns the observed state of a partition for modification, and creates it if necessary.
     pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut Ghost {
         Arc::make_mut(self.ghosts.get_or_insert_with(partition, || Arc::new(Ghost::new(partition))))
     }
 
-    /// An operator has ordered a topic to be deleted.
+    /// Records that an operator has requested the deletion of a topic.
     pub(in crate::checkers) fn order_deletion(&mut self, topic: Topic) {
         let of_topic = self.ghosts.iter_mut().filter(|(partition, _)| partition.topic == topic);
         for (_, ghost) in of_topic {
@@ -107,7 +108,7 @@ impl History {
         self.to_delete.entry(topic).or_default();
     }
 
-    /// Whether a topic is marked for deletion, or is gone and not created again, at an operator's request.
+    /// Returns whether a topic is marked for deletion, or is gone and not created again, at an operator's request.
     pub(in crate::checkers) fn is_being_deleted(&self, topic: Topic, nodes: &Nodes) -> bool {
         let agreed = nodes.control_plane();
         self.to_delete.contains_key(&topic)
@@ -137,7 +138,7 @@ impl History {
             }
         }
         for &partition in &gone {
-            let ghost = self.ghosts.get_mut(partition).expect("it was just listed");
+            let ghost = self.ghosts.get_mut(partition).expect("the partition was just listed");
             self.deleted.add(ghost, nodes.now);
             // DeleteRecords names no topic id, so a request that is in flight applies to the new topic.
             *ghost = Arc::new(Ghost { is_made_anew: true, ordered: ghost.ordered, ..Ghost::new(partition) });
@@ -145,8 +146,9 @@ impl History {
         gone
     }
 
-    /// Reads ZooKeeper's partition states again; returns what became of those that changed, or are assigned otherwise.
-    /// The `deleted` partitions are read in any case: a new topic can have the same state as the one it replaces.
+    /// Reads the controller's partition states again, and returns a change for each partition whose state or assignment
+    /// changed. The `deleted` partitions are always read, because a new topic can have the same state as the one it
+    /// replaces.
     pub(in crate::checkers) fn read_states(
         &mut self,
         nodes: &Nodes,
@@ -187,7 +189,7 @@ impl History {
                     || state.leader == old.leader
                     || old.isr.contains(&state.leader)
             });
-            // An election that nobody allowed is no declaration of anything.
+            // An unclean election excuses a loss only if the operator allowed it.
             let declared = !clean && may_be_unclean(partition, nodes);
             let ghost = self.ghost_mut(partition);
             if declared {
@@ -210,8 +212,9 @@ impl History {
         changed
     }
 
-    /// The replicas that a reassignment in ZooKeeper adds to a partition, and those that a cancelled reassignment had
-    /// added and that are still in the ISR. Must be called after every change of the partition's state or assignment.
+    /// Returns the replicas that a reassignment in ZooKeeper adds to a partition, and those that a cancelled
+    /// reassignment added and that are still in the ISR. Must be called after every change of the partition's state or
+    /// assignment.
     pub(in crate::checkers) fn read_added(
         &mut self,
         partition: TopicPartition,
@@ -236,7 +239,7 @@ impl History {
         added
     }
 
-    /// A process started or ended.
+    /// Updates a node's replicas after its process started or ended, its machine lost power, or its disk was damaged.
     pub(in crate::checkers) fn on_life(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
         let alive = nodes.slot(node).status != Status::Down;
         for ghost in self.ghosts.values_mut() {
@@ -250,7 +253,8 @@ impl History {
                     ghost.damaged.insert(node);
                 }
             }
-            let seen = ghost.replicas.iter_mut().find(|seen| seen.node == node).expect("just found");
+            let seen =
+                ghost.replicas.iter_mut().find(|seen| seen.node == node).expect("the replica was just found");
             seen.alive = alive;
             seen.lost_power |= life == LifeEvent::LostPower;
             if life != LifeEvent::DiskDamaged {
@@ -260,7 +264,8 @@ impl History {
         }
     }
 
-    /// A replica changed: what became of it, how it is now, and its partition's ghost. `None` if it does not exist any more.
+    /// Observes a changed replica. Returns the change, the replica's view and its partition, or `None` if it does not
+    /// exist.
     #[inline]
     pub(in crate::checkers) fn on_mark<'nodes>(
         &mut self,
@@ -272,8 +277,8 @@ impl History {
         self.look_at(node, partition, nodes.broker(node)?, nodes, at)
     }
 
-    /// What a broker has done in the step in which it ended has happened: it may have committed records, and its answers are
-    /// on their way. To be called before its life is over ([`History::on_life`]).
+    /// Observes a replica after the step in which its broker ended. That step may have committed records and sent
+    /// responses. Must be called before [`History::on_life`] records the end of the process.
     pub(in crate::checkers) fn on_last_mark(
         &mut self,
         node: NodeId,
@@ -287,7 +292,8 @@ impl History {
         }
     }
 
-    /// A broker has no replica of the current topic with this name: it has deleted it, or its replica belongs to a deleted topic.
+    /// Handles a broker that has no replica of the current topic: it deleted the replica, or has one of a deleted
+    /// topic.
     #[cold]
     fn on_no_replica(
         &mut self,
@@ -312,8 +318,9 @@ impl History {
         ghost.forget(node, at);
     }
 
-    /// Whether a replica was left behind by a deleted topic with the same name: its log has another topic id, or its broker has not
-    /// been assigned to the new partition. With ZooKeeper a reassignment can leave a replica that the deletion does not remove.
+    /// Returns whether a replica was left over from a deleted topic with the same name: its log has a different topic
+    /// id, or its broker is not assigned to the new partition. With ZooKeeper, a reassignment can leave a replica that
+    /// the deletion does not remove.
     #[inline]
     fn is_stray(
         &self,
@@ -421,8 +428,8 @@ impl History {
     }
 }
 
-/// Whether somebody has allowed an unclean election: an operator by command, or `unclean.leader.election.enable`, by the topic's own
-/// settings or by a running broker's default.
+/// Returns whether an unclean election is allowed: by an operator's command, or by `unclean.leader.election.enable` in
+/// the topic's settings or a running broker's defaults.
 fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
     let allows = |slot: &NodeSlot| matches!(&*slot.process, Process::Operator(operator) if operator.has_allowed_loss(partition));
     if nodes.slots.iter().any(allows) {
@@ -435,7 +442,7 @@ fn may_be_unclean(partition: TopicPartition, nodes: &Nodes) -> bool {
     }
 }
 
-/// Who was not in the ISR before. Those it began with have not entered it.
+/// Returns the brokers that have joined the ISR. The members of a partition's first ISR do not count.
 fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
     if before.is_empty() {
         return Vec::new();
@@ -443,14 +450,14 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
     now.iter().copied().filter(|member| !before.contains(member)).collect()
 }
 
-/// Why a replica's log became shorter, and whether its machine lost what is missing.
+/// Returns why a replica dropped batches, and whether the cause was a power loss or disk damage.
 fn cut_by(ghost: &Ghost, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
     match view.last_cut {
         Some(decided) if view.role != Role::Idle => {
             (format!("rule {} {}", decided.rule, decided.value).into(), false)
         }
-        _ if !ghost.lossy.contains(&node) => ("the recovery of its log".into(), false),
-        _ if ghost.damaged.contains(&node) => ("the damage to its disk".into(), true),
-        _ => ("a loss of power".into(), true),
+        _ if !ghost.lossy.contains(&node) => ("log recovery".into(), false),
+        _ if ghost.damaged.contains(&node) => ("disk damage".into(), true),
+        _ => ("a power loss".into(), true),
     }
 }

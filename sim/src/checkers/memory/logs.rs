@@ -1,4 +1,4 @@
-//! Logs as checkers remember them: how a batch is found in one, and how two are compared.
+//! The checkers' copies of logs, with functions to find a batch and to compare two logs.
 
 use super::shared_list::SharedList;
 use kafka::ids::Offset;
@@ -7,10 +7,10 @@ use kafka::log::partition_log::BatchInfo;
 /// The batches of a log.
 pub type Log = SharedList<BatchInfo>;
 
-/// The batch that begins at `offset`.
+/// Returns the batch that starts at `offset`.
 #[inline]
 pub fn find(batches: &Log, offset: Offset) -> Option<&BatchInfo> {
-    // Look-ups are nearly always at the end.
+    // Nearly all lookups are for the end of the log.
     match batches.last() {
         Some(last) if last.base_offset == offset => return Some(last),
         Some(last) if last.base_offset < offset => return None,
@@ -20,21 +20,21 @@ pub fn find(batches: &Log, offset: Offset) -> Option<&BatchInfo> {
     batches.get(index).filter(|batch| batch.base_offset == offset)
 }
 
-/// The batch that has `offset`, wherever it begins.
+/// Returns the batch that contains `offset`.
 pub fn holding(batches: &Log, offset: Offset) -> Option<&BatchInfo> {
     batches
         .get(batches.partition_point(|batch| batch.last_offset < offset))
         .filter(|batch| batch.base_offset <= offset)
 }
 
-/// Another batch with the same bytes but for offset and leader epoch: another attempt of the same producer to write it.
+/// Returns a duplicate of `batch` from a producer retry: the same bytes with a different offset or leader epoch.
 pub fn duplicate<'a>(batches: &'a Log, batch: &BatchInfo) -> Option<&'a BatchInfo> {
     let same = |other: &&BatchInfo| other.crc == batch.crc && other.size == batch.size && *other != batch;
     batches.iter().rev().find(same)
 }
 
-/// Whether `other` has, from `from` on, the very batches that `one` has below `limit`, one for one. Nearly always it does,
-/// and this is quickly seen; if not, the question is what is different.
+/// Returns whether `other` has exactly the batches that `one` has in `[from, limit)`. This is the fast path, and it is
+/// nearly always true.
 pub fn goes_on_alike(one: &Log, other: &Log, from: Offset, limit: Offset) -> bool {
     let after = |log: &Log| log.partition_point(|batch| batch.last_offset < from);
     let (mut mine, mut theirs) = (after(one), after(other));
@@ -47,7 +47,7 @@ pub fn goes_on_alike(one: &Log, other: &Log, from: Offset, limit: Offset) -> boo
     true
 }
 
-/// The first offset in `[from, limit)` at which two logs disagree, looking only where both have batches.
+/// Returns the first offset in `[from, limit)` at which both logs have a batch and the batches differ.
 pub fn first_disagreement(one: &Log, other: &Log, from: Offset, limit: Offset) -> Option<Offset> {
     if goes_on_alike(one, other, from, limit) {
         return None;

@@ -1,4 +1,4 @@
-//! What was seen so far: replicas, the ghost of each partition, groups, transactions.
+//! The state that the checkers have observed: replicas, the committed log of each partition, groups and transactions.
 
 pub mod agreements;
 mod deleted_topics;

@@ -1,7 +1,7 @@
-//! What was seen of a quorum of controllers: who has led in which epoch, and what its leaders knew to be committed.
+//! The observed state of the metadata quorum: the leader of each epoch, and the records that leaders have committed.
 //!
-//! Looked at when a controller has taken a step, and only if that has changed what its leader knows. Clusters with ZooKeeper
-//! never come here.
+//! The state is updated after a controller's step, if that step changed a leader's epoch or high watermark. Clusters
+//! with ZooKeeper do not use this module.
 
 use super::LifeEvent;
 use super::shared_list::SharedList;
@@ -13,54 +13,55 @@ use kafka::raft::quorum_state::Role;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// All that is remembered.
+/// The observed state of the metadata quorum.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct QuorumSeen {
-    /// Who was the first to lead in each epoch.
+    /// The first leader of each epoch.
     pub leaders: Arc<BTreeMap<LeaderEpoch, NodeId>>,
-    /// What leaders knew to be committed.
+    /// The batches that leaders have committed.
     pub committed: SharedList<BatchInfo>,
-    /// The high watermark of the newest of them, and its epoch.
+    /// The high watermark of the latest leader. The next field is that leader's epoch.
     pub high_watermark: Offset,
     epoch: LeaderEpoch,
-    /// The controllers that run, and how often any has died.
+    /// The running controllers. The next field counts how often a controller has died.
     alive: Arc<BTreeSet<NodeId>>,
     died: u64,
-    /// Controllers whose disk has lost something, and that have not copied all of it again.
+    /// The controllers whose disk was damaged, and that have not replicated all committed records again.
     damaged: Arc<BTreeSet<NodeId>>,
-    /// Each leader as it was last looked at.
+    /// The last observed state of each leader.
     last: Arc<BTreeMap<NodeId, Looked>>,
 }
 
-/// A leader as it was last looked at: its life, its epoch, its high watermark.
+/// The last observed state of a quorum leader: the incarnation of its process, its epoch and its high watermark.
 type Looked = (u32, LeaderEpoch, Option<Offset>);
 
-/// A leader of the quorum that has begun to lead, or knows more to be committed.
+/// A quorum leader that has just been elected, or whose high watermark has changed.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::checkers) struct Leading<'a> {
-    /// Where it runs.
+    /// The leader's node.
     pub node: NodeId,
-    /// Its epoch.
+    /// The leader's epoch.
     pub epoch: LeaderEpoch,
-    /// Whether it has just begun.
+    /// Whether the leader has just started to lead this epoch.
     pub begins: bool,
-    /// Whether nobody has known anything to be committed in a newer epoch: others do not know that they are deposed.
+    /// Whether no leader of a later epoch has committed anything. If false, this leader is deposed and does not know
+    /// it.
     pub is_newest: bool,
-    /// What it knows to be committed.
+    /// The leader's high watermark, if it has one yet.
     pub high_watermark: Option<Offset>,
-    /// Where its log starts; what was before stands in a snapshot.
+    /// The leader's log start offset. Earlier records are in a snapshot.
     pub start: Offset,
-    /// Its log.
+    /// The batches in the leader's log.
     pub batches: &'a [BatchInfo],
 }
 
-/// A member that leads, and its log.
+/// Returns the log of a quorum member if that member is the leader.
 pub(in crate::checkers) fn leads(raft: &RaftClient) -> Option<&PartitionLog> {
     matches!(raft.role(), Role::Leader(_)).then(|| raft.log()).flatten().map(|log| log.log())
 }
 
 impl QuorumSeen {
-    /// A controller has taken a step. Nothing if it does not lead, or knows nothing new.
+    /// Observes a controller after a step. Returns `None` if it is not the leader, or its state has not changed.
     pub fn look<'a>(&mut self, node: NodeId, nodes: &'a Nodes) -> Option<Leading<'a>> {
         let raft = nodes.quorum_controller(node)?.1;
         if !self.damaged.is_empty() {
@@ -78,7 +79,7 @@ impl QuorumSeen {
         Some(Leading { node, epoch, begins, is_newest: epoch >= self.epoch, high_watermark, start, batches })
     }
 
-    /// What a leader has shown counts from now on, also where it contradicts what others had shown.
+    /// Adopts a leader's log and high watermark as the committed state, even if they contradict earlier leaders.
     pub fn take_in(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {
@@ -99,7 +100,8 @@ impl QuorumSeen {
         self.committed.extend(new.take_while(|batch| batch.last_offset < high_watermark).copied());
     }
 
-    /// The number of the first committed batch that a log lacks. What stands in a snapshot instead is not looked for.
+    /// Returns the index of the first committed batch that a log lacks. Batches below `start` are in a snapshot, and
+    /// ignored.
     pub fn first_missing(&self, start: Offset, batches: &[BatchInfo]) -> Option<usize> {
         let from = self.committed.partition_point(|batch| batch.base_offset < start);
         let begins = batches.partition_point(|batch| batch.base_offset < start);
@@ -108,7 +110,7 @@ impl QuorumSeen {
         missing.map(|after| from + after)
     }
 
-    /// A process has started or ended, or a disk has lost something.
+    /// Records that a controller has started or ended, or that its disk was damaged.
     pub fn on_life(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
         if nodes.has_zookeeper() || !nodes.controllers().any(|(controller, _)| controller == node) {
             return;
@@ -126,12 +128,12 @@ impl QuorumSeen {
         }
     }
 
-    /// How often controllers have died, and how many elections there were.
+    /// Returns how often a controller has died, and how many elections there were.
     pub fn figures(&self) -> (u64, u64) {
         (self.died, self.leaders.len() as u64)
     }
 
-    /// Whether so many disks have lost something that what is left is no majority: then nothing was promised.
+    /// Returns whether the controllers with intact disks are not a majority, in which case Raft guarantees nothing.
     pub fn is_excused(&self, nodes: &Nodes) -> bool {
         let voters = nodes.controllers().count();
         !self.damaged.is_empty() && voters - self.damaged.len() <= voters / 2

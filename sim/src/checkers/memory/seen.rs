@@ -1,12 +1,12 @@
-//! What is seen of a replica after an event: how it is taken over from the broker's view.
+//! Updates the observed state of a replica from the broker's view after an event.
 
 use super::ghost::{Log, Seen};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 
-/// Replicas hold nearly the same: what one of them has just been seen to hold is kept once for all. `kept` batches were there
-/// before.
+/// Saves memory by sharing equal chunks between the log of the replica at `index` and the other replicas' logs. The
+/// first `kept` batches are unchanged.
 pub(in crate::checkers) fn share_log(replicas: &mut [Seen], index: usize, kept: usize) {
     let (before, rest) = replicas.split_at_mut(index);
     let Some((seen, after)) = rest.split_first_mut() else { return };
@@ -37,7 +37,8 @@ impl Seen {
         }
     }
 
-    /// Takes over everything but the log. Says whether the ISR it holds is another, and whether its leader epoch cache is.
+    /// Copies everything except the log from `view`. Returns whether the ISR changed and whether the epoch cache
+    /// changed.
     pub(in crate::checkers) fn look(&mut self, view: &ReplicaView<'_>, life: u32) -> (bool, bool) {
         self.alive = true;
         self.flushed = view.log.recovery_point();
@@ -65,9 +66,10 @@ impl Seen {
         (isr_changed, epochs_changed)
     }
 
-    /// Takes over a log as it is now, which starts at `start`. Returns how many batches were kept, and what went.
+    /// Copies the current log, which starts at `start`. Returns the number of unchanged batches, and the dropped
+    /// batches.
     ///
-    /// Logs change at their ends: what is equal at one place is equal before it.
+    /// Logs change only at their ends, so if the old and new log are equal at one index, they are equal before it.
     pub(in crate::checkers) fn take_log(
         &mut self,
         now: &[BatchInfo],
@@ -78,7 +80,7 @@ impl Seen {
             && old.base_offset < new.base_offset
         {
             let front = self.batches.partition_point(|batch| batch.base_offset < new.base_offset);
-            // Deletion from the front is no cut, but a hole behind the log's start offset is.
+            // Batches below the log start offset were deleted. Missing batches at or above it count as dropped.
             dropped
                 .extend(self.batches.iter().take(front).filter(|batch| batch.last_offset >= start).copied());
             self.batches.drop_front(front);

@@ -1,33 +1,34 @@
-//! Where in a list the elements of a key stand, for many worlds: what a fork copies when it first writes is the last few
-//! entries, however many there are.
+//! An index from keys to list positions that forks of the simulation share. The first write after a fork copies only
+//! the last few entries, however large the index is.
 //!
-//! Entries stand in sorted runs, which never change and are shared; each is longer than all after it. New ones wait
-//! unsorted until they are worth a run. An entry costs as much as the logarithm of their number says, and so does a look.
+//! Entries are stored in sorted, immutable, shared runs, and each run is longer than all later ones. New entries stay
+//! unsorted until there are enough for a run. The cost of an insertion or a lookup is logarithmic in the number of
+//! entries.
 
 use std::sync::Arc;
 
-/// So many new entries make a run.
+/// The number of new entries that are sorted into a run.
 const RUN: usize = 64;
 
-/// A key, and where its element stands.
+/// A key, and the position of its element in the list.
 type Entry = (u32, u32);
 
-/// Places by key. What has left the list since is still named: whoever asks looks there.
+/// The positions of list elements by key. Positions of removed elements remain, so the caller must check each result.
 #[derive(Clone, Default, Debug)]
 pub struct SharedIndex {
     runs: Vec<Arc<[Entry]>>,
     new: Vec<Entry>,
-    /// The elements below this place have been entered.
+    /// The number of list elements that have been indexed.
     upto: usize,
 }
 
 impl SharedIndex {
-    /// The place of the next element to be entered.
+    /// Returns the position of the next element to be indexed.
     pub fn next(&self) -> usize {
         self.upto
     }
 
-    /// Enters the next element.
+    /// Indexes the next element of the list under `key`.
     pub fn push(&mut self, key: u32) {
         self.new.push((key, self.upto as u32));
         self.upto += 1;
@@ -36,12 +37,12 @@ impl SharedIndex {
         }
     }
 
-    /// The elements from this place on are others now, or gone.
+    /// Records that the elements from this position on were replaced or removed, and must be indexed again.
     pub fn truncate(&mut self, place: usize) {
         self.upto = self.upto.min(place);
     }
 
-    /// Where elements of this key stand, or stood.
+    /// Returns the positions at which elements with this key are, or were.
     pub fn places(&self, key: u32) -> impl Iterator<Item = usize> + '_ {
         let in_runs = self.runs.iter().flat_map(move |run| {
             let first = run.partition_point(|(known, _)| *known < key);
@@ -69,7 +70,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn it_finds_what_a_scan_finds() {
+    fn the_index_finds_the_same_positions_as_a_scan() {
         let (mut index, mut list) = (SharedIndex::default(), Vec::new());
         let mut forks = Vec::new();
         for step in 0..3000_u64 {

@@ -1,22 +1,23 @@
-//! A list that many worlds share: what a fork copies when it first writes is its last few elements, however long it is.
+//! A list that forks of the simulation share. The first write after a fork copies only the last few elements, however
+//! long the list is.
 //!
-//! Elements stand in closed chunks of `CHUNK`, which never change and are shared, and an open one at the end. Nearly
-//! everything that checkers remember grows at its end, and is looked up by binary search.
+//! Elements are stored in immutable, shared chunks of `CHUNK` elements, followed by one open chunk. Nearly all lists of
+//! the checkers grow at the end and are searched by binary search.
 
 use std::sync::Arc;
 
-/// Elements in a closed chunk, and at most as many in the open one. With the counts before it a chunk of 64 would be a little too
-/// long for the blocks that allocators have, and take up to a quarter more.
+/// The number of elements in a closed chunk, and the maximum in the open one. With the reference counts of its `Arc`, a
+/// chunk of 64 would just exceed an allocator size class and use up to a quarter more memory.
 const CHUNK: usize = 63;
 
-/// A list that grows and shrinks at its end.
+/// A copy-on-write list that is cheap to clone, and to grow and shrink at its end.
 #[derive(Clone, Debug)]
 pub struct SharedList<T> {
     /// Chunks of exactly [`CHUNK`] elements.
     closed: Arc<Vec<Arc<[T]>>>,
-    /// How many elements stand in them: at hand here, since nearly every question is about the open chunk alone.
+    /// The number of elements in the closed chunks. Cached, because nearly every access needs only the open chunk.
     before: usize,
-    /// The last elements: none only if the list is empty.
+    /// The last elements. Empty only if the list is empty.
     open: Arc<Vec<T>>,
 }
 
@@ -27,17 +28,17 @@ impl<T> Default for SharedList<T> {
 }
 
 impl<T: Clone> SharedList<T> {
-    /// How many elements there are.
+    /// Returns the number of elements.
     pub fn len(&self) -> usize {
         self.before + self.open.len()
     }
 
-    /// Whether there is none.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.open.is_empty()
     }
 
-    /// The element of this number.
+    /// Returns the element at `index`.
     pub fn get(&self, index: usize) -> Option<&T> {
         match index.checked_sub(self.before) {
             Some(place) => self.open.get(place),
@@ -45,7 +46,7 @@ impl<T: Clone> SharedList<T> {
         }
     }
 
-    /// The element of this number, to be changed; what other worlds share is copied first.
+    /// Returns the element at `index` for modification. Copies its chunk first if another list shares it.
     pub fn get_mut(&mut self, index: usize) -> Option<&mut T> {
         if index >= self.before {
             return Arc::make_mut(&mut self.open).get_mut(index - self.before);
@@ -54,18 +55,18 @@ impl<T: Clone> SharedList<T> {
         Some(&mut Arc::make_mut(chunk)[index % CHUNK])
     }
 
-    /// The last element.
+    /// Returns the last element.
     pub fn last(&self) -> Option<&T> {
         self.open.last()
     }
 
-    /// All elements.
+    /// Returns an iterator over all elements.
     #[inline]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &T> + Clone {
         self.closed.iter().flat_map(|chunk| chunk.iter()).chain(self.open.iter())
     }
 
-    /// The elements from this number on.
+    /// Returns an iterator over the elements from `index` on.
     pub fn iter_from(&self, index: usize) -> impl Iterator<Item = &T> + Clone {
         let (closed, skipped) = match index.checked_sub(self.before) {
             Some(place) => (&[][..], place.min(self.open.len())),
@@ -75,10 +76,11 @@ impl<T: Clone> SharedList<T> {
         closed.iter().flat_map(|chunk| chunk.iter()).skip(of_first).chain(&self.open[skipped..])
     }
 
-    /// The number of the first element for which `before` is false; it is true for all elements before that one.
+    /// Returns the index of the first element for which `before` is false. It must be true for all earlier elements
+    /// only.
     #[inline]
     pub fn partition_point(&self, mut before: impl FnMut(&T) -> bool) -> usize {
-        // What is looked for is nearly always at the very end.
+        // The result is nearly always among the last few elements.
         let mut open = &self.open[..];
         for _ in 0..4 {
             match open.split_last() {
@@ -123,7 +125,7 @@ impl<T: Clone> SharedList<T> {
         self.open = Arc::new(open);
     }
 
-    /// Takes away the elements from this number on.
+    /// Removes and returns the elements from `index` on.
     pub fn split_off(&mut self, index: usize) -> Vec<T> {
         if index >= self.len() {
             return Vec::new();
@@ -133,14 +135,14 @@ impl<T: Clone> SharedList<T> {
         gone
     }
 
-    /// Takes away the first `count` elements. Copies the rest.
+    /// Removes the first `count` elements, by copying the rest.
     pub fn drop_front(&mut self, count: usize) {
         if count > 0 {
             *self = self.iter_from(count).cloned().collect();
         }
     }
 
-    /// Puts an element before the one of this number; what follows is moved.
+    /// Inserts an element at `index`, and moves the following elements.
     #[inline]
     pub fn insert(&mut self, index: usize, element: T) {
         if index >= self.len() {
@@ -151,7 +153,7 @@ impl<T: Clone> SharedList<T> {
         self.extend(after);
     }
 
-    /// Puts another element in the place of this one.
+    /// Replaces the element at `index`.
     pub fn replace(&mut self, index: usize, element: T) {
         let after = self.split_off(index);
         self.push(element);
@@ -160,11 +162,11 @@ impl<T: Clone> SharedList<T> {
 }
 
 impl<T: PartialEq> SharedList<T> {
-    /// Takes over the chunks of another list that hold the same: memory only. Those before the element of number `from` were
-    /// looked at before.
+    /// Saves memory by sharing the chunks that are equal to those of `other`. Skips the chunks before index `from`,
+    /// which an earlier call has compared.
     #[inline]
     pub fn share_with(&mut self, other: &SharedList<T>, from: usize) {
-        // A chunk is closed by the element after it.
+        // A chunk is closed only when the next element is pushed.
         let first = from.saturating_sub(1) / CHUNK;
         if first >= self.closed.len().min(other.closed.len()) {
             return;
@@ -198,7 +200,7 @@ mod tests {
     use crate::kernel::entropy::mix;
 
     #[test]
-    fn it_is_a_list_however_long() {
+    fn the_list_behaves_like_a_vec() {
         let (mut list, mut model) = (SharedList::default(), Vec::new());
         let mut forks = Vec::new();
         for step in 0..4000_u64 {
@@ -247,7 +249,7 @@ mod tests {
             }
         }
         for (fork, model) in forks {
-            assert!(fork.iter().eq(model.iter()), "a fork stays as it was");
+            assert!(fork.iter().eq(model.iter()), "a fork is not changed by later writes");
         }
     }
 

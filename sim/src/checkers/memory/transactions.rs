@@ -1,10 +1,11 @@
-//! What applications did with their transactions: which send belongs to which, and what they were told of the end.
+//! The transactions as their applications see them: which send belongs to which transaction, and how each one ended.
 //!
-//! An application calls one thing after the other, and its producer keeps to that order. So a send belongs to the transaction that was
-//! begun last before it; and what a call returns is about the oldest call of its kind that has not returned. A `beginTransaction()`
-//! that throws begins nothing: what follows belongs to the transaction before, if to any.
+//! An application makes its calls in sequence, and its producer processes them in that order. So a send belongs to the
+//! last transaction that was started before it, and a result belongs to the oldest pending call of its kind. A
+//! `beginTransaction()` that throws starts no transaction, so later calls belong to the previous transaction, if there
+//! is one.
 //!
-//! What a log says of a transaction is another matter ([`decided`]): the two are compared by `whole-transaction`.
+//! The outcome according to the log is computed separately ([`decided`]), and `whole-transaction` compares the two.
 
 use super::Handed;
 use super::history::History;
@@ -22,15 +23,15 @@ use std::sync::Arc;
 /// How a transaction ended, as far as its application knows.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum End {
-    /// It has not: nobody has asked for it to be committed.
+    /// The application has neither requested a commit nor completed an abort.
     Open,
-    /// Its application wants to commit it, and has not been told.
+    /// The application has called `commitTransaction()`, which has not returned yet.
     Committing,
-    /// It is committed.
+    /// `commitTransaction()` has returned successfully.
     Committed,
-    /// It is aborted.
+    /// `abortTransaction()` has returned successfully.
     Aborted,
-    /// `commitTransaction()` threw: it may be committed, or not.
+    /// `commitTransaction()` threw, so the transaction may or may not be committed.
     Unknown,
 }
 
@@ -39,52 +40,52 @@ pub enum End {
 enum Begun {
     NotYet,
     Yes,
-    /// It threw.
+    /// `beginTransaction()` threw an exception.
     Never,
 }
 
-/// A count of what applications asked and were told: whatever has the lower number was over before the other began.
+/// A logical clock that counts transaction calls and their results. A lower value happened before a higher one.
 type Moment = u64;
 
-/// One transaction.
+/// One transaction, as its application sees it.
 #[derive(Clone, Debug)]
 pub struct Transaction {
-    /// Whose.
+    /// The producer that runs the transaction.
     pub producer: NodeId,
-    /// How it ended.
+    /// How the transaction ended, as far as the application knows.
     pub end: End,
-    /// Offsets that were sent with it: of which group, where, and the last of each.
+    /// The last offset that was sent in the transaction for each group and partition.
     pub offsets: BTreeMap<(Arc<str>, TopicPartition), Offset>,
-    /// Whether it was open when something failed.
+    /// Whether a fault was injected while the transaction was open.
     pub was_struck: bool,
     begun: Moment,
     ended: Option<Moment>,
-    /// The one before it of the same producer. If this one never began, what was sent belongs there.
+    /// The index of the producer's previous transaction, which gets this one's sends if `beginTransaction()` threw.
     before: Option<usize>,
     state: Begun,
-    /// Whether its application is gone, or could not even abort it.
+    /// Whether the application has ended, or its abort of the transaction failed.
     is_left: bool,
 }
 
 impl Transaction {
-    /// Whether its records may be read as committed ones.
+    /// Returns whether the transaction's records may be read as committed.
     pub fn may_count(&self) -> bool {
         matches!(self.end, End::Committing | End::Committed | End::Unknown)
     }
 
-    /// Whether it was over before the other one began.
+    /// Returns whether this transaction ended before `other` started.
     pub fn is_before(&self, other: &Transaction) -> bool {
         self.ended.is_some_and(|ended| ended < other.begun)
     }
 
-    /// What its application knows of its end; a sentence goes on.
+    /// Returns a clause for a report that says what the application knows about the transaction's outcome.
     pub fn told(&self) -> &'static str {
         match self.end {
-            End::Open => "nobody has asked for its transaction to be committed",
-            End::Committing => "its transaction is about to be committed",
+            End::Open => "its producer has not tried to commit the transaction",
+            End::Committing => "its transaction is being committed",
             End::Committed => "its transaction is committed",
             End::Aborted => "its transaction is aborted",
-            End::Unknown => "nobody knows whether its transaction is committed",
+            End::Unknown => "the outcome of its transaction is unknown",
         }
     }
 }
@@ -94,29 +95,29 @@ impl Transaction {
 struct Application {
     transactional_id: Arc<str>,
     current: Option<usize>,
-    /// Calls that have not returned, and which transaction they are about.
+    /// The calls that have not returned, each with its time and the index of its transaction.
     calls: VecDeque<(TransactionCall, Moment, Option<usize>)>,
-    /// Since when it has its id.
+    /// The time at which `initTransactions()` returned, which gave the producer its `transactional.id`.
     since: Option<Moment>,
-    /// Who has it by now.
+    /// The producer that has since taken over the `transactional.id`.
     successor: Option<NodeId>,
 }
 
-/// A record that an application was given to transform.
+/// An input record of a consume-transform-produce application.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Input {
-    /// The group of the application.
+    /// The consumer group of the application.
     pub group: Arc<str>,
-    /// Where it was read.
+    /// The partition of the input record.
     pub partition: TopicPartition,
-    /// Its offset.
+    /// The offset of the input record.
     pub offset: Offset,
 }
 
-/// The topic and the value of a result.
+/// The topic and the value of a `transform`'s result record.
 type ResultKey = (Topic, String);
 
-/// Inputs, by the topic and the value of their result.
+/// The input records of `transform` applications, by the topic and the value of their result.
 pub(in crate::checkers) type Inputs = BTreeMap<ResultKey, BTreeSet<Input>>;
 
 /// All transactions of a run.
@@ -125,15 +126,15 @@ pub struct Transactions {
     applications: Arc<BTreeMap<NodeId, Application>>,
     all: Arc<Vec<Transaction>>,
     of_send: Arc<BTreeMap<SendId, usize>>,
-    /// The last send to a topic whose first record has this name.
+    /// The last transactional send for each topic and first record name.
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
-    /// What an application sent when another one had its id, and who.
+    /// The sends that were made after another producer took over the `transactional.id`, and that producer.
     too_late: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
     /// Inputs that may have a result and need not have one, because their topic or the topic of their result was deleted. Each
     /// has the number of deletions so far, since a new topic can have the same record at the same offset.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
-    /// How many partitions were deleted.
+    /// The number of partitions that have been deleted.
     deletions: u64,
     /// Deleted partitions, and when a partition with the same name was created; `Moment::MAX` if none was.
     recreated: Arc<BTreeMap<TopicPartition, Moment>>,
@@ -142,16 +143,16 @@ pub struct Transactions {
     now: Moment,
 }
 
-/// How many transactions a run had.
+/// The number of transactions in a run, by outcome.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Count {
-    /// Those that began.
+    /// The number of transactions that were started.
     pub begun: u64,
-    /// Those whose application was told that they are committed.
+    /// The number of transactions that were reported to their application as committed.
     pub committed: u64,
-    /// The same of aborted ones.
+    /// The number of transactions that were reported to their application as aborted.
     pub aborted: u64,
-    /// Those that were open when something failed.
+    /// The number of transactions that were open when a fault was injected.
     pub struck: u64,
 }
 
@@ -183,7 +184,7 @@ impl Transactions {
         Transactions { applications: Arc::new(applications.collect()), ..Transactions::default() }
     }
 
-    /// Of producers with these ids.
+    /// Creates an empty set of transactions for producers with these `transactional.id`s.
     #[cfg(test)]
     pub(in crate::checkers) fn of_producers(ids: &[(NodeId, &str)]) -> Transactions {
         let application = |id: &str| Application {
@@ -197,7 +198,7 @@ impl Transactions {
         Transactions { applications: Arc::new(applications.collect()), ..Transactions::default() }
     }
 
-    /// An application asks its producer for something.
+    /// Records a send or a transaction call that an application makes to its producer.
     pub(in crate::checkers) fn on_handed(&mut self, producer: NodeId, handed: &Handed) {
         if !self.applications.contains_key(&producer) {
             return;
@@ -222,7 +223,9 @@ impl Transactions {
     fn on_call(&mut self, producer: NodeId, command: &TransactionCommand) {
         self.now += 1;
         let now = self.now;
-        let application = Arc::make_mut(&mut self.applications).get_mut(&producer).expect("it was looked up");
+        let application = Arc::make_mut(&mut self.applications)
+            .get_mut(&producer)
+            .expect("`on_handed` has checked that the producer is transactional");
         let all = Arc::make_mut(&mut self.all);
         match command {
             TransactionCommand::Begin => {
@@ -259,7 +262,7 @@ impl Transactions {
         application.calls.push_back((command.call(), now, application.current));
     }
 
-    /// A call has returned, or thrown.
+    /// Records that a transaction call has returned or thrown.
     pub(in crate::checkers) fn on_told(
         &mut self,
         producer: NodeId,
@@ -270,7 +273,7 @@ impl Transactions {
         let now = self.now;
         let Some(application) = Arc::make_mut(&mut self.applications).get_mut(&producer) else { return };
         let Some(place) = application.calls.iter().position(|(known, ..)| *known == call) else { return };
-        let (_, asked, about) = application.calls.remove(place).expect("it was just found");
+        let (_, asked, about) = application.calls.remove(place).expect("the call was just found");
         if call == TransactionCall::Init && result.is_ok() {
             return self.takes_id(producer, asked);
         }
@@ -281,7 +284,7 @@ impl Transactions {
             let before = real(all, about);
             if before != about {
                 let (end, offsets) = (all[about].end, std::mem::take(&mut all[about].offsets));
-                // What was asked since is about the one before, if that was not to end by then.
+                // Calls since the failed begin apply to the previous transaction, if that one is still open.
                 if all[before].end == End::Open {
                     all[before].offsets.extend(offsets);
                     if end == End::Committing {
@@ -303,7 +306,8 @@ impl Transactions {
         transaction.ended = matches!(transaction.end, End::Committed | End::Aborted).then_some(now);
     }
 
-    /// A producer has its id since now. Whoever had it before it asked has lost it.
+    /// Records that a producer now owns its `transactional.id`. Producers that owned it before time `asked` have lost
+    /// it.
     fn takes_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
@@ -317,11 +321,11 @@ impl Transactions {
         }
     }
 
-    /// A process is gone, and what it had begun has no application any more.
+    /// Records that a producer's process has ended, which abandons its transactions.
     pub(in crate::checkers) fn on_end(&mut self, producer: NodeId) {
         if self.applications.contains_key(&producer) {
             let application = Arc::make_mut(&mut self.applications).get_mut(&producer);
-            let application = application.expect("it was just found");
+            let application = application.expect("the producer was just found");
             application.calls.clear();
             let all = Arc::make_mut(&mut self.all).iter_mut();
             all.filter(|of| of.producer == producer).for_each(|of| of.is_left = true);
@@ -329,7 +333,7 @@ impl Transactions {
         }
     }
 
-    /// An application was given a record, and owes this result.
+    /// Records that an application has received an input record, for which it must write `result` to topic `to`.
     pub(crate) fn on_input(&mut self, input: Input, to: Topic, result: &str) {
         let inputs = Arc::make_mut(&mut self.inputs).entry((to, result.to_owned())).or_default();
         if self.polled_from_deleted.contains(&input.partition) {
@@ -340,7 +344,7 @@ impl Transactions {
         }
     }
 
-    /// A partition is deleted, with its records and with the offsets that groups have committed for it.
+    /// Records that a partition was deleted, with its records and the offsets that groups have committed for it.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         if self.are_possible() {
             self.deletions += 1;
@@ -350,7 +354,7 @@ impl Transactions {
         }
     }
 
-    /// A result was written to a deleted topic with this name.
+    /// Records that a result was written to a deleted topic with this name.
     pub(in crate::checkers) fn results_are_deleted(&mut self, topic: Topic) {
         self.delete_inputs(|to, _| to == topic);
     }
@@ -367,7 +371,7 @@ impl Transactions {
         }
     }
 
-    /// A consumer has polled a partition whose name a deleted topic had. The records came from that topic or from the new one.
+    /// Records whether a poll of a partition returned records of a deleted topic or of the new topic with its name.
     pub(in crate::checkers) fn on_poll(&mut self, partition: TopicPartition, is_deleted: bool) {
         if self.polled_from_deleted.contains(&partition) != is_deleted {
             let partitions = Arc::make_mut(&mut self.polled_from_deleted);
@@ -375,7 +379,8 @@ impl Transactions {
         }
     }
 
-    /// The control plane has a state for this partition. If the partition was deleted, it has been created again.
+    /// Records that the controller has a state for this partition. If the partition was deleted, it has been created
+    /// again.
     pub(in crate::checkers) fn partition_exists(&mut self, partition: TopicPartition) {
         if self.recreated.get(&partition) == Some(&Moment::MAX) {
             self.now += 1;
@@ -383,7 +388,7 @@ impl Transactions {
         }
     }
 
-    /// Whether a transaction began before the current partition with this name replaced a deleted one.
+    /// Returns whether a transaction started before the current partition with this name replaced a deleted one.
     pub(in crate::checkers) fn began_before_recreation(
         &self,
         transaction: &Transaction,
@@ -392,7 +397,7 @@ impl Transactions {
         self.recreated.get(&partition).is_some_and(|recreated| transaction.begun < *recreated)
     }
 
-    /// Something fails.
+    /// Marks the open transactions as affected by a fault that has just been injected.
     pub(crate) fn on_fault(&mut self) {
         let open: Vec<usize> = self.open().collect();
         if !open.is_empty() {
@@ -401,7 +406,7 @@ impl Transactions {
         }
     }
 
-    /// The transactions that applications have begun, and of whose end they have not been told.
+    /// Returns the indexes of the transactions that applications have started, and neither finished nor abandoned.
     fn open(&self) -> impl Iterator<Item = usize> {
         let all = self.all.iter().enumerate().filter(|(_, transaction)| {
             let is_open = matches!(transaction.end, End::Open | End::Committing);
@@ -410,39 +415,39 @@ impl Transactions {
         all.map(|(index, _)| index)
     }
 
-    /// The producers of these.
+    /// Returns the producer of each open transaction.
     pub fn with_open(&self) -> impl Iterator<Item = NodeId> {
         self.open().map(|index| self.all[index].producer)
     }
 
-    /// Whether anybody can have transactions.
+    /// Returns whether any producer has a `transactional.id`.
     pub fn are_possible(&self) -> bool {
         !self.applications.is_empty()
     }
 
-    /// The transaction of a send, if it has one.
+    /// Returns the transaction of a send, if it has one.
     #[inline]
     pub fn of(&self, send: SendId) -> Option<&Transaction> {
         let index = *self.of_send.get(&send)?;
         self.all.get(real(&self.all, index))
     }
 
-    /// The last send to a topic whose first record has this name, among those of transactions.
+    /// Returns the last transactional send to a topic whose first record has this name.
     pub fn named(&self, topic: Topic, record: &RecordName) -> Option<SendId> {
         self.named.get(&(topic, record.clone())).copied()
     }
 
-    /// Who had the sender's `transactional.id` when this was sent, if it was somebody else.
+    /// Returns the producer that had taken over the sender's `transactional.id` at the time of this send, if any.
     pub fn successor_at(&self, send: SendId) -> Option<NodeId> {
         self.too_late.get(&send).copied()
     }
 
-    /// All of them that began.
+    /// Returns all transactions that were started successfully.
     pub fn all(&self) -> impl Iterator<Item = &Transaction> {
         self.all.iter().filter(|transaction| transaction.state == Begun::Yes)
     }
 
-    /// How many there were.
+    /// Returns the number of transactions, by outcome.
     pub fn count(&self) -> Count {
         self.all().fold(Count::default(), |count, transaction| Count {
             begun: count.begun + 1,
@@ -453,7 +458,7 @@ impl Transactions {
     }
 }
 
-/// The transaction that this one is, or that what was sent belongs to since this one never began.
+/// Returns `index`, or, if that transaction's `beginTransaction()` threw, the earlier transaction that gets its sends.
 fn real(all: &[Transaction], mut index: usize) -> usize {
     while all[index].state == Begun::Never
         && let Some(before) = all[index].before
@@ -463,18 +468,18 @@ fn real(all: &[Transaction], mut index: usize) -> usize {
     index
 }
 
-/// What a log says of records of transactions.
+/// The outcome of a transactional batch according to the markers in the log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Decided {
-    /// They count since this marker.
+    /// The marker at this offset committed the batch.
     Committed(Offset),
-    /// They do not, by this marker.
+    /// The marker at this offset aborted the batch.
     Aborted(Offset),
-    /// No marker has come yet.
+    /// The log has no marker for the batch yet.
     Open,
 }
 
-/// What a log says of each of its transactional batches, by base offset.
+/// Returns the outcome of each transactional batch in a log, by base offset.
 pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
     let mut all = BTreeMap::new();
     let mut open: BTreeMap<i64, Vec<Offset>> = BTreeMap::new();
@@ -495,10 +500,10 @@ pub fn decided(log: &[RecordBatch]) -> BTreeMap<Offset, Decided> {
     all
 }
 
-/// The transactional batches that leaders have, and what their logs say of them.
+/// The transactional batches in each leader's log, with their outcomes.
 pub(in crate::checkers) type Written = BTreeMap<TopicPartition, Vec<(RecordBatch, Decided)>>;
 
-/// Reads them, but for Kafka's own topics. A marker counts once it is below the high watermark.
+/// Reads the leaders' transactional batches, except in internal topics. Only markers below the high watermark count.
 pub(in crate::checkers) fn written(
     history: &History,
     on_disk: &dyn Fn(NodeId, TopicPartition) -> Vec<RecordBatch>,

@@ -1,9 +1,10 @@
 //! `acked-durable`: a record acknowledged with `acks=all` is never lost.
 //!
-//! Violated when the producer is told of a record that is not committed, when the last copy of an acknowledged record is
-//! thrown away, or when the run ends and the partition goes on without it. Another attempt of the producer to write the
-//! same record is a copy, too ([`super::audit`]). `leader-completeness` usually breaks before:
-//! that is the election which decided it; this is the moment after which nobody can bring the record back.
+//! The property is violated when a producer receives an acknowledgement for a record that is not committed, when the
+//! last copy of an acknowledged record is dropped, or when the partition lacks the record at the end of the run. A
+//! duplicate from a producer retry counts as a copy ([`super::audit`]). `leader-completeness` is usually violated
+//! earlier, at the election that causes the loss. `acked-durable` marks the moment after which the record cannot be
+//! recovered.
 
 use super::audit::{Audit, Fate};
 use super::history::{Change, Ghost, History, duplicate, find};
@@ -23,7 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "declared losses; acks=0 and acks=1 promise less",
+    excused: "losses that the settings allow, such as an unclean leader election; records sent with acks=0 or acks=1",
 };
 
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
@@ -35,9 +36,9 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
         || ghost.committed_with(*offset).is_some()
         || ghost.lost.iter().any(|(old, _)| old.batch.base_offset == *offset)
         || ghost.deleted > *offset
-        // An unclean election leaves it out of the ghost; the broker that answered does not know.
+        // After an unclean election the committed log omits the record, but the responding broker does not know that.
         || ghost.replica_of(*broker).is_some_and(|seen| seen.high_watermark > *offset)
-        // Or knows by now, and has cut what it had appended as leader.
+        // Or the responding broker has since been deposed, and has truncated the records that it appended as leader.
         || ghost.replica_of(*broker).is_some_and(|seen| {
             ghost.cut_at(seen.node, *offset).any(|drop| ghost.is_of_a_deposed_leader(&drop.batch))
         })
@@ -46,11 +47,12 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     }
     let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
     context.find(&INFO, ghost, *offset, || {
-        vec![format!("{partition}: {producer} was told that {name} is at offset {offset}, which no high watermark has passed.")]
+        vec![format!("{partition}: {producer} got an ack for {name} at offset {offset}, which no high watermark has passed.")]
     });
 }
 
-/// Only `acks=0` is told nothing of the place, and in two releases a duplicate (rule `forgotten-batch`).
+/// Checks an acknowledgement without an offset. That is valid only with `acks=0`, and in two releases for a duplicate
+/// (rule `forgotten-batch`).
 fn nowhere(
     send: SendId,
     partition: TopicPartition,
@@ -66,7 +68,7 @@ fn nowhere(
         let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
         context.find(&INFO, ghost, Offset::NONE, || {
             vec![format!(
-                "{partition}: {producer} says that {name} is written, and no broker has told it where."
+                "{partition}: {producer} reports {name} as written, but no broker has returned an offset for it."
             )]
         });
     }
@@ -78,7 +80,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
         return;
     }
     let mine = ghost.drops.iter().rev().take_while(|drop| drop.node == change.node && drop.at == context.at);
-    // What an operator has deleted may go.
+    // Records that an operator has deleted may be dropped.
     let mine = mine.filter(|drop| drop.batch.last_offset >= ghost.deleted);
     let dropped: Vec<_> = mine.map(|drop| drop.batch).collect();
     for batch in dropped.into_iter().rev() {
@@ -88,7 +90,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
             .iter()
             .any(|seen| holds(&seen.batches) || duplicate(&seen.batches, &batch).is_some());
         let Some(send) = context.ledger.send_of(ghost.partition, &batch) else { continue };
-        // A retry may stand at the same offset with the same bytes in another epoch: only the copy that was acked counts.
+        // A retry may have the same offset and bytes in another leader epoch. Only the acknowledged copy counts.
         if !send.became(&batch) {
             continue;
         }
@@ -99,7 +101,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
         }
         let Outcome::Acked(at, _) = send.outcome else { continue };
         let name = context.ledger.name(ghost.partition, &batch);
-        let drop = ghost.last_drop(&batch).expect("it was just dropped");
+        let drop = ghost.last_drop(&batch).expect("the batch was just dropped");
         let (who, why) = (context.nodes.name(drop.node).to_owned(), drop.why.clone());
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);
         context.find(&INFO, ghost, batch.base_offset, || {
@@ -115,7 +117,7 @@ pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mu
         let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
         let promise = match record.acks {
             Acks::All => "was acked with acks=all",
-            // Who waits for the leader alone is promised nothing until the high watermark passes.
+            // With `acks=0` or `acks=1`, a record is guaranteed only after the high watermark has passed it.
             Acks::Leader | Acks::None => "was committed",
         };
         let line = format!("{} {promise} and is lost: {how}.", record.name);

@@ -1,11 +1,11 @@
-//! `appended-once`: what a producer has sent so many times stands in a leader's log no more often.
+//! `appended-once`: a leader's log does not contain a batch more often than the producer has sent it.
 //!
-//! Without idempotence a batch that is sent again may stand twice. What is sent once stands once. The batches of a send
-//! are known by their bytes as long as the producer has not done with them: those that it waits for an answer to, and those that
-//! it will send again. Of a batch that it has done with, nothing is said.
+//! Without idempotence, a batch that is retried may be appended twice. A batch that is sent once must be appended at
+//! most once. Batches are identified by their bytes while the producer still holds them, either in flight or waiting
+//! for a retry. Batches that the producer has completed are not checked.
 //!
-//! A leader's new batch is compared with the few before it: that costs next to nothing, and whoever writes twice, writes
-//! twice in a row.
+//! Each new batch of a leader is compared only with the few batches before it. That is cheap, and a bug that appends a
+//! batch twice puts the two copies next to each other.
 
 use super::history::{Change, Ghost, Log};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -24,10 +24,10 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "batches that the producer has given up or finished; records that an application sends twice",
+    excused: "batches that the producer has completed or given up on; records that an application sends twice",
 };
 
-/// So many batches before a new one are compared with it.
+/// The number of preceding batches that a new batch is compared with.
 const NEAR: usize = 8;
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
@@ -44,20 +44,21 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, batch.base_offset, || {
             vec![format!(
-                "{}, {name}: what stands at offset {} stands again at {}: {stands} times, and was sent {sent} times.",
+                "{}, {name}: the batch at offset {} is repeated at {}: it was appended {stands} \
+                     times, but sent {sent} times.",
                 ghost.partition, first.base_offset, batch.base_offset
             )]
         });
     }
 }
 
-/// Whether two batches have the same bytes, but for offset and leader epoch.
+/// Returns whether two batches have the same bytes, ignoring offset and leader epoch.
 fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
     let bytes = |batch: &BatchInfo| (batch.crc, batch.size, batch.max_timestamp);
     bytes(one) == bytes(other)
 }
 
-/// How often a batch stands in a log and how often it was sent, if that is less often.
+/// Returns how often a batch is in the log and how often it was sent, if it was sent less often.
 pub(in crate::checkers) fn problem(
     batch: &BatchInfo,
     log: &Log,
@@ -69,7 +70,7 @@ pub(in crate::checkers) fn problem(
     (stands > sent).then_some((stands, sent))
 }
 
-/// How often the producers that have not done with a batch have sent it.
+/// Returns how often a batch was sent by the producers that still hold it. `None` if that cannot be determined.
 fn times_sent(batch: &BatchInfo, ghost: &Ghost, context: &Context<'_>) -> Option<usize> {
     let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
     let producers = running.filter_map(|slot| match &*slot.process {

@@ -1,8 +1,9 @@
-//! `at-least-once`: a group passes over no record.
+//! `at-least-once`: a consumer group skips no record.
 //!
-//! What a group has committed it will not read again. So before a record is committed somebody must have worked on it, or
-//! be at work. If that one dies, the record is never done. It is the application's own doing if it commits too early, or
-//! hands records to threads and lets `enable.auto.commit` take them for done; it is Kafka's if committed offsets are lost.
+//! A group does not read again what it has committed. So when an offset is committed, a member must have processed each
+//! record below it, or still be processing it. If that member then dies, the record is never processed. The application
+//! is at fault if it commits too early, or if it passes records to other threads while `enable.auto.commit` commits
+//! them. Kafka is at fault if committed offsets are lost.
 
 use super::groups_seen::GroupsSeen;
 use super::history::History;
@@ -19,8 +20,8 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::at_least_once as usize,
     name: "at-least-once",
-    claim: "a group does not commit a record that no member has worked on or is working on",
-    broken: "a consumer group passes over records: nobody will ever work on them",
+    claim: "a consumer group does not commit past a record that no member has processed or is processing",
+    broken: "a consumer group skips records, which are never processed",
     also_called: "AtLeastOnce",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -31,28 +32,28 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 type Key = (Arc<str>, TopicPartition);
 type Held = (Key, Range<i64>);
 
-/// What applications have in hand, and what they have done.
+/// Tracks which records the applications are processing and which they have processed.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct AtLeastOnce {
     done: Arc<BTreeMap<Key, Done>>,
     in_hand: Arc<BTreeMap<NodeId, Vec<Held>>>,
-    /// Where an application has sent its consumer elsewhere, and nothing has come from there yet.
+    /// The consumers and partitions with a seek that no poll has followed yet.
     sought: Arc<BTreeSet<(NodeId, TopicPartition)>>,
-    /// What was given out or worked on since commits were looked at last.
+    /// The groups and partitions whose records were polled or processed since the last check of commits.
     touched: Arc<BTreeSet<Key>>,
     /// The partitions that have the name of a deleted one, and the highest position that each group has polled in them.
     recreated: Arc<BTreeMap<TopicPartition, BTreeMap<Arc<str>, i64>>>,
 }
 
 impl AtLeastOnce {
-    /// An application sends its consumer elsewhere.
+    /// Records that an application has called `seek`.
     pub(in crate::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         if let Handed::Position(partition) = handed {
             Arc::make_mut(&mut self.sought).insert((node, *partition));
         }
     }
 
-    /// The records of a deleted partition need no work.
+    /// Forgets a deleted partition, whose records need not be processed.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
         for in_hand in Arc::make_mut(&mut self.in_hand).values_mut() {
@@ -61,7 +62,7 @@ impl AtLeastOnce {
         Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
     }
 
-    /// A consumer returns records, or its application is done with some.
+    /// Records that a consumer has returned records from `poll`, or that its application has processed some.
     pub(in crate::checkers) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let (partition, records) = match delivery {
             Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
@@ -92,11 +93,11 @@ impl AtLeastOnce {
         if let Delivery::Polled { batches, .. } = delivery {
             let up_to = *done.up_to.get_or_insert(records.start);
             if self.sought.contains(&(node, partition)) {
-                // What it has passed over it did not want.
+                // The application skipped these records on purpose, with a seek.
                 Arc::make_mut(&mut self.sought).remove(&(node, partition));
                 done.add(up_to..records.start.max(up_to));
             }
-            // Markers of transactions, and aborted records, are nobody's work.
+            // Transaction markers and aborted records need no processing.
             let mut next = records.start;
             for header in batches.iter().map(|batch| &batch.header) {
                 let given = header.base_offset.0.max(next)..header.next_offset().0.min(records.end);
@@ -125,7 +126,7 @@ impl AtLeastOnce {
         done.add(records);
     }
 
-    /// A process is gone, and with it what it had in hand.
+    /// Handles the end of a process: the records that it was processing remain unprocessed.
     pub(in crate::checkers) fn on_life(
         &mut self,
         node: NodeId,
@@ -143,7 +144,7 @@ impl AtLeastOnce {
         }
     }
 
-    /// Groups may have committed something. Where they have not, and nobody was given anything, nothing is new.
+    /// Checks the partitions in which a group has committed, polled or processed records since the last call.
     pub(in crate::checkers) fn on_commits(
         &mut self,
         groups: &GroupsSeen,
@@ -185,7 +186,8 @@ impl AtLeastOnce {
             return;
         };
         if let Some(polled_to) = self.recreated.get(partition) {
-            // An offset of the deleted topic is removed by the coordinator, or is beyond what the group has polled in the new one.
+            // An offset of the deleted topic is either removed by the coordinator, or beyond what the group has polled
+            // in the new topic.
             let stands = groups.get(group).is_some_and(|seen| seen.stands.contains_key(partition));
             if !stands || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
                 return;
@@ -206,16 +208,17 @@ impl AtLeastOnce {
                 _ => format!("offsets {start} to {}", end - 1),
             };
             let line = format!(
-                "group {group} has committed {partition} at {committed}. Nobody has worked on {which}, and nobody will."
+                "group {group} has committed {partition} at {committed}, but no member has \
+                     processed {which}, and none will."
             );
             context.find(&INFO, ghost, Offset(start), || vec![line]);
-            // Once is enough.
+            // Mark the gap as processed, so that it is reported only once.
             Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(hole);
         }
     }
 }
 
-/// What is left of some records without others.
+/// Returns the parts of the offset range `all` that are not in `others`.
 fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
     let before = all.start..all.end.min(others.start);
     let behind = all.start.max(others.end)..all.end;
@@ -225,12 +228,12 @@ fn without(all: Range<i64>, others: &Range<i64>) -> Vec<Range<i64>> {
     }
 }
 
-/// The records of a partition that a group is done with, from the first that it was given.
+/// The offsets of a partition that a group has processed, starting at the first offset that it polled.
 #[derive(Clone, Default, Debug)]
 struct Done {
-    /// Up to here all are.
+    /// All records below this offset are processed.
     up_to: Option<i64>,
-    /// And these beyond: where each piece begins and ends.
+    /// Processed ranges above `up_to`, as a map from start offset to end offset.
     beyond: BTreeMap<i64, i64>,
 }
 
@@ -245,7 +248,7 @@ impl Done {
         self.up_to = Some(up_to);
     }
 
-    /// The records from `start` on and below `committed` that are not done.
+    /// Returns the unprocessed ranges from `start` up to, but not including, `committed`.
     fn holes(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
         let Some(up_to) = self.up_to else { return Vec::new() };
         let all = up_to.max(start)..committed;
@@ -262,13 +265,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn holes_are_what_nobody_has_done() {
+    fn holes_are_the_unprocessed_ranges() {
         let mut done = Done::default();
-        assert!(done.holes(0, 9).is_empty(), "the group was given nothing yet");
+        assert!(done.holes(0, 9).is_empty(), "the group has polled nothing yet");
         done.up_to = Some(2);
         done.add(5..7);
         assert_eq!(done.holes(0, 9), [2..5, 7..9]);
-        assert_eq!(done.holes(4, 9), [4..5, 7..9], "the first ones were deleted");
+        assert_eq!(done.holes(4, 9), [4..5, 7..9], "the first records were deleted");
         assert_eq!(done.holes(0, 2), []);
         done.add(2..5);
         assert_eq!(done.up_to, Some(7));
@@ -277,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn what_somebody_has_in_hand_is_no_hole() {
+    fn without_subtracts_an_offset_range() {
         let left = |others: Range<i64>| -> Vec<(i64, i64)> {
             without(2..9, &others).into_iter().map(|part| (part.start, part.end)).collect()
         };

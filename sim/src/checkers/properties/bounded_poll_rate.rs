@@ -1,8 +1,9 @@
-//! `bounded-poll-rate`: a consumer that waits does not compute meanwhile.
+//! `bounded-poll-rate`: a waiting consumer does not busy-loop.
 //!
-//! Inside `poll` the client runs a loop. Each turn is to wait until something comes, or is due; a wait of nothing makes a
-//! busy loop, while the application sees an ordinary call that returns after its time. So turns in which nothing came
-//! from outside are counted (the world takes them together, and says how many), and not the application's calls.
+//! Inside `poll` the client runs a loop. Each iteration should block until a response arrives or a timer is due. A
+//! timeout of zero causes a busy loop, although the application sees an ordinary call that returns after its timeout.
+//! The checker therefore counts loop iterations without external input, not the application's calls. The simulator
+//! merges such iterations and reports their number.
 
 use super::groups_seen::home;
 use super::history::History;
@@ -17,8 +18,8 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::bounded_poll_rate as usize,
     name: "bounded-poll-rate",
-    claim: "the loop in a consumer's `poll` turns at most 10000 times a second while nothing arrives",
-    broken: "a consumer that waits takes a whole CPU",
+    claim: "the loop inside a consumer's `poll` runs at most 10000 times a second while no data arrives",
+    broken: "a waiting consumer busy-loops and uses a whole CPU",
     also_called: "KAFKA-10134",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -26,16 +27,17 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "consumers without a group",
 };
 
-/// So many turns a second: a tenth of a processor or more. Who waits as he should turns some ten times; a few milliseconds
-/// between the end of one wait and the news that it was for are nobody's trouble.
+/// The limit on loop iterations per second, which costs a tenth of a CPU or more. A consumer that blocks correctly
+/// needs about ten. The limit tolerates a few milliseconds of spinning between the end of a wait and the awaited
+/// response.
 const MOST: u64 = 10_000;
 const SECOND: Micros = Micros(1_000_000);
 
-/// The busy loops of consumers.
+/// The number of idle loop iterations of each consumer.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Turns>>);
 
-/// Turns of one loop, since a moment less than a second ago.
+/// The iterations of one consumer's loop in a window that started less than a second ago.
 #[derive(Copy, Clone, Default, Debug)]
 struct Turns {
     since: Time,
@@ -43,7 +45,7 @@ struct Turns {
 }
 
 impl Turns {
-    /// So many more until `now`. True if they are too many by now.
+    /// Adds `turns` iterations at time `now`. Returns whether the limit is exceeded.
     fn add(&mut self, turns: u64, now: Time) -> bool {
         if now >= self.since + SECOND {
             *self = Turns { since: now, count: 0 };
@@ -54,7 +56,7 @@ impl Turns {
 }
 
 impl BoundedPollRate {
-    /// A process has turned so often, and nothing came of it.
+    /// Counts `turns` loop iterations in which a process made no progress.
     pub(in crate::checkers) fn on_turns(
         &mut self,
         node: NodeId,
@@ -74,9 +76,13 @@ impl BoundedPollRate {
         let (name, polls) = (slot.name.clone(), member.application.polls);
         context.find(&INFO, ghost, Offset(i64::from(node.0)), || {
             vec![
-                format!("{name}: the loop inside `poll` has turned {count} times in {during} ms, and nothing came."),
                 format!(
-                    "Its thread is RUNNABLE in KafkaConsumer.poll, which the application has called {polls} times in all."
+                    "{name}: the loop inside `poll` has run {count} times in {during} ms without \
+                     receiving anything."
+                ),
+                format!(
+                    "Its thread is RUNNABLE in KafkaConsumer.poll, which the application has called \
+                         {polls} times in total."
                 ),
             ]
         });
@@ -88,10 +94,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ten_thousand_turns_a_second_are_borne_and_no_more() {
+    fn the_limit_is_ten_thousand_iterations_a_second() {
         let mut turns = Turns::default();
         assert!(!turns.add(10_000, Time(10_000_000)));
-        assert!(!turns.add(10_000, Time(11_000_000)), "that was another second");
+        assert!(!turns.add(10_000, Time(11_000_000)), "a new one-second window has started");
         assert!(turns.add(1, Time(11_999_999)));
     }
 }

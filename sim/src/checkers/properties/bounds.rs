@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a replica that has heard nothing from the controller since it started is not checked",
+    excused: "a replica that has received no partition state from the controller since its broker started",
 };
 
 #[inline]
@@ -31,13 +31,14 @@ pub(in crate::checkers) fn on_change(
     context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
 }
 
-/// What is out of bounds in a replica, if anything.
+/// Returns a description of the replica's offsets that are out of order, if any.
 #[inline]
 pub(in crate::checkers) fn problem(view: &ReplicaView<'_>) -> Option<String> {
     let (start, end) = (view.log.start_offset(), view.log.end_offset());
     let high_watermark = view.high_watermark;
     let recovery_point = view.log.recovery_point();
-    // Before the controller speaks the high watermark is what the checkpoint said, and the log may be shorter.
+    // Until the controller assigns a role, the high watermark comes from the checkpoint file and may exceed the log
+    // end.
     let idle = view.role == Role::Idle;
     if start < Offset::ZERO || start > end {
         Some(format!("log start {start}, log end {end}"))

@@ -1,10 +1,10 @@
-//! `candidate-completeness`: every running member of the ISR that the controller holds has every committed record.
+//! `candidate-completeness`: every running member of the controller's ISR has every committed record.
 //!
-//! The controller elects from its ISR without looking at a log. So this is what makes a clean election safe, and where it
-//! fails the loss has happened already: it only waits for the next election.
+//! The controller elects a leader from its ISR without inspecting any log, so this property is what makes a clean
+//! election safe. Once it is violated, the next election can lose records.
 //!
-//! A machine that lost something stands in the ISR until the controller has seen that it failed. While its new process has
-//! not heard from the controller it is not looked at: first it is fenced, or elected, and then it is.
+//! A broker that has lost records stays in the ISR until the controller detects its failure. The restarted broker is
+//! not checked until it has heard from the controller, which first fences it or elects it.
 
 use super::ghost::{Committed, Drop};
 use super::history::{Change, Ghost};
@@ -21,10 +21,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "declared losses; a broker whose machine has lost records, until the controller speaks to its new process; a replica that leaves because its reassignment is complete",
+    excused: "losses that the settings allow; a broker that has lost records, from its restart until the \
+         controller contacts it; a replica that a completed reassignment removes",
 };
 
-/// So many missing records are named, one by one.
+/// The maximum number of missing records that a report names.
 const MOST_NAMED: usize = 4;
 
 pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
@@ -61,7 +62,7 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
         if all.len() > MOST_NAMED {
             promised += "; and more";
         }
-        // What became of them there: those of one fate together.
+        // Group the missing records by how this replica lost them.
         let mut fates: Vec<(Option<String>, Vec<String>)> = Vec::new();
         for one in named {
             let dropped = |drop: &&Drop| drop.batch == one.batch && drop.node == seen.node;
@@ -89,7 +90,7 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
     context.find(&INFO, ghost, lost.batch.base_offset, || lines);
 }
 
-/// Whether the controller may elect this replica cleanly.
+/// Returns whether the controller may choose this replica in a clean election.
 pub(in crate::checkers) fn is_candidate(ghost: &Ghost, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     let fenced = seen.role == Role::Idle && ghost.lossy.contains(&seen.node);

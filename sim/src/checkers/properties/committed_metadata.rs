@@ -1,8 +1,8 @@
-//! `committed-metadata`: whoever leads the metadata quorum has all that was ever committed.
+//! `committed-metadata`: the leader of the metadata quorum has every record that was ever committed.
 //!
-//! What a majority holds is committed, and only who is not behind a majority is elected: the two have a member in common.
-//! With fixed voters a controller with an emptied disk counts as before, and helps to elect one that lacks something
-//! (KAFKA-14077).
+//! A record is committed when a majority has it, and a candidate is elected only if its log is at least as recent as
+//! those of a majority. The two majorities overlap. With a static voter set, a controller whose disk was wiped still
+//! votes, and can help to elect a leader that lacks committed records (KAFKA-14077).
 
 use super::quorum_seen::{Leading, QuorumSeen};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -18,7 +18,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",
-    excused: "clusters with ZooKeeper; if the disks of so many controllers have lost records that the others are no majority",
+    excused: "clusters with ZooKeeper; when so many controllers have lost records from disk that the rest \
+         are not a majority",
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
@@ -29,12 +30,12 @@ pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, 
     if seen.is_excused(context.nodes) {
         return;
     }
-    let lost = seen.committed.get(missing).expect("it is missing").base_offset;
-    let last = seen.committed.last().expect("there is one").last_offset;
+    let lost = seen.committed.get(missing).expect("`missing` is an index of the committed log").base_offset;
+    let last = seen.committed.last().expect("the committed log is not empty").last_offset;
     let name = context.nodes.name(leading.node).to_owned();
     context.find_in(&INFO, MetadataLog::partition(), lost, || {
         vec![format!(
-            "{name} leads the quorum in epoch {}, and lacks what was committed from offset {lost} to {last}.",
+            "{name} leads the quorum in epoch {}, but lacks the committed records from offset {lost} to {last}.",
             leading.epoch
         )]
     });

@@ -1,7 +1,7 @@
-//! `committed-offset-owner`: a group goes on where those have come who own its partitions.
+//! `committed-offset-owner`: only the member that owns a partition can commit offsets for it.
 //!
-//! A consumer that was put out, or has slept through a generation, may still believe that a partition is its own. What it
-//! commits must not count: the owner is elsewhere by now.
+//! A consumer that was removed from the group, or has missed a generation, may still believe that it owns a partition.
+//! Its commits must be rejected, because the new owner is at a different position.
 
 use super::groups_seen::{GroupSeen, GroupsSeen, Owner, current};
 use super::history::History;
@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::committed_offset_owner as usize,
     name: "committed-offset-owner",
     claim: "a commit is accepted only if the member owns the partition in the current generation of the group",
-    broken: "a consumer commits for a partition that is not its own",
+    broken: "a consumer commits an offset for a partition that it does not own",
     also_called: "CommittedOffsetOwner",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a member that owned the partition when it sent the commit",
 };
 
-/// A consumer is told that its commit is done.
+/// Checks a successful offset commit when the consumer receives the response.
 #[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
@@ -37,7 +37,7 @@ pub(in crate::checkers) fn on_delivery(
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };
     let Some(membership) = consumer.member().map(|member| &member.membership) else { return };
     if membership.is_alone() {
-        // Its coordinator takes commits from outside only while nobody is in the group.
+        // The coordinator accepts commits from non-members only while the group is empty.
         return;
     }
     let (Some(group), Some(seen)) = (current(nodes, membership.group()), groups.get(membership.group()))
@@ -54,14 +54,14 @@ pub(in crate::checkers) fn on_delivery(
         let Some(ghost) = history.get(*partition) else { continue };
         let (who, generation) = (nodes.name(node), seen.generation);
         let line = format!(
-            "{who} has committed {partition} at {offset}, which in generation {generation} of group {} is not its own.",
+            "{who} has committed {partition} at {offset}, but does not own it in generation {generation} of group {}.",
             group.name
         );
         context.find(&INFO, ghost, *offset, || vec![line]);
     }
 }
 
-/// Whether a commit that stands there was made in the newest generation, by who does not own the partition in it.
+/// Returns whether a stored commit was made in the latest generation by a member that does not own the partition.
 fn is_foreign(seen: &GroupSeen, partition: TopicPartition, appended_at: Offset, committer: &Owner) -> bool {
     let owners = seen.owners.get(&partition);
     appended_at >= seen.owners_from && !owners.is_some_and(|owners| owners.contains(committer))
@@ -73,7 +73,7 @@ mod tests {
     use kafka::time::Time;
 
     #[test]
-    fn who_owns_nothing_may_not_commit_and_what_is_older_counts_as_it_was() {
+    fn only_the_owner_may_commit_in_the_latest_generation() {
         let partition = TopicPartition::new("t", 0);
         let mut seen = GroupSeen::new(Time::ZERO);
         seen.owners.insert(partition, vec![Owner::of(None, "consumer-2")]);
@@ -81,7 +81,7 @@ mod tests {
         for (partition, appended_at, client, foreign) in [
             (partition, 10, "consumer-2", false),
             (partition, 10, "consumer-1", true),
-            // Made in the generation before.
+            // This commit was made in the previous generation.
             (partition, 9, "consumer-1", false),
             (TopicPartition::new("t", 1), 10, "consumer-2", true),
         ] {

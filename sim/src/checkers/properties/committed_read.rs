@@ -1,12 +1,14 @@
-//! `committed-read`: who reads committed records is given nothing that its application never wanted to be committed.
+//! `committed-read`: a `read_committed` consumer receives no record that the producing application did not commit.
 //!
-//! What counts is what the writer asked for, not what a log says: a record that came late, after its transaction was aborted, may be
-//! committed with the next one (KAFKA-14562), and a decision that came late may be taken for that of the next (KAFKA-17754). While
-//! `commitTransaction()` has not returned, or after it threw, both is right.
+//! The checker goes by the application's calls, not by the markers in the log. A delayed record that arrives after its
+//! transaction was aborted may be committed with the next transaction (KAFKA-14562), and a delayed commit or abort may
+//! be applied to the next transaction (KAFKA-17754). While `commitTransaction()` has not returned, or after it threw,
+//! either outcome is correct.
 //!
-//! At the end of the run the logs are judged, too: what they have committed, the next reader would be given.
+//! The logs are also checked at the end of the run, because a later consumer would receive every record committed
+//! there.
 //!
-//! A record is known by the batch that its producer was told of, or by its first value, if no other record has that.
+//! A record is identified by the batch that was acknowledged to its producer, or by its first value if that is unique.
 
 use super::history::History;
 use super::ledger::{Ledger, Send};
@@ -24,15 +26,15 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::committed_read as usize,
     name: "committed-read",
     claim: "a consumer with isolation.level=read_committed gets no record of a transaction that was aborted or is still open",
-    broken: "a record that was never committed is read as a committed one",
+    broken: "a read_committed consumer receives a record that was never committed",
     also_called: "Jepsen's G1a (aborted read) and G1b (intermediate read)",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "a transaction whose commitTransaction() has not returned, or threw",
+    excused: "a transaction whose commitTransaction() has not returned, or threw an exception",
 };
 
-/// Whether a consumer gives its application committed records alone.
+/// Returns whether the node is a consumer with `isolation.level=read_committed`.
 pub(in crate::checkers) fn reads_committed(node: NodeId, nodes: &Nodes) -> bool {
     matches!(&*nodes.slot(node).process, Process::Consumer(consumer) if consumer.reads_committed())
 }
@@ -54,7 +56,7 @@ pub(in crate::checkers) fn on_delivery(
         let told = ledger.transactions.of(send.id).map_or("", |transaction| transaction.told());
         let (reader, offset) = (context.nodes.name(node), batch.header.base_offset);
         let line = format!(
-            "{reader} reads committed records alone, and was given {} (offset {offset} of {partition}): {told}.",
+            "{reader} uses read_committed and received {} (offset {offset} of {partition}), but {told}.",
             send.name()
         );
         context.find(&INFO, ghost, offset, || vec![line]);
@@ -77,12 +79,12 @@ pub(in crate::checkers) fn finish(written: &Written, context: &mut Context<'_>) 
     }
 }
 
-/// Whether nobody wants this to count.
+/// Returns whether a send belongs to a transaction that must not be visible as committed.
 pub(in crate::checkers) fn is_unwanted(send: &Send, ledger: &Ledger) -> bool {
     ledger.transactions.of(send.id).is_some_and(|transaction| !transaction.may_count())
 }
 
-/// A send in this batch that nobody wants to count.
+/// Returns a send in this batch that must not be visible as committed, if there is one.
 pub(in crate::checkers) fn unwanted<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
@@ -91,7 +93,7 @@ pub(in crate::checkers) fn unwanted<'a>(
     sends_in(partition, batch, ledger).find(|send| is_unwanted(send, ledger))
 }
 
-/// What was sent in transactions and stands in this batch, as far as anybody can tell.
+/// Returns the sends that can be identified in this transactional batch.
 fn sends_in<'a>(
     partition: TopicPartition,
     batch: &'a RecordBatch,
@@ -103,7 +105,8 @@ fn sends_in<'a>(
         let send = ledger.transactions.named(partition.topic, &name)?;
         (ledger.times_sent(partition.topic, &name) == 1).then(|| ledger.get(send))?
     });
-    // A late record may stand where another one is said to be.
+    // A delayed record may occupy the offset that was acknowledged for another send, so named sends are matched by
+    // name.
     let is_nameless = |send: &&Send| !send.is_named();
     told.into_iter().filter(is_nameless).chain(named)
 }

@@ -1,4 +1,4 @@
-//! `consistent-read`: what a consumer was given stays in the log.
+//! `consistent-read`: a record that a consumer has read stays in the log.
 
 use super::history::{Committed, Ghost, History};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -9,15 +9,15 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::consistent_read as usize,
     name: "consistent-read",
     claim: "a record that a consumer has read stays in the current leader's log",
-    broken: "a record that was read is gone",
+    broken: "a record that a consumer has read disappears from the log",
     also_called: "ConsistentRead",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "declared losses",
+    excused: "losses that the settings allow, such as an unclean leader election",
 };
 
-/// A read of what was lost before it arrived: the record is gone already.
+/// Reports records that were lost while the fetch response that contains them was in flight.
 #[inline]
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
@@ -37,7 +37,7 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     }
 }
 
-/// The current leader turned out to lack committed records.
+/// Reports the records in `missing`, which the current leader lacks, that a consumer has already read.
 #[inline]
 pub(in crate::checkers) fn on_leader_without(
     missing: &[Committed],
@@ -53,6 +53,6 @@ fn report(lost: &Committed, ghost: &Ghost, context: &mut Context<'_>) {
     let name = context.ledger.name(ghost.partition, &lost.batch);
     let (partition, offset) = (ghost.partition, lost.batch.base_offset);
     context.find(&INFO, ghost, offset, || {
-        vec![format!("{partition}: a consumer was given {name} at offset {offset}; the current leader does not hold it.")]
+        vec![format!("{partition}: a consumer has read {name} at offset {offset}, but the current leader does not have it.")]
     });
 }

@@ -1,4 +1,4 @@
-//! `consumer-progress`: a group gets on with what there is to read.
+//! `consumer-progress`: a consumer group keeps committing offsets while it has records to read.
 
 use super::groups_seen::{GroupsSeen, coordinated_home, members};
 use super::history::{Ghost, History};
@@ -16,21 +16,24 @@ use std::collections::BTreeSet;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::consumer_progress as usize,
     name: "consumer-progress",
-    claim: "at the end of the run a group with members has committed something new in the last 30 seconds in every partition with records for it",
-    broken: "a consumer group works for ever and gets no further",
+    claim: "at the end of the run, every group with members has advanced its committed offset within the \
+         last 30 seconds in each partition where it lags",
+    broken: "a consumer group keeps running but makes no progress",
     also_called: "Progress of groups",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "work that takes longer; partitions without a leader; a group without a coordinator or without a running application; an owner that has done all its work; a `transform` whose output topic is deleted",
+    excused: "processing that takes longer than 30 seconds; partitions without a leader; a group without a \
+         coordinator or without a running application; a member that has processed all records of its \
+         partition; a `transform` whose output topic is deleted",
 };
 
-/// Records may wait for so long.
+/// How long a group may lag in a partition without committing a new offset.
 const PATIENCE: Micros = Micros(30_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
     for (name, seen) in groups.all() {
-        // Who would take its commits?
+        // A group without a coordinator cannot commit.
         if coordinated_home(history, context.nodes, name).is_none() {
             continue;
         }
@@ -38,7 +41,7 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
             continue;
         }
         let members = members(context.nodes, name);
-        // An application at which `poll` throws what it cannot mend has to begin again, and only its owner can see to that.
+        // An application that got a fatal exception from `poll` has ended, and only its operator can restart it.
         if members.iter().all(|(_, member)| member.application.has_ended()) {
             continue;
         }
@@ -46,7 +49,7 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
         let topics: BTreeSet<Topic> = topics.collect();
         for partition in history.partitions().filter(|of| topics.contains(&of.topic)) {
             let Some(ghost) = history.get(partition) else { continue };
-            // From whom should it read?
+            // A partition without a leader cannot be read.
             if ghost.current_leader().is_none() {
                 continue;
             }
@@ -55,8 +58,8 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
             if context.at < waits_since.max(since) + PATIENCE {
                 continue;
             }
-            // What its owner has done it may not have committed: from 2.3 on nothing is, of a position that is being validated
-            // (KIP-320), and the next commit comes with the next record.
+            // The owner may have processed records without committing them. Since 2.3 a position is not committed while
+            // it is being validated (KIP-320), and the next commit follows only after the next record.
             if members.iter().any(|(node, member)| has_done_all(*node, member, ghost, context.nodes)) {
                 continue;
             }
@@ -66,7 +69,7 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
     }
 }
 
-/// Whether a member owns a partition, stands at its high watermark, and polls for more.
+/// Returns whether a member owns the partition, has processed every readable record, and is polling for more.
 fn has_done_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> bool {
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return false };
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
@@ -80,7 +83,7 @@ fn has_done_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> 
         })
 }
 
-/// When the first record at or after an offset was committed, if there is one.
+/// Returns when the first record at or after `offset` was committed, if there is such a record.
 fn first_behind(ghost: &Ghost, offset: Offset) -> Option<Time> {
     let index = ghost.committed.partition_point(|old| old.batch.last_offset < offset);
     ghost.committed.get(index).map(|committed| committed.at)
@@ -89,6 +92,7 @@ fn first_behind(ghost: &Ghost, offset: Offset) -> Option<Time> {
 fn line(group: &str, partition: TopicPartition, offset: Offset, stands: Micros) -> String {
     let seconds = stands.millis() / 1000;
     format!(
-        "group {group} has stood at offset {offset} of {partition} for {seconds} s, with records to read there."
+        "group {group} has been stuck at offset {offset} of {partition} for {seconds} s, although \
+             there are records to read."
     )
 }

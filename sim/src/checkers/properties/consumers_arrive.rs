@@ -1,4 +1,4 @@
-//! `consumers-arrive`: when all has calmed down, every consumer has read up to the high watermark.
+//! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
 
 use super::excuse::knows_nobody;
 use super::groups_seen::coordinated_home;
@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::consumers_arrive as usize,
     name: "consumers-arrive",
     claim: "at the end of the run every running consumer has read all its partitions up to the high watermark",
-    broken: "a consumer never arrives at the high watermark",
+    broken: "a consumer never reaches the high watermark",
     also_called: "Progress of reads",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -30,7 +30,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if knows_nobody(NodeId(index as u16), nodes) {
             continue;
         }
-        // Whoever waits for a commit, and has no coordinator, waits for ever; and at whom `poll` throws reads no more.
+        // A member without a coordinator may wait forever for a commit, and one whose `poll` threw has stopped reading.
         let stays = |member: &Member| {
             member.application.has_ended()
                 || writes_to_deleted_topic(member.membership.group(), history, context)
@@ -46,7 +46,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             let end = stable.unwrap_or(leader.high_watermark);
             let Some(position) = consumer.position(partition).filter(|at| *at < end) else { continue };
             let what = if end < leader.high_watermark { "last stable offset" } else { "high watermark" };
-            let line = format!("{} stands at {position} of {partition}, whose {what} is {end}.", slot.name);
+            let line =
+                format!("{} is at offset {position} of {partition}, whose {what} is {end}.", slot.name);
             context.find(&INFO, ghost, position, || vec![line]);
         }
     }

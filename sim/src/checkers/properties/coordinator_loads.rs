@@ -1,7 +1,7 @@
-//! `coordinator-loads`: who takes over a group knows all that the group had committed.
+//! `coordinator-loads`: a new group coordinator knows every offset that the group has committed.
 //!
-//! A new coordinator reads its partition of `__consumer_offsets` and answers from what it has read. What stands in its log
-//! and is not taken over is forgotten by the group, and worked on again.
+//! A new coordinator loads its partition of `__consumer_offsets` and responds from the loaded state. If it misses a
+//! commit that is in its log, the group loses that commit and processes the records again.
 
 use super::groups_seen::GroupsSeen;
 use super::history::History;
@@ -13,7 +13,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::coordinator_loads as usize,
     name: "coordinator-loads",
     claim: "a new coordinator of a group knows every committed offset that is in its own log",
-    broken: "a new coordinator does not know what stands in its log",
+    broken: "a new group coordinator has not loaded a committed offset from its log",
     also_called: "CoordinatorLoads",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a commit that was lost together with the log",
 };
 
-/// A broker's replica has changed: perhaps it has begun to coordinate the groups there.
+/// Checks the loaded offsets if a change of this replica has made its broker the coordinator of the partition's groups.
 pub(in crate::checkers) fn on_mark(
     node: NodeId,
     partition: TopicPartition,
@@ -42,15 +42,16 @@ pub(in crate::checkers) fn on_mark(
             }
             let (who, offset) = (context.nodes.name(node), stands.offset);
             let line = format!(
-                "{who} coordinates group {name} from now on, and does not know that {of} was committed at {offset}."
+                "{who} has become the coordinator of group {name}, but does not know that {of} was \
+                     committed at {offset}."
             );
-            let told = format!("That stands in its log, at offset {} of {partition}.", stands.appended_at);
+            let told = format!("The commit is in its log, at offset {} of {partition}.", stands.appended_at);
             context.find(&INFO, ghost, stands.appended_at, || vec![line, told]);
         }
     }
 }
 
-/// Whether a commit stands in a log, and its coordinator knows none as new.
+/// Returns whether a commit is in the log, but the coordinator has loaded neither that commit nor a later one.
 fn is_forgotten(known: Option<Offset>, stands_at: Offset, start: Offset, end: Offset) -> bool {
     let is_in_log = start <= stands_at && stands_at < end;
     is_in_log && known.is_none_or(|known| known < stands_at)
@@ -61,13 +62,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_stands_in_the_log_has_to_be_known() {
+    fn a_commit_in_the_log_must_be_loaded() {
         for (known, stands_at, forgotten) in [
             (None, 7, true),
             (Some(3), 7, true),
             (Some(7), 7, false),
             (Some(8), 7, false),
-            // Not in this log: it was lost with it, or deleted.
+            // These commits are not in the log: they were lost or deleted.
             (None, 10, false),
             (None, 1, false),
         ] {

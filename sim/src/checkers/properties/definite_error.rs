@@ -1,12 +1,14 @@
-//! `definite-error`: a record whose producer was told for certain that it is not written never becomes visible.
+//! `definite-error`: a record whose send failed with a definite error never becomes visible.
 //!
-//! Which errors are certain stands in `kafka::producer::outcome`; a send is certain only if none of its attempts was left
-//! open. Visible is what a consumer was given, and what stands below the current leader's high watermark at the end.
+//! `kafka::producer::outcome` lists the errors that guarantee that a record was not written. A send has definitely
+//! failed only if none of its attempts had an unknown outcome. A record is visible if a consumer received it, or if it
+//! is below the current leader's high watermark at the end of the run.
 //!
-//! No release breaks it here, and no rule can be set so that it breaks: the table holds only refusals that every release
-//! decides before it appends. The unit tests break it by logs that nobody writes.
+//! No simulated release and no rule setting violates this property, because the list contains only errors that every
+//! release returns before it appends. The unit tests violate it with hand-made logs.
 //!
-//! A record is known by its first value, so nameless ones are not looked for, nor one that the application has sent again.
+//! A record is identified by its first value, so unnamed records and records that the application sent again are not
+//! checked.
 
 use super::history::{Ghost, History};
 use super::ledger::{Ledger, Outcome};
@@ -23,16 +25,17 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::definite_error as usize,
     name: "definite-error",
-    claim: "if a producer is told for certain that a record is not written, the record never becomes visible",
-    broken: "a record that was certainly not written is there",
+    claim: "if a send fails with an error that guarantees that the record was not written, the record \
+         never becomes visible",
+    broken: "a record becomes visible although its send definitely failed",
     also_called: "NegAck, Jepsen's G1a",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "errors that leave this open, from this attempt or an earlier one",
+    excused: "sends for which any attempt had an unknown outcome",
 };
 
-/// What was certainly not written, by partition and name.
+/// The sends that definitely failed, by partition and record name.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct DefiniteError {
     refused: Arc<BTreeMap<TopicPartition, BTreeMap<RecordName, SendId>>>,
@@ -58,7 +61,7 @@ impl DefiniteError {
                 for batch in batches.iter().filter(|batch| batch.header.last_offset() >= *from) {
                     if let Some(name) = is_refused(batch, *partition, refused, context.ledger) {
                         let reader = context.nodes.name(node).to_owned();
-                        let how = format!("{reader} was given it");
+                        let how = format!("{reader} has read it");
                         report(&name.text(), batch.header.base_offset, &how, ghost, context);
                     }
                 }
@@ -68,7 +71,7 @@ impl DefiniteError {
     }
 }
 
-/// The name of a batch's record, if it was refused for certain and was not sent again.
+/// Returns the name of a record in the batch whose send definitely failed and was not repeated by the application.
 pub(in crate::checkers) fn is_refused(
     batch: &RecordBatch,
     partition: TopicPartition,
@@ -84,7 +87,7 @@ pub(in crate::checkers) fn is_refused(
     (!acked && ledger.times_sent(partition.topic, name) == 1).then(|| name.clone())
 }
 
-/// The end of the run: what the logs hold.
+/// Checks the leaders' logs at the end of the run.
 pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mut Context<'_>) {
     for (record, send) in audit.records.each().zip(context.ledger.sends()) {
         let (Some(batch), Outcome::Failed(_, _, false)) = (record.batch, &send.outcome) else { continue };
@@ -103,8 +106,8 @@ fn report(name: &str, offset: Offset, how: &str, ghost: &Ghost, context: &mut Co
     let partition = ghost.partition;
     context.find(&INFO, ghost, offset, || {
         vec![
-            format!("The producer of {name} was told that it is certainly not written."),
-            format!("It stands at offset {offset} of {partition}: {how}."),
+            format!("The send of {name} failed with an error that guarantees that it was not written."),
+            format!("The record is at offset {offset} of {partition}: {how}."),
         ]
     });
 }

@@ -1,11 +1,11 @@
-//! `eligible-isr`: nobody enters the ISR whom the controller knows to be gone or about to go.
+//! `eligible-isr`: no broker joins the ISR while the controller knows that it is down or shutting down.
 //!
-//! A leader decides by what a follower has fetched, and may not have heard that its session has ended or that it is being
-//! shut down; up to 3.2 it is let in again, and may be elected the moment it goes. From 3.3 on the controller refuses such
-//! a proposal (KIP-841).
+//! A leader expands the ISR based on a follower's fetches, and may not know that the follower's session has expired or
+//! that the follower is shutting down. Up to 3.2 such a follower rejoins the ISR, and may be elected just as it stops.
+//! Since 3.3 the controller rejects the ISR change (KIP-841).
 //!
-//! Judged by what the controller knows when the state is written, as it is the one to refuse. Left out: a member that has
-//! restarted since it fetched (the broker epochs of KIP-903 are looked at without ZooKeeper only).
+//! The checker uses what the controller knows when the partition state is written. Left out: a follower that has
+//! restarted since its fetch (the broker epochs of KIP-903 are checked only in KRaft mode).
 
 use super::history::{Ghost, StateChange};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -16,7 +16,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::eligible_isr as usize,
     name: "eligible-isr",
     claim: "no broker enters the ISR if the controller knows that it is down or shutting down",
-    broken: "somebody who is gone enters the ISR",
+    broken: "a broker that is down or shutting down joins the ISR",
     also_called: "EligibleIsr",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
@@ -28,7 +28,7 @@ pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context
     if change.entered.is_empty() || !context.in_force(&INFO) {
         return;
     }
-    // The controller of the newest epoch, if it runs and has heard that it was elected.
+    // Find the controller of the latest epoch, if it is running and knows that it was elected.
     let newest = Some(change.newest_controller);
     let mut brokers = context.nodes.brokers().map(|(_, broker)| broker);
     let Some(controller) = brokers.find(|broker| broker.controller_epoch() == newest) else { return };
@@ -41,13 +41,13 @@ pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context
     };
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
-            "{}: {name} enters the ISR although the controller knows that it is gone or shutting down.",
+            "{}: {name} joins the ISR although the controller knows that it is down or shutting down.",
             change.partition
         )]
     });
 }
 
-/// The first who must not enter.
+/// Returns the first broker in `entered` that is not eligible to join the ISR.
 pub(in crate::checkers) fn ineligible(
     entered: &[BrokerId],
     is_live: impl Fn(BrokerId) -> bool,

@@ -1,6 +1,6 @@
-//! `end-offset-monotone`: the end offset that one client is told never goes back.
+//! `end-offset-monotone`: the end offset that ListOffsets returns to one client never decreases.
 //!
-//! Until 2.1 a new leader told its own high watermark, which may be below what its predecessor had told (KAFKA-2334).
+//! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
 use super::history::{Ghost, History};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -13,16 +13,17 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::end_offset_monotone as usize,
     name: "end-offset-monotone",
-    claim: "the end offset that ListOffsets returns to a client does not go back, and is never higher than what is committed",
-    broken: "the end of the log, as a client is told it, goes back",
+    claim: "the end offset that ListOffsets returns to a client never decreases, and never exceeds the end \
+         of the committed records",
+    broken: "the end offset that a client receives decreases",
     also_called: "AppliedHwMonotone",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-207",
-    excused: "declared losses",
+    excused: "losses that the settings allow, such as an unclean leader election",
 };
 
-/// Where the farthest high watermark that there ever was stands: a client is told no more.
+/// Returns the highest high watermark that the partition has ever had. No end offset sent to a client may exceed it.
 fn committed_end(ghost: &Ghost) -> Offset {
     let committed = ghost.committed.last().map(|one| one.batch.last_offset + 1);
     let lost = ghost.lost.iter().map(|(one, _)| one.batch.last_offset + 1);
@@ -30,19 +31,19 @@ fn committed_end(ghost: &Ghost) -> Offset {
     committed.into_iter().chain(lost).chain(seen).max().unwrap_or(Offset::ZERO)
 }
 
-/// What each client was told last.
+/// The last end offset that each client received for each partition, and the broker that returned it.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct EndOffsetMonotone {
     told: Arc<BTreeMap<(NodeId, TopicPartition), (Offset, BrokerId)>>,
 }
 
 impl EndOffsetMonotone {
-    /// The end that a client was told last.
+    /// Returns the last end offset that a client received for a partition.
     pub(in crate::checkers) fn last(&self, node: NodeId, partition: TopicPartition) -> Option<Offset> {
         self.told.get(&(node, partition)).map(|(offset, _)| *offset)
     }
 
-    /// The end offset of a new topic with the same name begins at 0.
+    /// Forgets a deleted partition, because the offsets of a new topic with the same name start at 0.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.told).retain(|(_, of), _| *of != partition);
     }
@@ -60,7 +61,7 @@ impl EndOffsetMonotone {
             let client = context.nodes.name(node).to_owned();
             let end = committed_end(ghost);
             context.find(&INFO, ghost, *offset, || {
-                vec![format!("{partition}: {client} is told that the log ends at {offset}; what is committed ends at {end}.")]
+                vec![format!("{partition}: {client} received end offset {offset}, but the committed records end at {end}.")]
             });
         }
         let before = Arc::make_mut(&mut self.told).insert((node, *partition), (*offset, *broker));
@@ -74,7 +75,7 @@ impl EndOffsetMonotone {
         let (client, one, two) = (context.nodes.name(node).to_owned(), name(teller), name(*broker));
         context.find(&INFO, ghost, *offset, || {
             vec![format!(
-                "{partition}: {one} told {client} that the log ends at {told}; {two} now tells it {offset}."
+                "{partition}: {client} received end offset {told} from {one}, and then {offset} from {two}."
             )]
         });
     }

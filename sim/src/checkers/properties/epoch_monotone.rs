@@ -1,4 +1,5 @@
-//! `epoch-monotone`: leader epochs never decrease along a log, and the leader epoch cache says where each began.
+//! `epoch-monotone`: leader epochs never decrease along a log, and the leader epoch cache has each epoch's start
+//! offset.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -14,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::epoch_monotone as usize,
     name: "epoch-monotone",
     claim: "leader epochs never decrease along a log, and the leader epoch cache matches the log",
-    broken: "epochs go back along a log, or its epoch cache says otherwise",
+    broken: "leader epochs decrease along a log, or the leader epoch cache does not match the log",
     also_called: "EpochMonotone",
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
@@ -36,7 +37,7 @@ pub(in crate::checkers) fn on_change(
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
     }
-    // New batches are looked at with the one before them; if the cache has changed, all are.
+    // Check the new batches and the one before them. After a truncation or a change of the cache, check all batches.
     let from = match change.cut || change.epochs_changed {
         true => 0,
         false if change.kept == ghost.replicas[change.index].batches.len() => return,
@@ -48,7 +49,7 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// A leader that has not entered its epoch into its cache on being elected, where its release does so.
+/// Describes a leader that did not add its epoch to its epoch cache when it was elected, in releases that do so.
 fn unnoted(change: &Change, view: &ReplicaView<'_>, context: &Context<'_>) -> Option<(Offset, String)> {
     let era = &context.nodes.slot(change.node).era;
     let enters = enters_on_election(era.rules.epoch_cache) && batches_carry_epochs(era);
@@ -57,29 +58,30 @@ fn unnoted(change: &Change, view: &ReplicaView<'_>, context: &Context<'_>) -> Op
     lacks.then(|| {
         (
             view.log.end_offset(),
-            format!("it leads in epoch {}, and its epoch cache ends with {newest}", view.leader_epoch),
+            format!("it leads in epoch {}, but its epoch cache ends with {newest}", view.leader_epoch),
         )
     })
 }
 
-/// An entry of an epoch that begins where a follower's log now ends, having just been cut there.
+/// Describes an epoch cache entry that remains at a follower's log end after a truncation to that offset.
 fn left_by_cut(change: &Change, view: &ReplicaView<'_>) -> Option<(Offset, String)> {
     let is_cut = change.cut && change.high_watermark_before.is_some();
     if is_cut && matches!(view.role, Role::Follower(_)) { left(view) } else { None }
 }
 
-/// An entry at the log end.
+/// Describes an epoch cache entry that starts at or beyond the log end, if there is one.
 pub(in crate::checkers) fn left(view: &ReplicaView<'_>) -> Option<(Offset, String)> {
     let end = view.log.end_offset();
     let entry = view.log.epochs().last().filter(|entry| entry.start >= end)?;
     Some((
         entry.start,
-        format!("its log was cut to end at {end}, and its epoch cache still knows epoch {}", entry.epoch),
+        format!("its log was truncated to {end}, but its epoch cache still has epoch {}", entry.epoch),
     ))
 }
 
-/// What is wrong with the epochs of a replica's log, looking at batches from index `from` on. Below `deleted` the cache
-/// says nothing: it is cut at once, and a crash may bring the records back, but not its entries.
+/// Describes the first problem with the epochs of a replica's log, in the batches from index `from` on. The cache is
+/// not checked below `deleted`: a deletion trims it immediately, and a crash may restore the records but not the
+/// entries.
 pub(in crate::checkers) fn problem(
     view: &ReplicaView<'_>,
     from: usize,
@@ -92,11 +94,11 @@ pub(in crate::checkers) fn problem(
         .or_else(|| beyond(view.log.epochs(), view.log.end_offset()))
 }
 
-/// An entry of what is not there.
+/// Describes an epoch cache entry that starts beyond the log end, if there is one.
 fn beyond(entries: &[EpochEntry], end: Offset) -> Option<(Offset, String)> {
     let entry = entries.last().filter(|entry| entry.start > end)?;
     let what =
-        format!("epoch cache: epoch {} from {} on, and the log ends at {end}", entry.epoch, entry.start);
+        format!("epoch cache: epoch {} starts at {}, but the log ends at {end}", entry.epoch, entry.start);
     Some((entry.start, what))
 }
 
@@ -115,7 +117,7 @@ fn cache(entries: &[EpochEntry], batches: &[BatchInfo]) -> Option<(Offset, Strin
     {
         let [one, two] = [&pair[0], &pair[1]];
         let what = format!(
-            "epoch cache: epoch {} from {} on, after epoch {} from {} on",
+            "epoch cache: epoch {} (start offset {}) follows epoch {} (start offset {})",
             two.epoch, two.start, one.epoch, one.start
         );
         return Some((two.start, what));
@@ -123,11 +125,11 @@ fn cache(entries: &[EpochEntry], batches: &[BatchInfo]) -> Option<(Offset, Strin
     batches.iter().find_map(|batch| {
         let entry = entries.iter().rev().find(|entry| entry.start <= batch.base_offset);
         (entry.map(|entry| entry.epoch) != Some(batch.epoch)).then(|| {
-            let says = entry.map_or("nothing".to_owned(), |entry| format!("epoch {}", entry.epoch));
+            let says = entry.map_or("no epoch".to_owned(), |entry| format!("epoch {}", entry.epoch));
             (
                 batch.base_offset,
                 format!(
-                    "offset {} is of epoch {}, the epoch cache says {says}",
+                    "offset {} has epoch {}, but the epoch cache has {says} for it",
                     batch.base_offset, batch.epoch
                 ),
             )

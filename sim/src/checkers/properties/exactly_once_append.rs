@@ -1,11 +1,12 @@
-//! `exactly-once-append`: what a producer sends once stands once in what is committed.
+//! `exactly-once-append`: a batch that a producer sends is committed at most once, even if it is retried.
 //!
-//! A batch that is sent again after its answer was lost is the same batch: its records, its timestamps, its CRC are those
-//! of the first. So two committed batches of one content are one send that was appended twice. (What an *application*
-//! sends again is another send, with other timestamps: nobody can promise anything of that.)
+//! A batch that is retried after a lost response has the same records, timestamps and CRC as the first attempt. So two
+//! committed batches with equal content are one send that was appended twice. (A record that the *application* sends
+//! again is a new send with a new timestamp, and Kafka does not deduplicate it.)
 //!
-//! In force for idempotent producers, and for all if a scenario names it. An idempotent producer may have given a batch another
-//! sequence number, and so another CRC, before it sent it again; as long as it waits for the answer it knows them all.
+//! The property is checked for idempotent producers, and for all producers if a scenario names it. An idempotent
+//! producer may give a batch a new sequence number, and so a new CRC, before a retry. It remembers all CRCs of the
+//! batch until the batch completes.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -17,13 +18,13 @@ use kafka::log::partition_log::BatchInfo;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::exactly_once_append as usize,
     name: "exactly-once-append",
-    claim: "a batch of a producer is at most once among the committed records",
-    broken: "a batch stands twice in what is committed",
+    claim: "each batch of a producer is committed at most once, even if it is retried",
+    broken: "a batch is committed twice",
     also_called: "ExactlyOnceAppend, Jepsen's duplicate",
     kind: PropertyKind::Mechanism,
     since: Release::NEXT,
     source: "KIP-98, by default from 3.0.1 on",
-    excused: "a producer without idempotence that has retries (unless a scenario puts the property in force)",
+    excused: "a producer that retries without idempotence (unless the scenario enables this property)",
 };
 
 #[inline]
@@ -38,13 +39,13 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
         let place = ghost.partition;
         context.find(&INFO, ghost, second, || {
             vec![format!(
-                "{place}: what stands at offset {first} stands again at {second}: one batch, twice."
+                "{place}: the batch at offset {first} is committed a second time at offset {second}."
             )]
         });
     }
 }
 
-/// Where a committed batch stood before, and where it stands again.
+/// Returns the offsets of the original and the duplicate, if the committed batch at `index` repeats an earlier batch.
 fn problem(ghost: &mut Ghost, index: usize) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let first = ghost.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
@@ -55,7 +56,7 @@ fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
     (old.size, old.max_timestamp) == (again.size, again.max_timestamp)
 }
 
-/// The same of a batch that an idempotent producer still waits for, under whatever number it was sent first.
+/// Like `problem`, for a batch that an idempotent producer has not completed. Also matches the batch's earlier CRCs.
 fn sent_again(ghost: &mut Ghost, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {
@@ -82,7 +83,7 @@ fn sent_again(ghost: &mut Ghost, index: usize, context: &Context<'_>) -> Option<
 }
 
 impl Ghost {
-    /// The first of the committed batches below `index` that has one of these CRCs and is the `same`.
+    /// Returns the first committed batch below `index` that has one of these CRCs and satisfies `same`.
     fn first_committed(
         &mut self,
         index: usize,

@@ -1,7 +1,8 @@
-//! `exactly-one-result`: an application that consumes, transforms and produces leaves one committed result for each of its inputs.
+//! `exactly-one-result`: a consume-transform-produce application commits exactly one result for each input record.
 //!
-//! It is judged when the run ends, by the logs of the leaders. No input may have two results. An input must have one once its group has
-//! committed an offset behind it; the marker of that result may still be on its way. Inputs that have the same result are counted together.
+//! The property is checked against the leaders' logs at the end of the run. No input may have two results. An input
+//! must have a result once its group has committed past it, although the result's transaction marker may still be in
+//! flight. Inputs whose results have the same value are counted together.
 
 use super::groups_seen::coordinated_home;
 use super::history::{Ghost, History};
@@ -17,8 +18,9 @@ use std::collections::BTreeMap;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::exactly_one_result as usize,
     name: "exactly-one-result",
-    claim: "a `transform` commits no second result for an input, and commits the offset of no input without its result",
-    broken: "an input has two committed results, or none",
+    claim: "a `transform` commits at most one result for each input record, and never commits an input's \
+         offset without its result",
+    broken: "an input record has two committed results, or none",
     also_called: "Exactly-once semantics, Jepsen's duplicate and lost-write",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -26,12 +28,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "losses in the logs of coordinators; results that were lost or deleted, or whose partition has no leader; the missing result of an input from a deleted topic",
 };
 
-/// The results that have one value.
+/// The result records that share one value.
 #[derive(Default)]
 struct Results {
-    /// Where the committed ones stand.
+    /// The partition and offset of each committed result.
     committed: Vec<(TopicPartition, Offset)>,
-    /// How many wait for their marker.
+    /// The number of results whose transaction has no marker yet.
     open: usize,
 }
 
@@ -51,7 +53,7 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
             (committed.get(inputs.len() + deleted.map_or(0, |deleted| deleted.len())), last)
         {
             let line = format!(
-                "{value}, the result of offset {offset} of {partition}, is committed once more at offset {again} of {of}."
+                "{value}, the result of offset {offset} of {partition}, is committed again at offset {again} of {of}."
             );
             context.find_in(&INFO, *of, *again, || vec![line]);
         } else if let Some(Input { group, partition, offset }) =
@@ -59,7 +61,8 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
             && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(is_whole)
         {
             let line = format!(
-                "group {group} is done with offset {offset} of {partition}, and its result {value} is not committed."
+                "group {group} has committed past offset {offset} of {partition}, but that record's \
+                     result {value} is not committed."
             );
             context.find_in(&INFO, *partition, *offset, || vec![line]);
         }
@@ -83,13 +86,13 @@ fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
     all
 }
 
-/// Whether a leader has all that was ever committed in a partition.
+/// Returns whether the partition has a leader that has every record that was ever committed.
 fn is_whole(ghost: &Ghost) -> bool {
     let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
     has_start && ghost.lost.is_empty() && ghost.declared().is_none()
 }
 
-/// Up to where the group of an input has committed its partition.
+/// Returns the offset that the input's group has committed for the input's partition.
 fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
     let home = coordinated_home(history, nodes, &input.group)?;
     let coordinator = nodes.broker(home.replicas[home.current_leader()?].node)?.groups();

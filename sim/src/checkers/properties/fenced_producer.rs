@@ -1,7 +1,8 @@
-//! `fenced-producer`: who has lost its `transactional.id` writes nothing more.
+//! `fenced-producer`: a producer that has lost its `transactional.id` to another producer cannot write.
 //!
-//! A producer has its id from the moment at which `initTransactions()` returns, until another one, which called it later, is told the
-//! same. What the first one sends after that must fail. Of what it sent before, the coordinator decides: that is aborted.
+//! A producer owns the id from the moment its `initTransactions()` returns until a later `initTransactions()` of
+//! another producer returns. Every send of the first producer after that must fail. The coordinator aborts the
+//! transaction that contains its earlier sends.
 
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -12,13 +13,13 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::fenced_producer as usize,
     name: "fenced-producer",
-    claim: "once another producer has a transactional.id, nothing that its former owner sends is acknowledged",
-    broken: "a producer writes on after another one has taken its transactional.id",
+    claim: "once another producer has taken over a transactional.id, no new send of the previous owner is acknowledged",
+    broken: "a producer keeps writing after another producer has taken over its transactional.id",
     also_called: "Fencing of zombies",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "what it sent before",
+    excused: "records that were sent before the takeover",
 };
 
 #[inline]
@@ -28,7 +29,8 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
     let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
     let (producer, successor) = (context.nodes.name(entry.producer), context.nodes.name(successor));
     let line = format!(
-        "{producer} sent {} to {partition} when {successor} had its transactional.id, and was told that it is written.",
+        "{producer} sent {} to {partition} after {successor} took over its transactional.id, and \
+             the send was acknowledged.",
         entry.name()
     );
     context.find(&INFO, ghost, base_offset.unwrap_or(Offset::NONE), || vec![line]);

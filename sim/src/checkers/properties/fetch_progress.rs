@@ -1,8 +1,8 @@
-//! `fetch-progress`: a consumer gets what it asks for, sooner or later.
+//! `fetch-progress`: a consumer's fetches eventually succeed.
 //!
-//! Whoever asks for more than a link carries within `request.timeout.ms` closes the connection while the answer is still
-//! on its way, and asks for the same again: the link is full, and nobody gets any further. The same offset, fetched in
-//! vain again and again while the leader has it, is how that looks from outside.
+//! If a fetch response is too large for the link to carry within `request.timeout.ms`, the consumer closes the
+//! connection while the response is in flight and sends the same fetch again. The link stays saturated and no client
+//! makes progress. The checker detects this as repeated failed fetches of an offset that the leader has.
 
 use super::history::History;
 use super::stable_offset_arrives::last_stable;
@@ -15,7 +15,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::fetch_progress as usize,
     name: "fetch-progress",
     claim: "at the end of the run no running consumer has fetched the same readable offset three times without success",
-    broken: "a consumer fetches the same offset for ever",
+    broken: "a consumer fetches the same offset forever",
     also_called: "Progress of fetches",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -23,10 +23,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a consumer that cannot reach its leader; partitions without a leader, or without anything to read",
 };
 
-/// Once or twice is an accident: a broker was killed, a connection broke.
+/// The number of failed fetches that counts as stuck. One or two can result from a killed broker or a broken
+/// connection.
 const TOO_OFTEN: u32 = 3;
 
-/// Whether a consumer that stands here, after so many fetches in vain, is stuck.
+/// Returns whether a consumer at `position` is stuck, given the number of its failed fetches of that offset.
 pub(in crate::checkers) fn is_stuck(position: Offset, high_watermark: Offset, in_vain: u32) -> bool {
     position < high_watermark && in_vain >= TOO_OFTEN
 }
@@ -42,7 +43,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
             if is_stuck(position, stable.unwrap_or(leader.high_watermark), in_vain) {
                 let line = format!(
-                    "{} has fetched {partition} from {position} on {in_vain} times, and never had an answer; the high watermark is {}.",
+                    "{} has fetched {partition} at offset {position} {in_vain} times without a \
+                         response; the high watermark is {}.",
                     slot.name, leader.high_watermark
                 );
                 context.find(&INFO, ghost, position, || vec![line]);

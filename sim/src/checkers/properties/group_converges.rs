@@ -1,4 +1,4 @@
-//! `group-converges`: when nobody comes or goes any more, a group comes to rest.
+//! `group-converges`: a consumer group becomes stable once no member joins or leaves.
 
 use super::groups_seen::{GroupsSeen, coordinated_home, current};
 use super::history::History;
@@ -13,7 +13,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::group_converges as usize,
     name: "group-converges",
     claim: "at the end of the run every group with members is stable, and has had the same generation for 15 seconds",
-    broken: "a consumer group never comes to rest",
+    broken: "a consumer group never stops rebalancing",
     also_called: "GroupConverges",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a group whose members change in the last 15 seconds; a group without a coordinator; a `transform` whose output topic is deleted",
 };
 
-/// For so long a generation must have lasted.
+/// How long the last generation must have lasted at the end of the run.
 const CALM: Micros = Micros(15_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
@@ -36,9 +36,9 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
         }
         let Some(ghost) = coordinated_home(history, context.nodes, name) else { continue };
         let (generation, state) = (group.generation, group.state);
-        let first = seen.first.millis();
         let line = format!(
-            "group {name} is in generation {generation}, {state:?}; since {first} ms none has lasted, as far as that is to be seen at the end."
+            "group {name} is {state:?} in generation {generation}, and has not been stable for the last {} s of the run.",
+            CALM.millis() / 1000
         );
         context.find(&INFO, ghost, Offset(i64::from(generation)), || vec![line]);
     }

@@ -1,7 +1,8 @@
-//! `high-watermark-monotone`: while it leads in one epoch, a leader's high watermark never goes back.
+//! `high-watermark-monotone`: a leader's high watermark never decreases within one leader epoch.
 //!
-//! A *new* leader may begin with a lower one than its predecessor had: it learned it one fetch late. What it may not lack
-//! are the records below it: that is `leader-completeness`. What clients see of it is `end-offset-monotone`.
+//! A *new* leader may start with a lower high watermark than the previous leader had, because followers learn it one
+//! fetch late. `leader-completeness` checks that the new leader still has the records, and `end-offset-monotone` checks
+//! what clients see.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -11,13 +12,13 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::high_watermark_monotone as usize,
     name: "high-watermark-monotone",
-    claim: "the high watermark of a leader does not go back while it leads in one epoch",
-    broken: "a leader's high watermark goes back",
+    claim: "a leader's high watermark never decreases within one leader epoch",
+    broken: "a leader's high watermark decreases",
     also_called: "TrueHwMonotone",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "never in one epoch",
+    excused: "none within one leader epoch",
 };
 
 #[inline]

@@ -1,8 +1,9 @@
-//! `isr-entry`: a leader lets nobody into its ISR who has less than its high watermark and the start of its epoch.
+//! `isr-entry`: a leader adds a follower to the ISR only if the follower has reached the leader's high watermark and
+//! the start offset of the leader's epoch.
 //!
-//! A new leader's high watermark may be below what its predecessor had committed; all that is below the start of its own
-//! epoch (KAFKA-7128). Judged by what the leader knows of the follower when it proposes the change: what the follower has
-//! lost since, nobody can tell it.
+//! A new leader's high watermark may be below records that the previous leader committed, but all of those are below
+//! the start of the new epoch (KAFKA-7128). The checker uses what the leader knows about the follower when it proposes
+//! the change, because the leader cannot know what the follower has lost since its last fetch.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -13,13 +14,14 @@ use kafka::ids::{BrokerId, Offset};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::isr_entry as usize,
     name: "isr-entry",
-    claim: "a leader adds a follower to its ISR only if the follower has reached its high watermark and the start of its epoch",
-    broken: "a follower enters the ISR without what may be committed",
+    claim: "a leader adds a follower to the ISR only if the follower has reached the leader's high \
+         watermark and the start of the leader's epoch",
+    broken: "a follower joins the ISR without records that may be committed",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 0, 1),
     source: "KAFKA-7128",
-    excused: "members that the controller names when it elects the leader",
+    excused: "ISR members that the controller sets when it elects the leader",
 };
 
 #[inline]
@@ -36,14 +38,14 @@ pub(in crate::checkers) fn on_change(
         let name = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
         context.find(&INFO, ghost, has, || {
             vec![format!(
-                "{}: {leader} lets {name} into the ISR, which has all below offset {has}; it takes all below {needs}.",
+                "{}: {leader} adds {name} to the ISR at log end offset {has}, but offset {needs} is required.",
                 ghost.partition
             )]
         });
     }
 }
 
-/// How far a follower's log goes, and how far it should to be in the ISR, if that is more.
+/// Returns a follower's log end offset and the offset required to join the ISR, if the follower has not reached it.
 pub(in crate::checkers) fn lacks(view: &ReplicaView<'_>, member: BrokerId) -> Option<(Offset, Offset)> {
     let remote = view.followers.iter().find(|remote| remote.broker == member)?;
     let needs = view.epoch_start?.max(view.high_watermark);

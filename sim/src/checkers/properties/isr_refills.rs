@@ -1,8 +1,8 @@
-//! `isr-refills`: when all has calmed down, every replica that runs is in the ISR.
+//! `isr-refills`: once the cluster is stable, every running replica is in the ISR.
 //!
-//! Replication repairs itself: a follower that was away fetches what it lacks and is let in again. Releases in which it
-//! did not, for one reason or another: 0.10.2 to 2.1 (KAFKA-7235, a request or an event of a broker's former life), 2.0.1
-//! to 2.6.0 (KAFKA-10706), 2.7 and 2.8 (KAFKA-12686).
+//! A follower that was offline should fetch the records that it lacks and rejoin the ISR. Bugs prevent this in 0.10.2
+//! to 2.1 (KAFKA-7235, a request or event for a broker's previous incarnation), 2.0.1 to 2.6.0 (KAFKA-10706), and 2.7
+//! and 2.8 (KAFKA-12686).
 
 use super::excuse::excuse;
 use super::history::{Ghost, History};
@@ -13,8 +13,8 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::isr_refills as usize,
     name: "isr-refills",
-    claim: "at the end of the run every replica whose broker runs is in the ISR",
-    broken: "a replica that runs never gets back into the ISR",
+    claim: "at the end of the run every replica on a running broker is in the ISR",
+    broken: "a running replica never rejoins the ISR",
     also_called: "IsrRefills",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -34,14 +34,13 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         }
         let names: Vec<&str> =
             outside.iter().map(|index| context.nodes.name(ghost.replicas[*index].node)).collect();
-        let verb = if names.len() == 1 { "runs and is" } else { "run and are" };
-        let line =
-            format!("{partition}: {} {verb} not in the ISR, and nothing will change that.", names.join(", "));
+        let verb = if names.len() == 1 { "is" } else { "are" };
+        let line = format!("{partition}: {} {verb} running, but never rejoined the ISR.", names.join(", "));
         context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
     }
 }
 
-/// The replicas that run and are not in the ISR.
+/// Returns the indexes of the assigned replicas that are running but not in the ISR.
 fn missing(ghost: &Ghost) -> Vec<usize> {
     let runs = |index: &usize| ghost.replicas[*index].alive;
     let assigned = |index: &usize| {

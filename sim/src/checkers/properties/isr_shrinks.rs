@@ -1,11 +1,12 @@
-//! `isr-shrinks`: who lags for longer than `replica.lag.time.max.ms` does not stay in the ISR.
+//! `isr-shrinks`: a follower that lags for longer than `replica.lag.time.max.ms` is removed from the ISR.
 //!
-//! The leader looks every half of that time. A member that has not yet what the leader had at some moment was last caught
-//! up before it; so the first look that is later by more than the time allowed has to propose an ISR without it. The
-//! checker takes such moments one after the other, as many as a member needs to catch up, and waits for one look more.
+//! The leader checks for lagging followers every half of that time. If a follower has not reached the log end offset
+//! that the leader had at some moment, it was last caught up before that moment. The first lag check more than the
+//! allowed time later must therefore propose an ISR without it. The checker samples a new such moment whenever the
+//! follower reaches the previous one, and allows one extra lag check.
 //!
-//! While a change of the ISR is under way, nothing else can be proposed. The leader reads its wall clock: once that was
-//! moved, nothing is said.
+//! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
+//! leader whose clock was changed is not checked.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -18,29 +19,29 @@ use std::collections::BTreeSet;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::isr_shrinks as usize,
     name: "isr-shrinks",
-    claim: "a leader asks to remove a member from the ISR that has lagged for longer than replica.lag.time.max.ms",
-    broken: "a replica that lags stays in the ISR",
+    claim: "a leader requests the removal of an ISR member that has lagged for longer than replica.lag.time.max.ms",
+    broken: "a lagging replica stays in the ISR",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
-    source: "KIP-497; before, the leader waits for ZooKeeper in the middle of its look",
+    source: "KIP-497; before that, the leader blocks on ZooKeeper during its lag check",
     excused: "while another change of the ISR is pending; a leader whose wall clock was changed",
 };
 
-/// Since when a member of the ISR has not had what its leader had then.
+/// A log end offset of the leader that an ISR member has yet to reach, and the time at which the leader had it.
 #[derive(Clone, Debug)]
 pub struct Behind {
     leader: NodeId,
     member: BrokerId,
-    /// Of the leader.
+    /// The incarnation of the leader's process.
     life: u32,
     epoch: LeaderEpoch,
-    /// The leader's log end of that time.
+    /// The leader's log end offset at time `since`.
     end: Offset,
     since: Time,
 }
 
-/// The wall clocks that were moved.
+/// The nodes whose wall clock was changed.
 pub type Moved = BTreeSet<NodeId>;
 
 pub(in crate::checkers) fn on_change(
@@ -79,7 +80,8 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// After so long a look must have found who lags: the time allowed, one look more, and what milliseconds round off.
+/// Returns the time within which a lag check must find a lagging follower: the maximum lag, one more check interval,
+/// and a margin for rounding to milliseconds.
 pub(in crate::checkers) fn allowed(most: Micros) -> Micros {
     Micros(most.0 + most.0 / 2 + 2_000)
 }
@@ -96,7 +98,8 @@ fn report(
     let name = node.map_or("a broker", |node| context.nodes.name(node)).to_owned();
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
-            "{}: {name} still lacks what {leader} had at {} ms, and is in the ISR after the look at {} ms.",
+            "{}: {name} still lacks records that {leader} had at {} ms, but stays in the ISR after \
+                 the lag check at {} ms.",
             ghost.partition,
             since.millis(),
             looked.millis()

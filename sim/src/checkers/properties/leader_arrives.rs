@@ -1,4 +1,4 @@
-//! `leader-arrives`: when all has calmed down, every partition has a leader that knows it.
+//! `leader-arrives`: once the cluster is stable, every partition has an elected leader that acts as leader.
 
 use super::excuse::excuse;
 use super::history::History;
@@ -9,8 +9,8 @@ use kafka::ids::{BrokerId, Offset};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::leader_arrives as usize,
     name: "leader-arrives",
-    claim: "at the end of the run every partition has a leader that knows it, in the epoch in which it was elected",
-    broken: "a partition never gets a leader that knows it",
+    claim: "at the end of the run every partition has an elected leader that acts as leader in the current leader epoch",
+    broken: "a partition never gets an active leader",
     also_called: "LeaderEventuallyElected",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -29,7 +29,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         let says =
             format!("leader {}, leader epoch {}, ISR [{}]", state.leader, state.leader_epoch, isr.join(","));
         let who = if context.nodes.has_zookeeper() { "ZooKeeper" } else { "the metadata log" };
-        let line = format!("{partition}: {who} says {says}, and nobody leads so.");
+        let line = format!("{partition}: {who} has {says}, but no broker leads in that epoch.");
         context.find(&INFO, ghost, Offset::ZERO, || vec![line]);
     }
 }

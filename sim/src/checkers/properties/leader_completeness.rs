@@ -1,7 +1,8 @@
 //! `leader-completeness`: the current leader's log holds every committed record at its offset.
 //!
-//! *Current* is the leader whose epoch is the one in ZooKeeper: a deposed leader that has not heard of it may lack what
-//! its successor committed. What is missing leaves the ghost, which follows the new leader: each loss is told once.
+//! The *current* leader is the one whose epoch is stored in ZooKeeper. A deposed leader that does not yet know of its
+//! successor may lack records that the successor committed. Missing records are removed from the checker's committed
+//! log, which then follows the new leader, so each loss is reported once.
 
 use super::history::{Change, Committed, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -16,15 +17,15 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "declared losses",
+    excused: "losses that the settings allow, such as an unclean leader election",
 };
 
-/// Returns the committed batches that the current leader turned out to lack.
+/// Checks a new partition state. Returns the committed batches that the current leader lacks.
 pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) -> Vec<Committed> {
     check(ghost, context)
 }
 
-/// The same, after a change of a replica.
+/// Checks a change of a replica. Returns the committed batches that the current leader lacks.
 #[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
@@ -45,8 +46,8 @@ fn check(ghost: &mut Ghost, context: &mut Context<'_>) -> Vec<Committed> {
         let promise = context.ledger.promise(ghost, lost, context.nodes);
         let how =
             match ghost.drops.iter().rev().find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
-                Some(drop) => format!("it dropped it at {} ms by {}", drop.at.millis(), drop.why),
-                None => "it never had it".to_owned(),
+                Some(drop) => format!("it dropped the record at {} ms by {}", drop.at.millis(), drop.why),
+                None => "it never had the record".to_owned(),
             };
         let line = format!("{promise}: {name} leads epoch {} without it; {how}.", seen.leader_epoch);
         context.find(&INFO, ghost, lost.batch.base_offset, || vec![line]);

@@ -9,15 +9,16 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::log_matching as usize,
     name: "log-matching",
     claim: "two replicas have the same records at every offset below both their high watermarks",
-    broken: "two replicas disagree about what is committed",
+    broken: "two replicas have different committed records at the same offset",
     also_called: "LogMatching",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "after a declared loss (an unclean election, power), replicas that are not in the ISR yet",
+    excused: "replicas that have not rejoined the ISR after a loss that the settings allow (unclean leader \
+         election, power loss)",
 };
 
-/// After a declared loss the ISR says who is compared.
+/// Compares the replicas again after an allowed loss, because the ISR then determines which replicas are compared.
 pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
     if ghost.has_declared_loss() {
         (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
@@ -43,7 +44,8 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
         let (left, right) = (&ghost.replicas[one], &ghost.replicas[two]);
         let pair = (left.node, right.node);
         let limit = left.high_watermark.min(right.high_watermark).min(left.end).min(right.end);
-        // What was deleted by order is gone on one side: a follower may have kept something else there, unread.
+        // Skip offsets that an operator has deleted: a follower may still have different records there, which are never
+        // read.
         let from = ghost.matched.upto(pair).max(ghost.deleted);
         if limit <= from {
             continue;
@@ -58,8 +60,8 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
     }
 }
 
-/// Whether a replica's log may be compared. One that comes back with what the cluster was allowed to lose still has
-/// to be cut: it counts when it is in the ISR.
+/// Returns whether a replica's log may be compared. After an allowed loss, a returning replica may still have to
+/// truncate the lost records, so it is compared only once it is in the ISR.
 pub(in crate::checkers) fn comparable(ghost: &Ghost, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))
@@ -75,8 +77,8 @@ fn report(
     let side = |node: NodeId| {
         let batch = ghost.replica(node).and_then(|seen| super::history::find(&seen.batches, offset));
         match batch {
-            Some(batch) => format!("{} holds {}", nodes.name(node), ledger.name(ghost.partition, batch)),
-            None => format!("{} holds something else", nodes.name(node)),
+            Some(batch) => format!("{} has {}", nodes.name(node), ledger.name(ghost.partition, batch)),
+            None => format!("{} has a different batch", nodes.name(node)),
         }
     };
     vec![format!(

@@ -1,6 +1,7 @@
-//! `log-start-arrives`: when all has calmed down, whoever follows has deleted what its leader has.
+//! `log-start-arrives`: once the cluster is stable, every ISR follower has deleted the records that its leader has
+//! deleted.
 //!
-//! A follower is told its leader's log start offset with every answer to a fetch (KIP-107).
+//! A follower receives its leader's log start offset in every fetch response (KIP-107).
 
 use super::excuse::excuse;
 use super::history::{Ghost, History, Seen};
@@ -11,7 +12,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::log_start_arrives as usize,
     name: "log-start-arrives",
     claim: "at the end of the run every member of the ISR has deleted the records that its leader has deleted",
-    broken: "a follower keeps what was deleted",
+    broken: "a follower keeps records that its leader has deleted",
     also_called: "",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -28,14 +29,14 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         }
         let name = context.nodes.name(follower.node).to_owned();
         let line = format!(
-            "{partition}: {name} is in the ISR, its log starts at {}, and its leader's at {}: it does not learn.",
+            "{partition}: {name} is in the ISR, but its log start offset stays at {}, while its leader's is {}.",
             follower.start, leader.start
         );
         context.find(&INFO, ghost, follower.start, || vec![line]);
     }
 }
 
-/// The current leader, and a member of the ISR that follows it and starts before it.
+/// Returns the current leader and an ISR follower with a lower log start offset, if there is one.
 fn untold(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| seen.start < leader.start)
 }

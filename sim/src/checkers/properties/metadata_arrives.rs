@@ -1,4 +1,4 @@
-//! `metadata-arrives`: when all has calmed down, a controller is active, and every broker knows what it has decided.
+//! `metadata-arrives`: once the cluster is stable, a controller is active and every broker has the committed metadata.
 
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Nodes, Status};
@@ -12,8 +12,8 @@ use kafka::time::{Micros, Time};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::metadata_arrives as usize,
     name: "metadata-arrives",
-    claim: "at the end of the run the quorum has an active controller, and every broker has read all its decisions",
-    broken: "the metadata quorum has no leader, or a broker lives in the past",
+    claim: "at the end of the run the quorum has an active controller, and every broker has read all committed metadata",
+    broken: "the metadata quorum has no leader, or a broker's metadata stays out of date",
     also_called: "",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
@@ -21,7 +21,8 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "clusters with ZooKeeper; fewer running controllers than a majority",
 };
 
-/// A change reaches brokers with the next one, up to half a second later (until 4.0).
+/// The time allowed for a metadata change to reach the brokers. Until 4.0 a change reaches them only with the next
+/// record, up to half a second later.
 const ON_ITS_WAY: Micros = Micros::from_millis(2000);
 
 pub(in crate::checkers) fn finish(context: &mut Context<'_>) {
@@ -30,7 +31,7 @@ pub(in crate::checkers) fn finish(context: &mut Context<'_>) {
     }
 }
 
-/// What has not come to rest, a sentence each.
+/// Returns one sentence for each violation: a missing active controller, or a broker with outdated metadata.
 pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
     let Some(agreed) = &nodes.agreed else { return Vec::new() };
     let runs = |node| nodes.slot(node).status == Status::Up;
@@ -40,7 +41,7 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
     }
     let active = nodes.active_controller().and_then(|(node, _)| nodes.quorum_controller(node));
     let Some(controller) = active.map(|(controller, _)| controller) else {
-        return vec!["A majority of the controllers runs, and none is active.".to_owned()];
+        return vec!["A majority of the controllers is running, but none is active.".to_owned()];
     };
     if now.since(agreed.changed_at()) < ON_ITS_WAY {
         return Vec::new();
@@ -53,16 +54,16 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
         let (name, committed) = (nodes.name(node), controller.committed());
         match broker.metadata_image() {
             Some(image) if image.topics == committed.topics && image.configs != committed.configs => {
-                format!("{name} has other topic or broker settings than the controller has decided.")
+                format!("{name} has topic or broker settings that differ from the controller's.")
             }
-            _ => format!("{name} has not read what the controller has decided."),
+            _ => format!("{name} has not read the metadata that the controller has committed."),
         }
     };
     behind.map(line).collect()
 }
 
-/// Whether a broker's image is the committed one. Settings of a deleted topic that the broker still has (rule
-/// `deleted-settings`) do not count: they have no effect unless a topic of that name exists again.
+/// Returns whether a broker's metadata image equals the committed image. Settings of a deleted topic that the broker
+/// still has (rule `deleted-settings`) are ignored: they have no effect unless a topic of that name exists again.
 fn is_current(image: &MetadataImage, committed: &MetadataImage) -> bool {
     let mut image = image.clone();
     let exists = |name: &str| committed.topic_ids.contains_key(&Topic::new(name));

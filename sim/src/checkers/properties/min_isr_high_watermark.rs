@@ -1,6 +1,6 @@
-//! `min-isr-high-watermark`: the high watermark stands still while the ISR is smaller than `min.insync.replicas`.
+//! `min-isr-high-watermark`: the high watermark does not advance while the ISR is smaller than `min.insync.replicas`.
 //!
-//! Until 3.6 it went on: a record that its producer was told is in doubt could be read, and lost (KAFKA-15583).
+//! Up to 3.6 it did advance, so a record whose send had an unknown outcome could be read and then lost (KAFKA-15583).
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -10,8 +10,8 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::min_isr_high_watermark as usize,
     name: "min-isr-high-watermark",
-    claim: "the high watermark stands still while the ISR is smaller than min.insync.replicas",
-    broken: "the high watermark moves below min.insync.replicas",
+    claim: "the high watermark does not advance while the ISR is smaller than min.insync.replicas",
+    broken: "the high watermark advances while the ISR is smaller than min.insync.replicas",
     also_called: "HwMinIsr",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 7, 0),

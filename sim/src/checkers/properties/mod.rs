@@ -1,4 +1,4 @@
-//! The properties, one claim a file.
+//! The checked properties, one in each file.
 
 pub(in crate::checkers) mod acked_durable;
 pub(in crate::checkers) mod appended_once;

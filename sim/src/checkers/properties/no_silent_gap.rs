@@ -1,20 +1,21 @@
-//! `no-silent-gap`: a consumer is given every committed record from its position on, or is told that it is not.
+//! `no-silent-gap`: a consumer receives every committed record from its position on, or is notified of the gap.
 //!
-//! 1. A poll begins where the one before ended, and its batches follow one upon the other. A consumer may go back, as one
-//!    does that finds its log truncated (KIP-320), and reads again.
-//! 2. The log under a consumer may have become another: committed records were lost, or it was given records by a leader
-//!    that had been deposed, and others were committed at offsets it has passed. As soon as it is given a record of the
-//!    new history it has skipped those it was not given (up to 2.2, where nobody compares epochs; KAFKA-7440). As long as
-//!    it reads from the deposed leader it may still learn. So its reads are compared with the history whenever committed
-//!    batches were lost, and whenever the leader epoch of what it is given is another than before.
-//! 3. A consumer keeps its position when a topic is deleted and created again, in every release. If the new log has reached that
-//!    position when the consumer fetches from it, the consumer skips the records below it.
+//! 1. Each poll starts where the previous one ended, and its batches are contiguous. A consumer may move back and read
+//!    again, as it does when it detects log truncation (KIP-320).
+//! 2. The log that a consumer reads may be replaced: committed records were lost, or the consumer read from a deposed
+//!    leader while other records were committed at the same offsets. Once the consumer receives a record of the new
+//!    log, it has skipped the new records below it (up to 2.2, where consumers do not validate epochs; KAFKA-7440).
+//!    While it still reads from the deposed leader, it may yet detect the change. The checker therefore compares the
+//!    consumer's reads with the committed log whenever committed batches were lost, and whenever the leader epoch of
+//!    the polled records changes.
+//! 3. A consumer keeps its position when a topic is deleted and created again, in every release. If the new log has
+//!    reached that position when the consumer fetches from it, the consumer skips the records below it.
 //!
-//! A consumer passes over the markers of transactions, and if it reads committed records alone also over aborted ones. Those it was not
-//! given are no gap: that none of them was committed says `whole-transaction`.
+//! A consumer skips transaction markers, and with `read_committed` also aborted records. These are not gaps:
+//! `whole-transaction` checks that none of the aborted records belongs to a committed transaction.
 //!
-//! To be told is a reset (by `auto.offset.reset`, by itself after a truncation), an exception, or the application's own
-//! `assign` and `seek`. What is below the leader's log start offset is nobody's any more.
+//! A notification is a position reset (by `auto.offset.reset`, or automatically after a truncation), an exception, or
+//! the application's own `assign` or `seek`. Records below the leader's log start offset may be skipped.
 
 use super::history::{Declared, Ghost, History, Read};
 use super::shared_list::SharedList;
@@ -34,35 +35,37 @@ pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic w
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::no_silent_gap as usize,
     name: "no-silent-gap",
-    claim: "a consumer gets every committed record from its position on, or an error or a reset",
-    broken: "a consumer skips a record and is not told",
+    claim: "a consumer receives every committed record from its position on, unless it gets an error or a \
+         position reset",
+    broken: "a consumer skips a record without an error or a reset",
     also_called: "NoSilentGap, Jepsen's poll-skip",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-320",
-    excused: "seeks; records below the log start offset; a record that replaces one of the same epoch, which was lost to a declared power failure",
+    excused: "seeks; records below the log start offset; a record that replaces another of the same leader \
+         epoch after a power loss that the settings do not protect against",
 };
 
-/// Where every consumer stands.
+/// The read position of every consumer in every partition.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct NoSilentGap {
     readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
 }
 
-/// One consumer in one partition, since it last was told where it is.
+/// The reads of one consumer in one partition since its last seek, assignment or reset.
 #[derive(Clone, Debug)]
 struct Reader {
-    /// Where it began.
+    /// The offset at which the consumer started reading.
     start: Offset,
-    /// Where its last poll ended.
+    /// The consumer's position after its last poll.
     position: Offset,
-    /// What it was given, in order of offsets.
+    /// The batches that the consumer received, in offset order.
     reads: SharedList<Read>,
-    /// Where its position moved, and it was given nothing: from, and up to.
+    /// The half-open offset ranges that the position moved over without returning records.
     passed: Vec<(Offset, Offset)>,
-    /// Up to which loss ([`Ghost::rewrites`]) and leader epoch what it was given was compared with the history.
+    /// The loss count ([`Ghost::rewrites`]) and leader epoch when the reads were last compared with the committed log.
     compared: (u32, LeaderEpoch),
-    /// Whether its position comes from a deleted topic with the same name.
+    /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
 }
 
@@ -78,18 +81,18 @@ impl NoSilentGap {
         }
     }
 
-    /// The process has started or ended.
+    /// Forgets the positions of a process that has started or ended.
     pub(in crate::checkers) fn on_life(&mut self, node: NodeId) {
         self.forget(node, None);
     }
 
-    /// The consumers of a deleted partition keep their positions.
+    /// Records that the consumers of a deleted partition keep their positions.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         let readers = Arc::make_mut(&mut self.readers).iter_mut().filter(|((_, of), _)| *of == partition);
         readers.for_each(|(_, reader)| reader.is_of_deleted_topic = true);
     }
 
-    /// A consumer is given records of a deleted topic, or is reset by a leader of it.
+    /// Handles a poll or a position reset that a leader of a deleted topic has served.
     pub(in crate::checkers) fn on_delivery_of_deleted_topic(&mut self, node: NodeId, delivery: &Delivery) {
         match delivery {
             Delivery::Polled { partition, position, .. } => {
@@ -137,7 +140,7 @@ impl NoSilentGap {
             Delivery::PositionReset { partition, .. }
             | Delivery::LogTruncated { partition, .. }
             | Delivery::OffsetOutOfRange { partition, .. } => self.forget(node, Some(*partition)),
-            // Where it begins in what it is given, its group says.
+            // After a rebalance, the group's committed offsets determine where the consumer continues.
             Delivery::Rebalanced(event) => {
                 event.partitions().iter().for_each(|partition| self.forget(node, Some(*partition)));
             }
@@ -153,7 +156,7 @@ impl Reader {
         Reader { start: offset, position: offset, reads, passed, compared, is_of_deleted_topic: false }
     }
 
-    /// Takes in a poll. Returns the first offset that was skipped.
+    /// Records a poll. Returns the first offset that was skipped, if any.
     fn poll(
         &mut self,
         from: Offset,
@@ -179,7 +182,7 @@ impl Reader {
                 gap = Some(next);
             }
             next = last_offset + 1;
-            // Of a batch that it has the beginning of, it is given the rest.
+            // A poll may return the rest of a batch whose first records an earlier poll returned.
             let known = self.reads.last().is_some_and(|last| last.last_offset >= base_offset);
             if !known {
                 self.reads.push(Read { base_offset, last_offset, crc: header.crc });
@@ -192,8 +195,8 @@ impl Reader {
         gap.filter(|gap| *gap >= ghost.deleted).or_else(|| self.skipped_of_new_history(from, batches, ghost))
     }
 
-    /// The first committed batch before `from` that was not given, if this poll gave a committed one, of another leader
-    /// than before or after a loss.
+    /// Returns the first committed batch below `from` that the consumer did not receive. Checks only if this poll
+    /// returned a committed batch, and the leader epoch has changed or records were lost since the last check.
     fn skipped_of_new_history(
         &mut self,
         from: Offset,
@@ -210,10 +213,10 @@ impl Reader {
         let begin = self.start.max(ghost.deleted);
         let mut skipped = None;
         let behind = ghost.committed.partition_point(|old| old.batch.last_offset < from);
-        // Logs that agree at one place agree before it; what was lost may still stand between what was not.
+        // Logs that agree at one offset agree below it. After a loss, though, lost batches may lie between kept ones.
         let below = if lost { ghost.rewritten_from } else { Offset(i64::MAX) };
         for index in (0..behind).rev() {
-            let batch = &ghost.committed.get(index).expect("below the end").batch;
+            let batch = &ghost.committed.get(index).expect("the index is below the length").batch;
             if batch.base_offset >= begin && self.is_left_out(batch) {
                 continue;
             }
@@ -228,7 +231,8 @@ impl Reader {
         skipped
     }
 
-    /// Whether it was left out: a marker, or a record of a transaction that it has passed over.
+    /// Returns whether the consumer may skip the batch: it is a marker, or a transactional batch that a poll filtered
+    /// out.
     fn is_left_out(&self, batch: &BatchInfo) -> bool {
         let place = self.passed.partition_point(|(_, to)| *to <= batch.base_offset);
         let has_passed = || self.passed.get(place).is_some_and(|(from, _)| *from <= batch.base_offset);
@@ -242,14 +246,14 @@ impl Reader {
     }
 }
 
-/// The offset of the first committed record that DeleteRecords has not deleted. Transaction markers do not count.
+/// Returns the offset of the first committed record that DeleteRecords has not deleted, ignoring transaction markers.
 fn first_record(ghost: &Ghost) -> Option<Offset> {
     let mut batches = ghost.committed.iter().map(|committed| &committed.batch);
     let first = batches.find(|batch| !batch.is_control && batch.last_offset >= ghost.deleted)?;
     Some(first.base_offset.max(ghost.deleted))
 }
 
-/// Whether a batch that was read is committed, as the history is now.
+/// Returns whether a batch that was read is in the current committed log.
 pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> bool {
     let header = &batch.header;
     ghost
@@ -257,15 +261,15 @@ pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> b
         .is_some_and(|old| (old.batch.crc, old.batch.epoch) == (header.crc, header.partition_leader_epoch))
 }
 
-/// Whether what stands there took the place of a record of the same epoch that power took, as was declared: nobody can
-/// tell the two apart by offset and epoch.
+/// Returns whether the record at `gap` replaced a record of the same leader epoch after an allowed power loss. A
+/// consumer cannot tell the two records apart by offset and epoch.
 fn is_again_in_its_epoch(gap: Offset, ghost: &Ghost) -> bool {
     let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
     ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
 }
 
-/// Whether a consumer passes over what was aborted, which nobody here knows from what was committed.
+/// Returns whether the node is a `read_committed` consumer. This checker cannot tell which records it rightly skips.
 pub(in crate::checkers) fn reads_committed(nodes: &Nodes, node: NodeId) -> bool {
     let process = nodes.slots.get(usize::from(node.0)).map(|slot| &*slot.process);
     matches!(process, Some(Process::Consumer(consumer)) if consumer.reads_committed())
@@ -288,11 +292,11 @@ fn report(
         Some(committed) => {
             format!("{} (offset {gap})", context.ledger.name(partition, &committed.batch))
         }
-        None => format!("what stood at offset {gap}"),
+        None => format!("the record at offset {gap}"),
     };
     context.find(&INFO, ghost, gap, || {
         let mut lines = vec![format!(
-            "{partition}: {client} is given records from offset {from} on; it never was given {what}, and nothing told it so."
+            "{partition}: {client} continues at offset {from} and skips {what}, without an error or a reset."
         )];
         if kept_position {
             lines.push(format!("{client} {KEPT_POSITION}"));

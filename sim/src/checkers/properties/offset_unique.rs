@@ -1,4 +1,4 @@
-//! `offset-unique`: whoever reads an offset is given the same record.
+//! `offset-unique`: every consumer that reads an offset receives the same record.
 
 use super::history::{Ghost, History, Read, find};
 use super::ledger::Outcome;
@@ -11,16 +11,17 @@ use kafka::log::partition_log::BatchInfo;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::offset_unique as usize,
     name: "offset-unique",
-    claim: "everybody who reads an offset of a partition gets the same record",
-    broken: "two readers of one offset get two records",
+    claim: "every consumer that reads an offset of a partition receives the same record",
+    broken: "two reads of the same offset return different records",
     also_called: "OffsetUnique, Jepsen's inconsistent-offsets",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "declared losses; records that an operator has deleted",
+    excused: "losses that the settings allow, such as an unclean leader election; records that an operator has deleted",
 };
 
-/// Returns an offset at which a reader before was given another record, be it excused or not.
+/// Checks a poll or an acknowledgement. Returns an offset at which an earlier read returned a different record, even if
+/// that is not a violation.
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
     delivery: &Delivery,
@@ -55,7 +56,7 @@ pub(in crate::checkers) fn on_delivery(
     differs
 }
 
-/// Two sends are told of one batch that it is theirs.
+/// Reports a violation if two sends are acknowledged with the same offset of the same batch.
 fn acked_twice(
     send: SendId,
     partition: TopicPartition,
@@ -65,7 +66,7 @@ fn acked_twice(
 ) {
     let Some(ghost) = history.get(partition) else { return };
     let Some(seen) = ghost.replica_of(broker) else { return };
-    // An answer may be late: what it is about was there, and has been cut by now.
+    // The response may be delayed, and the broker may have truncated the acknowledged batch since.
     let since = context.ledger.get(send).map(|entry| entry.at);
     if since.is_some_and(|since| ghost.cut_as_leader(seen.node, offset, since).is_some()) {
         return;
@@ -80,21 +81,21 @@ fn acked_twice(
     let (one, two) = (other.name(), context.ledger.get(send).map(|entry| entry.name()));
     context.find(&INFO, ghost, offset, || {
         let two = two.map_or_else(String::new, |two| two.to_string());
-        vec![format!("{partition}: the producers of {one} and of {two} were both told that theirs is at offset {offset}.")]
+        vec![format!("{partition}: {one} and {two} were both acknowledged at offset {offset}.")]
     });
 }
 
 fn report(node: NodeId, old: Read, read: Read, ghost: &Ghost, context: &mut Context<'_>) {
-    // What was read first may have been lost by declaration: then the offset was free again.
+    // If the record that was read first was lost in an allowed way, its offset may be reused.
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;
     let declared = ghost.lost.iter().any(|(old, declared)| declared.is_some() && overlaps(&old.batch));
-    // Or it never was part of the history: a leader that an unclean election had deposed gave it away.
+    // The offset may also be reused if the first record was served by a leader that an unclean election had deposed.
     let is_old = |batch: &BatchInfo| batch.base_offset == old.base_offset && batch.crc == old.crc;
     let was_committed = ghost.committed_at(old.base_offset).is_some_and(|one| is_old(&one.batch))
         || ghost.lost.iter().any(|(one, _)| is_old(&one.batch));
     let deposed = ghost.unclean.is_some() && !was_committed;
-    // What was deleted may come back with a crash, or not: its offset is free then.
+    // A deleted record may or may not reappear after a crash. If it does not, its offset may be reused.
     let deleted = old.last_offset < ghost.deleted;
     if declared || deposed || deleted || ghost.declared_at(offset).is_some() {
         return;
@@ -102,7 +103,7 @@ fn report(node: NodeId, old: Read, read: Read, ghost: &Ghost, context: &mut Cont
     let (client, partition) = (context.nodes.name(node).to_owned(), ghost.partition);
     context.find(&INFO, ghost, offset, || {
         vec![format!(
-            "{partition}: {client} was given another record at offset {offset} than a reader before."
+            "{partition}: {client} read a different record at offset {offset} than an earlier read returned."
         )]
     });
 }

@@ -1,11 +1,12 @@
 //! `one-active-controller`: once a controller is elected, no earlier one changes a partition's state.
 //!
-//! A controller that was paused, or has lost its session, does not know that it has been deposed, and cannot: for a while
-//! two brokers believe to be the controller. What must hold is that only the newer of them is heard. Brokers refuse the
-//! older one by its epoch; ZooKeeper does so from 2.1 on, where every write is tied to `/controller_epoch` (KAFKA-6082).
-//! Before, the older one could overwrite what the newer had decided.
+//! A controller that was paused or has lost its session cannot know that it was deposed, so for a while two brokers act
+//! as controller. Only the newer one may have any effect. Brokers reject the older one by its controller epoch.
+//! ZooKeeper does so since 2.1, where every write is conditional on `/controller_epoch` (KAFKA-6082). Before 2.1, the
+//! older controller could overwrite the newer one's decisions.
 //!
-//! A controller is known by the leader epoch it raises: leaders that write their ISR leave both epochs as they are.
+//! A controller's write is recognized by the increased leader epoch. A leader that writes its ISR changes neither the
+//! leader epoch nor the controller epoch.
 
 use super::history::{Ghost, History, StateChange};
 use super::{Context, PropertyInfo, PropertyKind, own_orders};
@@ -16,13 +17,14 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::one_active_controller as usize,
     name: "one-active-controller",
-    claim: "after a controller is elected, no earlier controller changes the leader or the leader epoch of a partition, and no broker that knows the new one obeys an earlier one",
-    broken: "a deposed controller still changes partitions",
+    claim: "after a controller is elected, no earlier controller changes a partition's leader or leader \
+         epoch, and no broker that knows the new controller accepts a request from an earlier one",
+    broken: "a deposed controller still changes partition state",
     also_called: "SingleController",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KAFKA-6082",
-    excused: "never",
+    excused: "none",
 };
 
 pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context: &mut Context<'_>) {
@@ -32,28 +34,29 @@ pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context
     let StateChange { partition, controller_epoch, newest_controller, .. } = change;
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
-            "{partition}: the controller of epoch {controller_epoch} has written the state; that of epoch {newest_controller} was elected before."
+            "{partition}: the controller of epoch {controller_epoch} wrote the partition state \
+                 after the controller of epoch {newest_controller} was elected."
         )]
     });
 }
 
-/// Whom a broker has listened to.
+/// The last controller request that a broker has accepted.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 struct Listened {
-    /// In which life of its own.
+    /// The incarnation of the broker's process.
     life: u32,
-    /// How often.
+    /// The number of controller requests that the broker has applied.
     count: u64,
-    /// To the controller of which epoch.
+    /// The epoch of the controller that sent the request.
     to: ControllerEpoch,
 }
 
-/// Whom each broker has listened to; by node.
+/// The last controller request that each broker has accepted, indexed by node.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct Obeyed(Arc<Vec<Listened>>);
 
 impl Obeyed {
-    /// Looks whether a broker has gone back to a controller that it knows to be deposed.
+    /// Checks whether a broker has accepted a request from a controller that it knows to be deposed.
     pub(in crate::checkers) fn look(&mut self, history: &History, context: &mut Context<'_>) {
         for (index, slot) in context.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);
@@ -75,7 +78,7 @@ impl Obeyed {
                 let name = context.nodes.name(node).to_owned();
                 context.find(&INFO, ghost, ghost.committed_end(), || {
                     vec![format!(
-                        "{name} obeys the controller of epoch {}, having listened to that of epoch {}.",
+                        "{name} accepts a request of controller epoch {} after one of controller epoch {}.",
                         now.to, before.to
                     )]
                 });
@@ -84,7 +87,7 @@ impl Obeyed {
     }
 }
 
-/// Whether a deposed controller made this change.
+/// Returns whether a deposed controller made this change.
 pub(in crate::checkers) fn is_broken(change: &StateChange) -> bool {
     change.by_controller && change.controller_epoch < change.newest_controller
 }

@@ -9,18 +9,18 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::one_leader_per_epoch as usize,
     name: "one-leader-per-epoch",
     claim: "in one leader epoch at most one broker appends to a partition as its leader",
-    broken: "two brokers append as leaders of one epoch",
+    broken: "two brokers append as leader in the same leader epoch",
     also_called: "OneLeaderPerEpoch, ElectionSafety",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "never",
+    excused: "none",
 };
 
 #[inline]
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
-    // A restarted process shows its whole log as new; it has not appended it.
+    // After a restart the whole log appears to be new, although the broker has not appended it.
     if seen.role != Role::Leader || change.role_changed {
         return;
     }

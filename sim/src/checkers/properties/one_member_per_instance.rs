@@ -1,7 +1,8 @@
-//! `one-member-per-instance`: a `group.instance.id` names one process at a time, the one that has joined last (KIP-345).
+//! `one-member-per-instance`: a `group.instance.id` belongs to one process at a time, the one that joined last
+//! (KIP-345).
 //!
-//! A process that comes with the name of another takes its place, and the other is fenced. It must be that way round: who is
-//! fenced though nobody has come after it is put out of its group by a ghost.
+//! A process that joins with the instance id of another replaces it, and the older process is fenced. It is a violation
+//! if the newest process is fenced in favour of an earlier one.
 
 use super::groups_seen::{current, members};
 use super::history::History;
@@ -18,23 +19,24 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::one_member_per_instance as usize,
     name: "one-member-per-instance",
-    claim: "of all processes with the same group.instance.id only the last one that joined is a member",
-    broken: "the wrong process is taken for a static member",
+    claim: "of all processes with the same group.instance.id, only the one that joined last is a group member",
+    broken: "the coordinator accepts the wrong process as a static member",
     also_called: "FenceExactlyOne",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a process that was replaced, and does not know it yet; where records of the coordinator are lost, as declared",
+    excused: "a process that was replaced and does not know it yet; after a loss of the coordinator's \
+         records that the settings allow",
 };
 
 type Name = Arc<str>;
 
-/// The member ids under which each static member was in its group, in that order.
+/// The member ids that each static member has had, oldest first, by group and instance id.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct OneMemberPerInstance(Arc<BTreeMap<(Name, Name), Vec<Name>>>);
 
 impl OneMemberPerInstance {
-    /// A static member is given its part, or is fenced.
+    /// Checks a static member that has received its assignment or has been fenced.
     pub(in crate::checkers) fn on_delivery(
         &mut self,
         node: NodeId,
@@ -66,29 +68,33 @@ impl OneMemberPerInstance {
             RebalanceEvent::Refused(KafkaError::FencedInstanceId) => {
                 let counted = group.static_member(Some(instance));
                 let ids = self.0.get(&key).map_or(&[][..], Vec::as_slice);
-                is_older(ids, counted.as_ref(), id).then(|| (node, consumer.member().expect("looked at")))
+                is_older(ids, counted.as_ref(), id)
+                    .then(|| (node, consumer.member().expect("the consumer is a group member")))
             }
             _ => None,
         };
         let Some((other, _)) = wrong else { return };
         let Some(ghost) = super::groups_seen::home(history, nodes, &group.name) else { return };
-        // Who was the member last stood in a record that an unclean election has thrown away, or a loss of power.
+        // The record of the latest member id may have been lost in an unclean election or a power loss.
         if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
             return;
         }
         let (one, other) = (nodes.name(node), nodes.name(other));
         let line = match one == other {
             true => format!(
-                "{one} is fenced, as if another process had come as {instance} of group {}. None has: that is a former one.",
+                "{one} is fenced as instance {instance} of group {}, although no newer process has \
+                     joined: the coordinator has an older member id.",
                 group.name
             ),
-            false => format!("{one} is {instance} of group {}, and so is {other}.", group.name),
+            false => {
+                format!("{one} and {other} are both members of group {} as instance {instance}.", group.name)
+            }
         };
         context.find(&INFO, ghost, Offset(i64::from(node.0)), || vec![line]);
     }
 }
 
-/// Whether the member id that counts was in the group before this one. One that nobody was told of yet is newer.
+/// Returns whether the coordinator's member id, `counted`, is older than `own`. An id that is not in `ids` is newer.
 fn is_older(ids: &[Name], counted: Option<&Name>, own: &Name) -> bool {
     let place = |id: &Name| ids.iter().rposition(|known| known == id);
     counted.and_then(place) < place(own) && counted.is_some_and(|counted| place(counted).is_some())
@@ -99,12 +105,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_came_last_is_the_member() {
+    fn the_process_that_joined_last_is_the_member() {
         let ids: [Name; 2] = ["first".into(), "second".into()];
         for (counted, own, wrong) in [
             (Some("first"), "second", true),
             (Some("second"), "first", false),
-            // It has joined and was not told yet.
+            // The third process has joined, but has not received its assignment yet.
             (Some("third"), "second", false),
             (None, "second", false),
         ] {

@@ -1,7 +1,7 @@
 //! `one-quorum-leader`: in each epoch of the metadata quorum at most one controller leads.
 //!
-//! A majority elects, nobody votes twice in an epoch, and the vote stands on disk before anybody hears of it. Whose disk is
-//! emptied has forgotten its vote, and may give another one.
+//! A leader needs the votes of a majority. Each voter votes at most once in an epoch, and writes its vote to disk
+//! before it responds. A voter whose disk is wiped forgets its vote, and may vote again in the same epoch.
 
 use super::quorum_seen::{Leading, QuorumSeen};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -13,28 +13,29 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::one_quorum_leader as usize,
     name: "one-quorum-leader",
     claim: "in each epoch of the metadata quorum at most one controller leads",
-    broken: "two controllers have led the quorum in one epoch",
+    broken: "two controllers lead the metadata quorum in the same epoch",
     also_called: "Raft's ElectionSafety",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",
-    excused: "clusters with ZooKeeper; if the disks of so many controllers have lost records that the others are no majority",
+    excused: "clusters with ZooKeeper; when so many controllers have lost records from disk that the rest \
+         are not a majority",
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
     let Some(other) = rival(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };
     let name = |node| context.nodes.name(node).to_owned();
     let line = format!(
-        "{} leads the quorum in epoch {}, in which {} has led.",
+        "{} leads the quorum in epoch {}, in which {} has already led.",
         name(leading.node),
         leading.epoch,
         name(other)
     );
-    // Once for each epoch.
+    // Passing the epoch as the offset reports each epoch once.
     context.find_in(&INFO, MetadataLog::partition(), Offset(i64::from(leading.epoch.0)), || vec![line]);
 }
 
-/// Who else has led in this epoch.
+/// Returns another controller that has led in the epoch in which this leader has just started, if there is one.
 pub(in crate::checkers) fn rival(leading: &Leading<'_>, seen: &QuorumSeen) -> Option<NodeId> {
     seen.leaders.get(&leading.epoch).copied().filter(|first| leading.begins && *first != leading.node)
 }

@@ -1,7 +1,8 @@
-//! `prefix-per-epoch`: two replicas that hold the same (offset, epoch) hold the same log up to there.
+//! `prefix-per-epoch`: two replicas that have the same leader epoch at the same offset have equal logs up to that
+//! offset.
 //!
-//! Raft's log matching by epoch. It is enough to look at one batch and the one before it: the rest follows by
-//! induction, so every batch ever seen is remembered with its predecessor and compared once per replica.
+//! This is Raft's log matching property. Comparing each batch and its predecessor is enough, because the rest follows
+//! by induction. So the checker stores every batch with its predecessor, and compares it once for each replica.
 
 use super::history::{Change, Ghost, Link, Log};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -12,13 +13,14 @@ use kafka::log::partition_log::BatchInfo;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::prefix_per_epoch as usize,
     name: "prefix-per-epoch",
-    claim: "if two replicas have the same epoch at the same offset, their logs are equal up to there",
-    broken: "two replicas hold the same offset and epoch, and another log below",
+    claim: "if two replicas have the same leader epoch at the same offset, their logs are equal up to that offset",
+    broken: "two replicas have the same leader epoch at an offset, but their logs differ up to it",
     also_called: "PrefixPerEpoch, Raft's LogMatching",
     kind: PropertyKind::Mechanism,
     since: Release::new_0(11, 0, 0),
     source: "KIP-101",
-    excused: "records that were lost to a declared power failure; a replica that was deleted",
+    excused: "records that were lost in a power loss that the settings do not protect against; a replica \
+         that was deleted",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
@@ -29,16 +31,17 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
     for index in from..ghost.replicas[change.index].batches.len() {
         let batches = &ghost.replicas[change.index].batches;
         let link = link(batches, index, change.node);
-        // Nearly every batch is new at its leader and among the last few at a follower.
+        // The search is fast: nearly every batch is new at the leader, and among the last few at a follower.
         let place = ghost.links.partition_point(|known| key(&known.batch) < key(&link.batch));
         let known = ghost.links.get(place).filter(|known| key(&known.batch) == key(&link.batch)).copied();
         match known {
             None => ghost.links.insert(place, link),
             Some(known) if agree(&known, &link) => {}
-            // What came before was deleted by order: a replica that has not heard of it may have kept something else.
+            // An operator deleted the preceding batch. A replica that has not learned of that may have a different one.
             Some(known) if known.batch == link.batch && key(&link.batch).0 <= ghost.deleted => {}
-            // A leader that lost its log with its power leads the same epoch again, and gives the offsets away anew. So does
-            // one whose replica was deleted, if an order to lead comes late: it knows no epoch any more that would forbid it.
+            // A leader that lost its log in a power loss leads the same epoch again and reuses the offsets. So does a
+            // broker whose replica was deleted and that then receives a delayed request to lead: it has no newer epoch
+            // to reject the request with.
             Some(known)
                 if ghost.is_lost_to_power(&known.batch)
                     || ghost.was_deleted(known.node, known.batch.epoch) =>
@@ -53,8 +56,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
                 let (offset, epoch) = key(&link.batch);
                 context.find(&INFO, ghost, offset, || {
                     vec![format!(
-                        "{}: {one} and {two} each hold offset {offset} of epoch {epoch}, but their logs differ \
-                         at or just below it.",
+                        "{}: {one} and {two} both have offset {offset} in epoch {epoch}, but their \
+                             logs differ at or just below it.",
                         ghost.partition
                     )]
                 });
@@ -63,19 +66,19 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
     }
 }
 
-/// The link of a batch in a log.
+/// Returns the batch at `index` together with the epoch and CRC of its predecessor.
 pub(in crate::checkers) fn link(batches: &Log, index: usize, node: NodeId) -> Link {
     let before = index.checked_sub(1).and_then(|before| batches.get(before));
-    let batch = *batches.get(index).expect("the caller counts");
+    let batch = *batches.get(index).expect("the caller passes a valid index");
     Link { batch, before: before.map(|before| (before.epoch, before.crc)), node }
 }
 
-/// Whether two links with the same offset and epoch agree. A log that begins there knows no predecessor.
+/// Returns whether two links with the same offset and epoch agree. The first batch of a log matches any predecessor.
 pub(in crate::checkers) fn agree(one: &Link, two: &Link) -> bool {
     one.batch == two.batch && (one.before.is_none() || two.before.is_none() || one.before == two.before)
 }
 
-/// Offset and epoch.
+/// Returns the base offset and leader epoch of a batch.
 pub(in crate::checkers) fn key(batch: &BatchInfo) -> (Offset, kafka::ids::LeaderEpoch) {
     (batch.base_offset, batch.epoch)
 }

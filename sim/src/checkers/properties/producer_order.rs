@@ -1,6 +1,6 @@
-//! `producer-order`: the records of one producer stand in a partition in the order in which they were sent.
+//! `producer-order`: a partition stores the records of one producer in the order in which they were sent.
 //!
-//! Seen through what the producer was told: of two acknowledged sends the earlier has the smaller offset.
+//! The checker uses the acknowledgements: of two acknowledged sends, the earlier one must have the lower offset.
 
 use super::history::{Ghost, History, Log, find};
 use super::ledger::Ledger;
@@ -14,13 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::producer_order as usize,
     name: "producer-order",
-    claim: "the acknowledged records of one producer are in a partition in the order in which it sent them",
-    broken: "acknowledged records stand in another order than they were sent",
+    claim: "a partition stores the acknowledged records of one producer in the order in which they were sent",
+    broken: "acknowledged records are stored in a different order than they were sent",
     also_called: "PerProducerOrder, Jepsen's nonmonotonic-send",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a producer without idempotence that has retries and several requests in flight (unless a scenario puts the property in force)",
+    excused: "a producer without idempotence that retries and has several requests in flight (unless the \
+         scenario enables this property)",
 };
 
 pub(in crate::checkers) fn on_delivery(
@@ -34,7 +35,7 @@ pub(in crate::checkers) fn on_delivery(
         return;
     }
     let ghost = history.ghost_mut(*partition);
-    // Handles ascend over all producers, so that a new one belongs at the end or just before it.
+    // Send ids increase across all producers, so a new entry belongs at or near the end.
     let place = ghost.sent.partition_point(|(_, known, _)| known < send);
     let same = |(producer, _, _): &(NodeId, SendId, Offset)| *producer == node;
     let before = (0..place).rev().filter_map(|index| ghost.sent.get(index).copied()).find(same);
@@ -47,7 +48,7 @@ pub(in crate::checkers) fn on_delivery(
     for (neighbour, is_earlier) in [(before, true), (after, false)] {
         let Some((_, other, at)) = neighbour else { continue };
         let in_order = if is_earlier { at < *offset } else { at > *offset };
-        // What a deposed leader acknowledged and lost stands in no log with what came later.
+        // A record that a deposed leader acknowledged and then lost never shares a log with later records.
         if in_order || !stand_together(other, *send, ghost, context) {
             continue;
         }
@@ -57,23 +58,23 @@ pub(in crate::checkers) fn on_delivery(
         let (producer, place) = (context.nodes.name(node).to_owned(), *partition);
         context.find(&INFO, ghost, *offset, || {
             vec![format!(
-                "{place}: {producer} sent {earlier} before {later}; the log has them the other way round."
+                "{place}: {producer} sent {earlier} before {later}, but the log has them in reverse order."
             )]
         });
     }
 }
 
-/// As often as there are so many more, it is asked which sends are still of use.
+/// `Ghost::sent` is pruned whenever its length reaches a multiple of this number.
 const MANY: usize = 128;
 
-/// Who is acknowledged from now on was sent after the first send that its producer has open. So of all before that one only
-/// the last can stand beside it.
+/// Prunes `Ghost::sent`. Any future acknowledgement is for a producer's oldest pending send or a later one, so of the
+/// sends before that only the last can still be compared with it.
 fn forget_settled(ghost: &mut Ghost, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
         first_open.entry(send.producer).or_insert(send.id);
-        // There may be very many more.
+        // Stop early, because there may be very many pending sends.
         if first_open.len() == producers.len() {
             break;
         }
@@ -90,7 +91,7 @@ fn forget_settled(ghost: &mut Ghost, ledger: &Ledger) {
     ghost.sent = ghost.sent.iter().filter(is_of_use).copied().collect();
 }
 
-/// Whether what two sends became is in one and the same log.
+/// Returns whether some replica's log contains the batches of both sends.
 fn stand_together(one: SendId, two: SendId, ghost: &Ghost, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
@@ -107,8 +108,8 @@ mod tests {
     use kafka::time::Time;
 
     #[test]
-    fn what_can_still_have_a_new_neighbour_is_remembered() {
-        // Producer 1 sends what is odd, producer 2 what is even; only of 6 nobody has heard.
+    fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {
+        // Producer 1 sends the odd ids and producer 2 the even ids. Only send 6 is still pending.
         let partition = TopicPartition::new("orders", 0);
         let (mut ghost, mut ledger) = (Ghost::new(partition), Ledger::default());
         for id in 1..10 {

@@ -1,7 +1,7 @@
-//! `quorum-high-watermark`: what leaders of the metadata quorum know to be committed never becomes less.
+//! `quorum-high-watermark`: the high watermark of the metadata quorum never decreases.
 //!
-//! A new leader knows nothing at first, and says so. When it does, it is more than all before it knew: something of its own epoch is
-//! committed by then.
+//! A new leader has no high watermark at first. Its first one is higher than that of every earlier leader, because a
+//! record of its own epoch is committed by then.
 
 use super::quorum_seen::{Leading, QuorumSeen};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -11,13 +11,14 @@ use kafka::raft::metadata_log::MetadataLog;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::quorum_high_watermark as usize,
     name: "quorum-high-watermark",
-    claim: "the high watermark of the metadata quorum never goes back, even with a new leader",
-    broken: "the high watermark of the metadata quorum goes back",
+    claim: "the high watermark of the metadata quorum never decreases, even across a leader change",
+    broken: "the high watermark of the metadata quorum decreases",
     also_called: "MonotonicHighWatermark in Kafka's own simulation",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 3, 0),
     source: "KIP-595",
-    excused: "clusters with ZooKeeper; if the disks of so many controllers have lost records that the others are no majority",
+    excused: "clusters with ZooKeeper; when so many controllers have lost records from disk that the rest \
+         are not a majority",
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
@@ -28,7 +29,8 @@ pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, 
     let name = context.nodes.name(leading.node).to_owned();
     context.find_in(&INFO, MetadataLog::partition(), now, || {
         vec![format!(
-            "{name} leads the quorum in epoch {}: its high watermark is {now}, and {} was reached before.",
+            "{name} leads the quorum in epoch {} with high watermark {now}, but the high watermark \
+                 had already reached {}.",
             leading.epoch, seen.high_watermark
         )]
     });

@@ -1,7 +1,7 @@
-//! `quorum-superset`: a leader that is not stale commits against no fewer replicas than the controller may elect.
+//! `quorum-superset`: before it commits, the current leader waits for every replica that the controller may elect.
 //!
-//! The argument behind KIP-497's maximal ISR: the replication quorum (current and proposed ISR at the leader) contains the
-//! election quorum (the controller's ISR), so whatever is committed is on every candidate.
+//! This is the reasoning behind the maximal ISR of KIP-497. The replication quorum (the leader's current and proposed
+//! ISR) contains the election quorum (the controller's ISR), so every candidate has every committed record.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -11,8 +11,9 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::quorum_superset as usize,
     name: "quorum-superset",
-    claim: "the maximal ISR of the current leader contains the controller's ISR, if its own ISR has min.insync.replicas members",
-    broken: "the controller may elect somebody for whom the leader does not wait",
+    claim: "the current leader's maximal ISR contains the controller's ISR, whenever the leader's ISR has \
+         at least min.insync.replicas members",
+    broken: "the controller may elect a replica that the leader does not wait for",
     also_called: "ReplicationQuorumSuperset",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 7, 0),
@@ -33,7 +34,7 @@ fn report(problem: Option<(usize, String)>, ghost: &Ghost, context: &mut Context
         let name = context.nodes.name(node).to_owned();
         context.find(&INFO, ghost, offset, || {
             vec![format!(
-                "{}: the controller may elect {outside}, for whom {name} does not wait.",
+                "{}: the controller may elect {outside}, but leader {name} commits without waiting for it.",
                 ghost.partition
             )]
         });
@@ -52,7 +53,7 @@ pub(in crate::checkers) fn on_change(
     }
 }
 
-/// The current leader, and the candidate it does not wait for.
+/// Returns the current leader's index and the name of an electable replica that it does not wait for, if there is one.
 pub(in crate::checkers) fn problem(ghost: &Ghost, context: &Context<'_>) -> Option<(usize, String)> {
     let index = ghost.current_leader()?;
     let view = context.nodes.replica(context.nodes.broker(ghost.replicas[index].node)?, ghost.partition)?;

@@ -1,4 +1,5 @@
-//! `read-below-high-watermark`: a consumer is never given what is not below the serving replica's high watermark.
+//! `read-below-high-watermark`: a consumer receives only records below the high watermark of the replica that serves
+//! it.
 
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -9,13 +10,13 @@ use kafka::ids::NodeId;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::read_below_high_watermark as usize,
     name: "read-below-high-watermark",
-    claim: "a consumer gets only records below the high watermark that the replica had when it answered",
-    broken: "a consumer is given what is not committed",
+    claim: "a consumer receives only records below the high watermark that the replica had when it responded",
+    broken: "a consumer receives a record that is not committed",
     also_called: "ReadBelowHw, ReadCommittedOnly",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "never",
+    excused: "none",
 };
 
 #[inline]
@@ -35,6 +36,9 @@ pub(in crate::checkers) fn on_delivery(
         context.nodes.broker_node(*broker).map_or("a broker", |node| context.nodes.name(node)).to_owned();
     let client = context.nodes.name(node).to_owned();
     context.find(&INFO, ghost, offset, || {
-        vec![format!("{partition}: {server} gave {client} offset {offset} while its high watermark was {high_watermark}.")]
+        vec![format!(
+            "{partition}: {server} returned offset {offset} to {client} while its high watermark was \
+             {high_watermark}."
+        )]
     });
 }

@@ -1,9 +1,9 @@
-//! `reset-for-cause`: a consumer that stands where its leader's log goes on is not sent elsewhere.
+//! `reset-for-cause`: a consumer's position is not reset while it is valid in the leader's log.
 //!
-//! A consumer is reset, or told that its position is none, because the leader that it asks does not have the position
-//! (too low, too high), or has another history there than the one that was read. So since it was last given records some
-//! leader must not have held the last batch that it read, and its position. What was never read, because the application
-//! said where to begin, is the application's.
+//! A consumer is reset, or gets an out-of-range error, because the leader does not have its position (too low or too
+//! high), or has different records there than the consumer read. So at some time since the consumer last received
+//! records, a leader must have lacked the last batch that was read, or the position. A position that the application
+//! set and has not read from is not checked.
 
 use super::history::{Change, Ghost, History, Seen, find};
 use super::{Context, Handed, PropertyInfo, PropertyKind};
@@ -17,8 +17,9 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::reset_for_cause as usize,
     name: "reset-for-cause",
-    claim: "a consumer's position is reset only if the log of some leader did not continue what the consumer has read",
-    broken: "a consumer is reset for nothing",
+    claim: "a consumer's position is reset only if some leader's log lacked that position or the last \
+         batch that the consumer read",
+    broken: "a consumer's valid position is reset",
     also_called: "",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -26,20 +27,20 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "positions that the application has set; partitions with deleted records; positions in a deleted topic",
 };
 
-/// Where every consumer stands that was given something.
+/// The position of every consumer that has received records, by partition.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct ResetForCause {
     readers: Arc<BTreeMap<(NodeId, TopicPartition), Reader>>,
 }
 
-/// One consumer in one partition.
+/// The read state of one consumer in one partition.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::checkers) struct Reader {
-    /// Where it stands.
+    /// The consumer's position.
     pub position: Offset,
-    /// The last batch that it was given: its first offset and its CRC.
+    /// The base offset and CRC of the last batch that the consumer received.
     pub last: (Offset, u32),
-    /// Whether some leader has not gone on from there since.
+    /// Whether some leader has lacked that batch or the position since then, which justifies a reset.
     pub has_cause: bool,
 }
 
@@ -55,26 +56,27 @@ impl ResetForCause {
         }
     }
 
-    /// The process has started or ended.
+    /// Forgets the positions of a process that has started or ended.
     pub(in crate::checkers) fn on_life(&mut self, node: NodeId) {
         if self.readers.keys().any(|(by, _)| *by == node) {
             Arc::make_mut(&mut self.readers).retain(|(by, _), _| *by != node);
         }
     }
 
-    /// A position in a deleted topic may be reset.
+    /// Forgets the positions in a deleted partition, which may be reset.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.readers).retain(|(_, of), _| *of != partition);
     }
 
-    /// The position of a consumer is not checked until the consumer is given records again.
+    /// Stops checking a consumer's position until the consumer receives records again.
     pub(in crate::checkers) fn forget(&mut self, node: NodeId, partition: TopicPartition) {
         if self.readers.contains_key(&(node, partition)) {
             Arc::make_mut(&mut self.readers).remove(&(node, partition));
         }
     }
 
-    /// A replica may lead that has not before, or has another log.
+    /// Records which positions may be reset after a replica has changed its role, truncated or raised its log start
+    /// offset.
     #[inline]
     pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &Ghost) {
         let moved = change.role_changed || change.cut || change.start_rose;
@@ -126,30 +128,30 @@ impl ResetForCause {
             let name = context.nodes.name(node).to_owned();
             context.find(&INFO, ghost, from, || {
                 vec![format!(
-                    "{partition}: {name} is sent away from offset {from}, and every leader since it got there goes on from it."
+                    "{partition}: {name} loses its position {from}, although that position was valid on every leader."
                 )]
             });
         }
     }
 }
 
-/// Whether who stands there is sent away for nothing.
+/// Returns whether a reset of this consumer from offset `from` is unjustified.
 pub(in crate::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
     reader.position == from && !reader.has_cause
 }
 
-/// Whether some leader does not go on from where a consumer stands.
+/// Returns whether some possible leader lacks the consumer's position or the last batch that it read.
 pub(in crate::checkers) fn has_cause(reader: &Reader, ghost: &Ghost) -> bool {
     ghost.replicas.iter().any(|seen| may_answer(seen, ghost) && !goes_on(seen, reader))
 }
 
-/// Whether a consumer may take this replica for the leader.
+/// Returns whether a consumer may treat this replica as the leader.
 fn may_answer(seen: &Seen, ghost: &Ghost) -> bool {
     seen.alive
         && (seen.role == Role::Leader || ghost.appenders.iter().any(|(_, appender)| *appender == seen.node))
 }
 
-/// Whether a log holds what was read last, and the position behind it.
+/// Returns whether a replica's log has the last batch that the consumer read, and reaches the consumer's position.
 fn goes_on(seen: &Seen, reader: &Reader) -> bool {
     let (offset, crc) = reader.last;
     reader.position <= seen.end

@@ -1,11 +1,11 @@
-//! `restart-keeps`: a log holds after a restart what it held before: all of it if only the process died, what was flushed
-//! if its machine lost power.
+//! `restart-keeps`: after a restart, a log has all its records if only the process died, and all flushed records if the
+//! machine lost power.
 //!
-//! That is the promise of the disk (what was written outlives the process, what was flushed outlives the machine) and of
-//! recovery, which throws away no batch that is whole. What was flushed is below the recovery point; a cut by order takes
-//! that with it. What the log start offset has passed is nobody's any more.
+//! The disk guarantees that written data survives the process and flushed data survives a power loss, and log recovery
+//! discards no intact batch. The flushed records are those below the recovery point, which a truncation lowers. Records
+//! below the log start offset may be missing.
 //!
-//! Before 3.0 nobody flushes directories, so that a file may be gone whose bytes were flushed (KAFKA-3968).
+//! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 
 use super::history::{Change, Ghost, Seen};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -16,13 +16,14 @@ use kafka::log::partition_log::BatchInfo;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::restart_keeps as usize,
     name: "restart-keeps",
-    claim: "after a restart a log has everything that it had before, or, if its machine has lost power, everything that was flushed",
-    broken: "a log has lost over a restart what was safe on its disk",
+    claim: "after a restart a log has every record that it had before, or every flushed record if its \
+         machine lost power",
+    broken: "a restart loses records that were safely on disk",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(3, 0, 0),
     source: "KAFKA-3968",
-    excused: "a damaged disk; records that were truncated or deleted by order",
+    excused: "a damaged disk; records that were truncated or deleted on purpose",
 };
 
 #[inline]
@@ -31,18 +32,19 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
     let name = context.nodes.name(change.node).to_owned();
     context.find(&INFO, ghost, lost.base_offset, || {
         vec![format!(
-            "{}: what {name} held at offset {} was safe on its disk, and is gone since it started again.",
+            "{}: {name} had offset {} safely on its disk, but lacks it after the restart.",
             ghost.partition, lost.base_offset
         )]
     });
 }
 
-/// Up to where a log must be the same when its broker has started again.
+/// Returns the offset below which a log must survive a restart of its broker.
 pub(in crate::checkers) fn safe_end(before: &Seen) -> Offset {
     if before.lost_power { before.flushed } else { before.end }
 }
 
-/// The first of the batches dropped over a restart that must not be missing from a log that now starts at `start`.
+/// Returns the first batch dropped in a restart that should have survived: it ends at or after `start` and below
+/// `safe`.
 pub(in crate::checkers) fn first_lost(
     dropped: &[BatchInfo],
     safe: Offset,

@@ -1,8 +1,8 @@
-//! `ripe-produce`: who waits for the high watermark is answered when it has passed.
+//! `ripe-produce`: a delayed produce request completes as soon as the high watermark has passed its batches.
 //!
-//! A produce with `acks=all` is parked until every batch of it is committed. Whoever raises the high watermark, or changes
-//! the ISR, looks at what waits for that; if he forgets to, the producer learns it by the time-out, and sends again what
-//! is written long since.
+//! A produce request with `acks=all` waits in the purgatory until all its batches are committed. The code that advances
+//! the high watermark or changes the ISR must try to complete the waiting requests. If it does not, the request times
+//! out and the producer retries records that are already committed.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -12,13 +12,14 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::ripe_produce as usize,
     name: "ripe-produce",
-    claim: "a produce request that waits for the high watermark is answered when the high watermark has passed all its batches",
-    broken: "a producer waits for what has happened",
+    claim: "a produce request that waits for the high watermark completes as soon as the high watermark \
+         has passed all its batches",
+    broken: "a produce request keeps waiting although its records are committed",
     also_called: "",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "never",
+    excused: "none",
 };
 
 #[inline]
@@ -35,7 +36,8 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
     let reached = seen.high_watermark;
     context.find(&INFO, ghost, reached, || {
         vec![format!(
-            "{}: a producer waits at {name} for a high watermark that is passed: it is {reached}.",
+            "{}: a produce request still waits on {name}, although the high watermark ({reached}) \
+                 has passed its records.",
             ghost.partition
         )]
     });

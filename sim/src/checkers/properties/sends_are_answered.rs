@@ -1,4 +1,4 @@
-//! `sends-are-answered`: when all has calmed down, every application has been told what became of its records.
+//! `sends-are-answered`: once the cluster is stable, every send has been acknowledged or has failed.
 
 use super::excuse::{is_below_minimum, knows_nobody};
 use super::history::{Ghost, History};
@@ -17,12 +17,16 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::sends_are_answered as usize,
     name: "sends-are-answered",
     claim: "at the end of the run every send of a running producer is acknowledged or has failed",
-    broken: "a send is never answered",
+    broken: "a send never completes",
     also_called: "Progress of writes",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to partitions whose ISR is smaller than min.insync.replicas, since up to 2.0 a producer may try forever; sends of transactions whose coordinator cannot write, or while a partition has no leader that could take a marker, or a partition of transactions has an ISR too small for one; sends that wait for the metadata of a deleted topic, for max.block.ms",
+    excused: "a producer that knows no running broker; a producer that has stopped; sends with acks=all to a \
+         partition whose ISR is smaller than min.insync.replicas, because up to 2.0 a producer may retry \
+         forever; transactional sends while a transaction coordinator cannot write, a partition has no \
+         leader, or a partition that receives transaction markers has too small an ISR; sends that wait \
+         up to max.block.ms for the metadata of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -33,11 +37,11 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
                 .sends()
                 .any(|send| send.partition == ghost.partition && ledger.transactions.of(send.id).is_some())
     };
-    // A marker is written with acks=all, and the coordinator repeats it for as long as it gets NOT_ENOUGH_REPLICAS.
+    // A marker is written with acks=all, and the coordinator retries it for as long as it gets NOT_ENOUGH_REPLICAS.
     let refuses_markers = |ghost: &Ghost| is_below_minimum(ghost, nodes) && gets_markers(ghost);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
-        // `send()` blocks for a deleted topic, and the later sends of the same producer wait behind it.
+        // `send()` blocks for a deleted topic, and the later sends of the same producer wait for that call.
         if history.is_being_deleted(send.partition.topic, nodes) {
             blocked.insert(send.producer);
         }
@@ -51,7 +55,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         if send.acks == Acks::All && is_below_minimum(ghost, nodes) {
             continue;
         }
-        // Its coordinator would have to know of it first, and to have ended the transaction before.
+        // A transactional send needs its coordinator to end the previous transaction and to add the partition first.
         let can_end =
             || history.ghosts().all(|ghost| ghost.current_leader().is_some() && !refuses_markers(ghost));
         if ledger.transactions.of(send.id).is_some() && !(coordinators_can_write(history, nodes) && can_end())
@@ -60,7 +64,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         }
         let waits = Micros(context.at.0 - send.at.0).millis();
         let line = format!(
-            "{} for {} by {} was sent {waits} ms ago, and nobody has said what became of it.",
+            "the send of {} to {} by {} has no result after {waits} ms.",
             send.name(),
             send.partition,
             nodes.name(send.producer)

@@ -1,7 +1,7 @@
-//! `single-owner`: no partition has two owners in a group.
+//! `single-owner`: no partition has two owners in a consumer group.
 //!
-//! Who was put out of its group, or has missed a generation, may take itself for an owner until it hears of it: whatever it
-//! commits is refused. Two members that the coordinator counts among the newest generation must not.
+//! A consumer that was removed from its group, or has missed a generation, may act as an owner until it finds out, but
+//! its commits are rejected. Two members of the coordinator's latest generation must never own the same partition.
 
 use super::groups_seen::{current, members};
 use super::history::History;
@@ -16,16 +16,16 @@ use kafka::ids::{NodeId, Offset};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::single_owner as usize,
     name: "single-owner",
-    claim: "no partition belongs to two members of the newest generation of a group",
+    claim: "no partition is assigned to two members of a group's latest generation",
     broken: "two consumers of one group own the same partition",
     also_called: "SingleOwner",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "",
-    excused: "a member that was removed or left behind, and does not know it yet",
+    excused: "a member that was removed or has missed a generation, and does not know it yet",
 };
 
-/// A member has its assignment: nobody else may have any of it, be it new to the member or not.
+/// Checks that no other member owns any partition of a member that has just received its assignment.
 #[inline]
 pub(in crate::checkers) fn on_delivery(
     node: NodeId,
@@ -53,14 +53,14 @@ pub(in crate::checkers) fn on_delivery(
         let Some(ghost) = history.get(*partition) else { continue };
         let (one, other) = (nodes.name(node), nodes.name(*other));
         let line = format!(
-            "{partition}: {one} has it in generation {} of group {}, and so has {other}.",
+            "{partition}: both {one} and {other} own the partition in generation {} of group {}.",
             group.generation, group.name
         );
         context.find(&INFO, ghost, Offset(i64::from(group.generation)), || vec![line]);
     }
 }
 
-/// Whether its commits count.
+/// Returns whether a member is stable in the group's current generation, so that its commits are accepted.
 fn is_unfenced(member: &Member, group: &Group) -> bool {
     let (id, generation) = member.membership.generation();
     member.membership.phase() == Phase::Stable && generation == group.generation && group.has(id)

@@ -1,7 +1,7 @@
-//! `stable-offset-arrives`: when all has calmed down, no transaction holds readers back for ever.
+//! `stable-offset-arrives`: once the cluster is stable, no open transaction blocks `read_committed` consumers forever.
 //!
-//! A transaction that no coordinator knows of is ended by nobody ("hanging"): a record of it came late, or its marker was lost. Who
-//! reads committed records stands before it until an operator ends it (KIP-664).
+//! A hanging transaction is one that no coordinator knows of, because one of its records arrived late or its marker was
+//! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
 
 use super::excuse::is_below_minimum;
 use super::history::{Ghost, History};
@@ -14,22 +14,23 @@ use kafka::transaction::TRANSACTION_STATE_TOPIC;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::stable_offset_arrives as usize,
     name: "stable-offset-arrives",
-    claim: "at the end of the run the last stable offset of every leader is its high watermark",
-    broken: "a transaction that nobody ends holds readers of committed records back",
+    claim: "at the end of the run every leader's last stable offset equals its high watermark",
+    broken: "a hanging transaction blocks read_committed consumers",
     also_called: "Hanging transaction",
     kind: PropertyKind::Liveness,
     since: Release::NEXT,
     source: "",
-    excused: "a transaction that a running application has open; clusters in which coordinators of transactions cannot write",
+    excused: "a transaction that a running application still has open; clusters in which a transaction \
+         coordinator cannot write",
 };
 
-/// Whether every coordinator of transactions has a log that it can write to.
+/// Returns whether every partition of `__transaction_state` has a leader and a large enough ISR.
 pub(in crate::checkers) fn coordinators_can_write(history: &History, nodes: &Nodes) -> bool {
     let mut own = history.ghosts().filter(|ghost| ghost.partition.topic.name() == TRANSACTION_STATE_TOPIC);
     own.all(|ghost| ghost.current_leader().is_some() && !is_below_minimum(ghost, nodes))
 }
 
-/// Up to where a leader serves readers of committed records.
+/// Returns the last stable offset of the partition's current leader, if there is one.
 pub(in crate::checkers) fn last_stable(ghost: &Ghost, nodes: &Nodes) -> Option<Offset> {
     let leader = &ghost.replicas[ghost.current_leader()?];
     let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition))?;
@@ -47,12 +48,13 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         let Some(stable) = last_stable(ghost, nodes).filter(|stable| *stable < leader.high_watermark) else {
             continue;
         };
-        // Nor can a marker be written where the ISR is too small.
+        // A marker cannot be written while the ISR is smaller than `min.insync.replicas`.
         if is_below_minimum(ghost, nodes) {
             continue;
         }
         let line = format!(
-            "{}: readers of committed records get no further than {stable}, and the high watermark is {}: nobody ends the transaction that begins there.",
+            "{}: a transaction that starts at offset {stable} never ends. read_committed consumers \
+                 stop there, although the high watermark is {}.",
             ghost.partition, leader.high_watermark
         );
         context.find(&INFO, ghost, stable, || vec![line]);

@@ -1,6 +1,7 @@
-//! `stable-offset-monotone`: while it leads in one epoch, a leader's last stable offset never goes back.
+//! `stable-offset-monotone`: a leader's last stable offset never decreases within one leader epoch.
 //!
-//! Below it everything is decided. If it went back, somebody would have been given records of a transaction that is open.
+//! Every transaction below the last stable offset is complete. If that offset decreased, a `read_committed` consumer
+//! could have received records of an open transaction.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -13,16 +14,16 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::stable_offset_monotone as usize,
     name: "stable-offset-monotone",
-    claim: "the last stable offset of a leader does not go back while it leads in one epoch",
-    broken: "a leader's last stable offset goes back",
+    claim: "a leader's last stable offset never decreases within one leader epoch",
+    broken: "a leader's last stable offset decreases",
     also_called: "LsoMonotone",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "never in one epoch",
+    excused: "none within one leader epoch",
 };
 
-/// The last stable offsets of leaders, where they are below the high watermark.
+/// The last stable offset of each leader, stored only while it is below the high watermark.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct StableOffsetMonotone {
     held_back: Arc<BTreeMap<(TopicPartition, NodeId), Offset>>,
@@ -39,7 +40,7 @@ impl StableOffsetMonotone {
         self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
     }
 
-    /// The replica that has changed has this last stable offset `now`.
+    /// Checks `now`, the new last stable offset of the changed replica, against its previous one.
     #[inline]
     pub(in crate::checkers) fn on_offset(
         &mut self,

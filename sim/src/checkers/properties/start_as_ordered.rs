@@ -1,7 +1,7 @@
-//! `start-as-ordered`: no log starts beyond what an operator had deleted.
+//! `start-as-ordered`: no log start offset exceeds the offset up to which an operator has deleted records.
 //!
-//! Logs start higher than at their first record only because somebody has asked for it (DeleteRecords), or because they
-//! follow who was asked. (Retention by time and size is left out.)
+//! A log start offset rises only through DeleteRecords, or when a follower adopts its leader's. Left out: retention by
+//! time and size.
 
 use super::history::{Change, Ghost};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -10,13 +10,13 @@ use kafka::era::Release;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::start_as_ordered as usize,
     name: "start-as-ordered",
-    claim: "no log starts above the offset up to which an operator has deleted records",
-    broken: "a log starts beyond what was to be deleted",
+    claim: "no log start offset exceeds the offset up to which an operator has deleted records",
+    broken: "a log start offset exceeds the offset that DeleteRecords requested",
     also_called: "",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-107",
-    excused: "while a machine that has lost records is not complete again",
+    excused: "while a broker that has lost records has not caught up again",
 };
 
 #[inline]
@@ -28,13 +28,13 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
     let name = context.nodes.name(change.node).to_owned();
     context.find(&INFO, ghost, start, || {
         vec![format!(
-            "{}: the log of {name} starts at offset {start}; what was to be deleted ends at {ordered}.",
+            "{}: the log of {name} starts at offset {start}, but only records below {ordered} were to be deleted.",
             ghost.partition
         )]
     });
 }
 
-/// Whether a replica's log starts too high, and nothing excuses it.
+/// Returns whether a replica's log start offset is too high, and no power loss or disk damage explains it.
 pub(in crate::checkers) fn is_broken(ghost: &Ghost, index: usize) -> bool {
     let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
     ghost.replicas[index].start > ghost.ordered && !excused

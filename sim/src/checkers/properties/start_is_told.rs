@@ -1,6 +1,8 @@
-//! `start-is-told`: a consumer that begins at the start of a log is not told a later one.
+//! `start-is-told`: a consumer that starts at the beginning of a partition is not positioned after the log start
+//! offset.
 //!
-//! Where no log of the partition has ever started, no start is. A consumer that begins at the end was told that just before.
+//! The initial position must not exceed the highest log start offset that any replica has had. A consumer that starts
+//! at the end is recognized by the end offset that it received just before.
 
 use super::end_offset_monotone::EndOffsetMonotone;
 use super::history::{Ghost, History};
@@ -12,8 +14,8 @@ use kafka::ids::{NodeId, Offset};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::start_is_told as usize,
     name: "start-is-told",
-    claim: "a consumer that begins at the start of a log begins at the start of some replica's log, or below",
-    broken: "a consumer that asks for the start is sent beyond it",
+    claim: "a consumer that starts at the earliest offset is positioned at or below some replica's log start offset",
+    broken: "a consumer that requests the earliest offset receives a later one",
     also_called: "",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
@@ -37,11 +39,13 @@ pub(in crate::checkers) fn on_delivery(
     }
     let name = context.nodes.name(node).to_owned();
     context.find(&INFO, ghost, *to, || {
-        vec![format!("{partition}: {name} begins at offset {to}; no log of it starts beyond {start}.")]
+        vec![format!(
+            "{partition}: {name} starts at offset {to}, but no replica's log start offset is above {start}."
+        )]
     });
 }
 
-/// The highest offset at which a log of the partition has started.
+/// Returns the highest log start offset that any replica of the partition has had.
 pub(in crate::checkers) fn latest_start(ghost: &Ghost) -> Offset {
     let starts = ghost.replicas.iter().map(|seen| seen.start);
     starts.max().unwrap_or(Offset::ZERO).max(ghost.deleted)

@@ -1,7 +1,9 @@
-//! `stopped-in-turn`: a replica that was assigned anew is not deleted by the order that ended its last assignment.
+//! `stopped-in-turn`: a replica that was assigned again is not deleted by the StopReplica request that ended its
+//! previous assignment.
 //!
-//! A StopReplica carries the leader epoch in which the controller decided it (KIP-570); a replica that has heard of a newer
-//! one refuses. So who is deleted was in no newer epoch than the last in which he was not assigned, or on the way out.
+//! A StopReplica request carries the leader epoch in which the controller sent it (KIP-570), and a replica that knows a
+//! newer epoch rejects it. So a deleted replica's epoch must not be newer than the last epoch in which it was
+//! unassigned or being removed.
 
 use super::history::Ghost;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -11,8 +13,8 @@ use kafka::ids::{LeaderEpoch, NodeId};
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::stopped_in_turn as usize,
     name: "stopped-in-turn",
-    claim: "no replica is deleted by an order that is older than its assignment",
-    broken: "a replica is deleted by an order that is over",
+    claim: "no replica is deleted by a StopReplica request that is older than its current assignment",
+    broken: "a replica is deleted by a stale StopReplica request",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 6, 0),
@@ -20,12 +22,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "a topic that is being deleted",
 };
 
-/// A replica was deleted in turn with an epoch that it should have refused in.
+/// A replica that was deleted by a StopReplica request that it should have rejected as stale.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Untimely {
-    /// Where.
+    /// The node of the replica.
     pub node: NodeId,
-    /// The epoch it was in.
+    /// The replica's leader epoch when it was deleted.
     pub epoch: LeaderEpoch,
 }
 
@@ -34,14 +36,15 @@ pub(in crate::checkers) fn on_deletion(ghost: &mut Ghost, context: &mut Context<
     let name = context.nodes.name(node).to_owned();
     context.find(&INFO, ghost, ghost.committed_end(), || {
         vec![format!(
-            "{}: {name} was deleted in epoch {epoch}, in which it was assigned, by an order of an epoch before.",
+            "{}: {name} is assigned in leader epoch {epoch}, but a StopReplica request of an \
+                 earlier epoch deleted its replica.",
             ghost.partition
         )]
     });
 }
 
-/// Whether a replica in epoch `own` was deleted by what it had to refuse; `out`: the last epoch in which it was not
-/// assigned, or on the way out.
+/// Returns whether a replica in leader epoch `own` should have rejected its deletion. `out` is the last epoch in which
+/// it was unassigned or being removed.
 pub(in crate::checkers) fn is_untimely(own: LeaderEpoch, out: Option<LeaderEpoch>) -> bool {
     own != LeaderEpoch::NONE && out.is_none_or(|out| own > out)
 }

@@ -1,8 +1,9 @@
-//! `unfenced-isr`: whom the controller has fenced stands in no ISR.
+//! `unfenced-isr`: a broker that the controller has fenced is in no ISR.
 //!
-//! Who is fenced is taken out of all ISRs in the same batch of records, so that nobody elects it, and no leader waits for it. Only
-//! the last member stays, and nobody leads until it is back. Up to 3.9 a broker that restarts just as its session ends is
-//! registered anew, fenced, and still leads in the log (KAFKA-18106).
+//! The controller removes a broker from all ISRs in the same batch of metadata records that fences it, so that it is
+//! not elected and no leader waits for it. Only the last member of an ISR stays, and the partition has no leader until
+//! that broker returns. Up to 3.9, a broker that restarts just as its session expires is registered again as fenced,
+//! but remains the leader in the metadata log (KAFKA-18106).
 
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -16,8 +17,9 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::unfenced_isr as usize,
     name: "unfenced-isr",
-    claim: "a broker that the controller of a quorum has fenced is in no ISR, unless it is the last member and there is no leader",
-    broken: "a fenced broker stands in the ISR",
+    claim: "a broker that the KRaft controller has fenced is in no ISR, unless it is the last member and \
+         the partition has no leader",
+    broken: "a fenced broker stays in the ISR",
     also_called: "",
     kind: PropertyKind::Mechanism,
     since: Release::new(4, 0, 0),
@@ -25,18 +27,18 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "clusters with ZooKeeper",
 };
 
-/// Who stands where it must not, as it was last seen.
+/// The fenced brokers that were in an ISR at the last check.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct UnfencedIsr {
     looked_at: Offset,
-    /// The versions of the partition states and of the set of unfenced brokers at that time.
+    /// The versions of the partition states and of the set of unfenced brokers at the last check.
     states_version: u64,
     unfenced_version: u64,
     strange: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
 }
 
 impl UnfencedIsr {
-    /// Whether the cluster is another than when it was last looked at.
+    /// Returns whether the cluster's metadata has changed since the last check.
     pub(in crate::checkers) fn is_behind(&self, nodes: &Nodes) -> bool {
         nodes.agreed.as_ref().is_some_and(|agreed| agreed.changed_to() != self.looked_at)
     }
@@ -63,21 +65,21 @@ impl UnfencedIsr {
             let node = context.nodes.broker_node(*member);
             let name = node.map_or(format!("broker {member}"), |node| context.nodes.name(node).to_owned());
             let epoch = agreed.partition_state(*partition).map_or(0, |(state, _)| state.leader_epoch.0);
-            // Once for each leader epoch.
+            // Passing the leader epoch as the offset reports each epoch once.
             context.find_in(&INFO, ghost.partition, Offset(i64::from(epoch)), || {
-                vec![format!("{partition}: {name} is fenced, and stands in the ISR.")]
+                vec![format!("{partition}: {name} is fenced, but is still in the ISR.")]
             });
         }
         self.strange = Arc::new(strange);
     }
 }
 
-/// Who is fenced and in an ISR, though somebody leads or others are in it.
+/// Returns the fenced brokers that are in the ISR of a partition that has a leader or other ISR members.
 pub(in crate::checkers) fn strangers(agreed: &dyn ControlPlane) -> BTreeSet<(TopicPartition, BrokerId)> {
     fenced_in_isrs(agreed, &agreed.partitions())
 }
 
-/// The fenced brokers that must not be in the ISRs of these partitions, and are.
+/// Returns the fenced brokers that are wrongly in the ISRs of these partitions.
 fn fenced_in_isrs(
     agreed: &dyn ControlPlane,
     partitions: &[TopicPartition],
@@ -91,7 +93,7 @@ fn fenced_in_isrs(
     strange
 }
 
-/// The fenced members of an ISR that must not be there.
+/// Returns the fenced members of an ISR, unless the ISR has only one member and the partition has no leader.
 pub(in crate::checkers) fn fenced_members(
     leader: BrokerId,
     isr: &[BrokerId],

@@ -1,4 +1,5 @@
-//! `weak-isr`: whoever believes to lead agrees with every member of its own ISR below its own high watermark.
+//! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every member of its own
+//! ISR.
 
 use super::history::{Change, Ghost, Log, Seen, find, first_disagreement, goes_on_alike};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -9,13 +10,15 @@ use kafka::ids::Offset;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::weak_isr as usize,
     name: "weak-isr",
-    claim: "a broker that believes to be the leader has the same records below its high watermark as every running member of its ISR",
-    broken: "a leader counts a follower that does not agree with it",
+    claim: "a broker that acts as leader has the same records below its high watermark as every running \
+         member of its ISR",
+    broken: "a leader's ISR contains a follower with different records",
     also_called: "WeakIsr",
     kind: PropertyKind::Mechanism,
     since: Release::new(2, 1, 0),
     source: "KIP-320",
-    excused: "declared losses; a member that has lost records, until it is in the ISR again with every committed record",
+    excused: "losses that the settings allow; a member that has lost records, until it is in the ISR again \
+         with every committed record",
 };
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
@@ -39,7 +42,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
     }
 }
 
-/// An excuse has ended: everybody is compared.
+/// Compares every leader with every member of its ISR. Called when a replica that had lost records is complete again.
 pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
@@ -61,7 +64,7 @@ fn check(leader: usize, member: usize, ghost: &mut Ghost, context: &mut Context<
         return;
     }
     let differs = first_missing(&leads.batches, &follows.batches, from.max(ghost.deleted), limit);
-    // What is excused for now is looked at again.
+    // A difference that is allowed for now must be checked again later.
     let upto = differs.filter(|offset| ghost.declared_at(*offset).is_some());
     ghost.weakly_matched.set(pair, upto.unwrap_or(limit));
     let Some(offset) = differs else { return };
@@ -72,20 +75,21 @@ fn check(leader: usize, member: usize, ghost: &mut Ghost, context: &mut Context<
     let epoch = ghost.replicas[leader].leader_epoch;
     context.find(&INFO, ghost, offset, || {
         vec![format!(
-            "{}: {one} leads in epoch {epoch} with {two} in its ISR and high watermark {limit}; {two} does not hold what {one} holds at offset {offset}.",
+            "{}: {one} leads in epoch {epoch} with {two} in its ISR and high watermark {limit}, but \
+                 {two} lacks {one}'s record at offset {offset}.",
             ghost.partition
         )]
     });
 }
 
-/// Whether the leader holds there what others were allowed to lose: it has not heard of its successor yet.
+/// Returns whether other replicas were allowed to lose the leader's batch at `offset`, as when the leader is deposed.
 pub(in crate::checkers) fn is_declared(ghost: &Ghost, leader: &Seen, offset: Offset) -> bool {
     let Some(batch) = find(&leader.batches, offset) else { return false };
     ghost.excuse(batch).is_some()
         || ghost.lost.iter().any(|(old, declared)| declared.is_some() && old.batch == *batch)
 }
 
-/// Whether the claim speaks of this pair.
+/// Returns whether the property applies to this leader and this member.
 pub(in crate::checkers) fn applies(ghost: &Ghost, leader: usize, member: usize) -> bool {
     let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
     leads.role == Role::Leader
@@ -97,7 +101,7 @@ pub(in crate::checkers) fn applies(ghost: &Ghost, leader: usize, member: usize) 
         && !ghost.has_left_since(follows, leads)
 }
 
-/// The first offset below `limit` that `here` holds and `there` does not, or holds otherwise.
+/// Returns the first offset in `[from, limit)` at which `here` has a batch and `there` has none, or a different one.
 pub(in crate::checkers) fn first_missing(
     here: &Log,
     there: &Log,

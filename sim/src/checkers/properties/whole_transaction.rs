@@ -1,11 +1,12 @@
-//! `whole-transaction`: what an application was told is committed counts, all of it.
+//! `whole-transaction`: if an application is told that its transaction is committed, all of the transaction is
+//! committed.
 //!
-//! Judged when the run ends, by what the leaders' logs say: a record whose marker says that it is aborted is lost to everybody who
-//! reads committed records, though it stands there. Where no marker has come yet, it may still come; if it never does, that is
-//! `stable-offset-arrives`.
+//! The property is checked against the leaders' logs at the end of the run. A record that an abort marker follows is
+//! lost to `read_committed` consumers, even though it is in the log. A missing marker may still arrive:
+//! `stable-offset-arrives` checks that it does.
 //!
-//! Of a group's offsets, one must be in force that was sent with a transaction that may be committed, and that no later one was
-//! committed over. The group coordinator removes the offsets of a deleted topic, so they need not be in force.
+//! A group's committed offset must come from a transaction that may have committed, and that no later committed
+//! transaction has superseded. The group coordinator removes the offsets of a deleted topic, so those are not required.
 
 use super::audit::{Audit, Fate};
 use super::consumed::Consumed;
@@ -23,13 +24,15 @@ use std::sync::Arc;
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     number: super::Place::whole_transaction as usize,
     name: "whole-transaction",
-    claim: "if an application is told that its transaction is committed, every record and every offset of it is; no offset of an aborted one is",
-    broken: "a part of a committed transaction is lost",
+    claim: "if an application is told that its transaction is committed, all its records and offsets are \
+         committed; no offset of an aborted transaction is committed",
+    broken: "part of a committed transaction is lost",
     also_called: "Atomicity, Jepsen's lost-write and torn transaction",
     kind: PropertyKind::Promise,
     since: Release::FIRST,
     source: "KIP-98",
-    excused: "declared losses; offsets of groups whose members commit by themselves, too; records and offsets of a deleted topic",
+    excused: "losses that the settings allow; offsets of groups whose members also commit outside \
+         transactions; records and offsets of a deleted topic",
 };
 
 pub(in crate::checkers) fn finish(
@@ -45,18 +48,19 @@ pub(in crate::checkers) fn finish(
         let Fate::Torn(marker) = record.fate else { continue };
         let (Some(ghost), Some(batch)) = (history.get(record.partition), record.batch) else { continue };
         let line = format!(
-            "{} (offset {} of {}) was committed with its transaction, as its application was told; the marker at offset {marker} has aborted it.",
+            "{} (offset {} of {}) was reported to its application as committed, but the marker at \
+                 offset {marker} aborted it.",
             record.name, batch.base_offset, record.partition
         );
         context.find(&INFO, ghost, batch.base_offset, || vec![line]);
     }
-    // Who commits besides may have committed later.
+    // A commit outside a transaction may have replaced the offset of a transaction.
     if consumed.commits == 0 && consumed.failed_commits.is_empty() && !has_lost_anything(history) {
         offsets(history, context);
     }
 }
 
-/// Whether anything is gone that coordinators had written.
+/// Returns whether `__transaction_state` or `__consumer_offsets` has lost records, or may have.
 pub(super) fn has_lost_anything(history: &History) -> bool {
     let mut own = history.ghosts().filter(|ghost| {
         [TRANSACTION_STATE_TOPIC, kafka::group::OFFSETS_TOPIC].contains(&ghost.partition.topic.name())
@@ -94,19 +98,20 @@ fn offsets(history: &History, context: &mut Context<'_>) {
             report(key, wanted, stands, home, context);
         } else if let Some(stands) = stands.filter(|stands| is_unwanted(&own, *stands)) {
             let line = format!(
-                "group {name}: offset {stands} of {partition} is in force, and nobody has committed its transaction."
+                "group {name}: the committed offset of {partition} is {stands}, but the transaction \
+                     that sent it was never committed."
             );
             context.find(&INFO, home, stands, || vec![line]);
         }
     }
 }
 
-/// Whether offsets of a partition still wait for the end of their transaction.
+/// Returns whether the group has an offset for the partition in a transaction that has not ended.
 fn waits(group: &Group, partition: TopicPartition) -> bool {
     group.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
 }
 
-/// The offset that was committed last, if another one is in force that cannot be.
+/// Returns the offset of the last committed transaction, if the group's stored offset is not a possible outcome.
 pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stands: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {
@@ -117,7 +122,7 @@ pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stands: Optio
     (!may_stand.any(|(_, offset)| Some(*offset) == stands)).then_some(*last)
 }
 
-/// Whether an offset was sent only with transactions that nobody wanted to commit.
+/// Returns whether an offset was sent only in transactions that the application did not try to commit.
 pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stands: Offset) -> bool {
     let mut own = all.iter().filter(|(_, offset)| *offset == stands).peekable();
     own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())
@@ -130,9 +135,10 @@ fn report(
     home: &Ghost,
     context: &mut Context<'_>,
 ) {
-    let stands = stands.map_or("nothing".to_owned(), |offset| offset.to_string());
+    let stands = stands.map_or("none".to_owned(), |offset| offset.to_string());
     let line = format!(
-        "group {group}: offset {wanted} of {partition} was committed with a transaction, as its application was told; in force is {stands}."
+        "group {group}: offset {wanted} of {partition} was reported as committed in a transaction, \
+             but the committed offset is {stands}."
     );
     context.find(&INFO, home, wanted, || vec![line]);
 }
