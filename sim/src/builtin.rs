@@ -1,43 +1,77 @@
-//! What the binary carries, so that it needs no repository around it: scenarios, the museum's book, recordings of real
-//! clusters. `build.rs` lists them; each goes by its path in the repository.
+//! The files that are built into Trial, so that it needs no repository: scenarios, the results of the bug catalogue,
+//! and recordings of real clusters. Each file is named by its path in the repository.
 //!
-//! Whoever names a file means one on disk, if there is one. Endings and the folder `scenarios` may be left out:
-//! `truncation/high-watermark`.
+//! A path that a user gives means a file on disk if there is one, and otherwise a built-in file. The extension and the
+//! folder `scenarios` may be omitted (`truncation/high-watermark`). The former names of scenarios work too.
+//!
+//! A debug build inside the repository reads these files at run time, so that editing one compiles nothing. Every other
+//! build embeds them (`build.rs`).
+
+mod listing;
 
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
+use std::sync::LazyLock;
 
 /// The folder of scenarios.
 pub const SCENARIOS: &str = "scenarios";
-/// The museum's book.
+/// The results file of the bug catalogue.
 pub const MUSEUM: &str = "museum.json";
 
-/// Path and text, by path.
-static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/builtin.rs"));
+/// The path and text of each built-in file, sorted by path.
+static FILES: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+    const EMBEDDED: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/builtin.rs"));
+    let Some(package) = option_env!("TRIAL_READS_FILES_FROM") else { return EMBEDDED.to_vec() };
+    let read = |(name, path): (String, PathBuf)| (&*name.leak(), &*listing::read(&path).leak());
+    listing::builtin_files(Path::new(package)).into_iter().map(read).collect()
+});
 
-/// The text of a file, by its path in the repository.
+/// The former and the current short name of each scenario that was renamed.
+fn renamed() -> impl Iterator<Item = (&'static str, &'static str)> {
+    include_str!("builtin/renamed.tsv").lines().filter_map(|line| line.split_once('\t'))
+}
+
+/// The current short name of a scenario, given its current or its former short name.
+pub fn current_name(name: &str) -> &str {
+    renamed().find(|(former, _)| *former == name).map_or(name, |(_, current)| current)
+}
+
+/// The short name of a scenario file: `truncation/high-watermark` for `scenarios/truncation/high-watermark.json`.
+fn short_name(path: &str) -> Option<&str> {
+    path.strip_prefix(SCENARIOS)?.strip_prefix('/')?.strip_suffix(".json")
+}
+
+/// The path of a scenario in the repository, given its short name.
+pub fn path_of(short_name: &str) -> PathBuf {
+    PathBuf::from(format!("{SCENARIOS}/{short_name}.json"))
+}
+
+/// The text of a built-in file, by its path in the repository.
 pub fn text(path: &Path) -> Option<&'static str> {
     let name = name_of(path)?;
     FILES.binary_search_by_key(&name.as_str(), |(known, _)| known).ok().map(|index| FILES[index].1)
 }
 
-/// Every file below a folder, in order; none if there is no such folder.
+/// The built-in files below a folder, in order. For a folder that no longer exists, the scenarios that were in it.
 pub fn below(folder: &Path) -> Vec<PathBuf> {
     let Some(name) = name_of(folder) else { return Vec::new() };
     let is_below = |known: &str| known.strip_prefix(&name).is_some_and(|rest| rest.starts_with('/'));
-    FILES.iter().filter(|(known, _)| is_below(known)).map(|(known, _)| PathBuf::from(known)).collect()
+    let files: Vec<PathBuf> =
+        FILES.iter().filter(|(known, _)| is_below(known)).map(|(known, _)| PathBuf::from(known)).collect();
+    if !files.is_empty() {
+        return files;
+    }
+    let was_below = |(former, _): &(&str, &str)| is_below(&format!("{SCENARIOS}/{former}"));
+    renamed().filter(was_below).map(|(_, current)| path_of(current)).collect()
 }
 
-/// All scenarios: short name (`truncation/high-watermark`) and text.
+/// The short name (`truncation/high-watermark`) and text of each built-in scenario.
 pub fn scenarios() -> impl Iterator<Item = (&'static str, &'static str)> {
-    FILES.iter().filter_map(|(known, text)| {
-        let name = known.strip_prefix(SCENARIOS)?.strip_prefix('/')?.strip_suffix(".json")?;
-        Some((name, *text))
-    })
+    FILES.iter().filter_map(|(path, text)| Some((short_name(path)?, *text)))
 }
 
-/// Where that is which somebody names: on disk, however it is spelled, or else among the files here. What is nowhere stays as it
-/// is.
+/// Resolves a path that a user gave to a file or folder on disk, or else to a built-in one. Returns the path unchanged
+/// if there is neither.
 pub fn locate(given: &Path) -> PathBuf {
     if is_on_disk(given) {
         return given.to_owned();
@@ -48,12 +82,12 @@ pub fn locate(given: &Path) -> PathBuf {
     known.map_or(given, PathBuf::as_path).to_owned()
 }
 
-/// Whether there is something, if only something that cannot be read.
+/// Whether a path exists, even if it cannot be read.
 fn is_on_disk(path: &Path) -> bool {
     !matches!(std::fs::metadata(path), Err(error) if error.kind() == ErrorKind::NotFound)
 }
 
-/// What may be meant by a path, the likeliest first.
+/// The paths that a user may mean by `given`, the most likely first.
 fn spellings(given: &Path) -> Vec<PathBuf> {
     let mut all = vec![given.to_owned()];
     if given.file_name().is_none() {
@@ -62,16 +96,20 @@ fn spellings(given: &Path) -> Vec<PathBuf> {
     if let Some(name) = name_of(given).filter(|name| !Path::new(name).starts_with(SCENARIOS)) {
         all.push(Path::new(SCENARIOS).join(name));
     }
-    let with_ending = |path: &PathBuf| {
+    let with_extension = |path: &PathBuf| {
         let mut path = path.clone();
         path.as_mut_os_string().push(".json");
         path
     };
-    let is_bare = given.extension().is_none_or(|ending| ending != "json");
-    all.iter().flat_map(|path| [Some(path.clone()), is_bare.then(|| with_ending(path))]).flatten().collect()
+    let is_bare = given.extension().is_none_or(|extension| extension != "json");
+    let all = all.iter().flat_map(|path| [Some(path.clone()), is_bare.then(|| with_extension(path))]);
+    let mut all: Vec<PathBuf> = all.flatten().collect();
+    let current = all.iter().find_map(|path| Some(path_of(current_name(short_name(&name_of(path)?)?))));
+    all.extend(current);
+    all
 }
 
-/// A relative path as it is written here, with `/` on every system; nothing if it leads out of the folder it begins in.
+/// A relative path with `/` as the separator on every system. `None` if the path is absolute or contains `..`.
 fn name_of(path: &Path) -> Option<String> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let parts: Option<Vec<&str>> = parts
@@ -90,7 +128,7 @@ mod tests {
     #[test]
     fn files_are_found_by_what_people_call_them() {
         let whole = "scenarios/truncation/high-watermark.json";
-        let text = text(Path::new(whole)).expect("it is carried");
+        let text = text(Path::new(whole)).expect("it is built in");
         assert!(text.starts_with('{') && scenarios().any(|(name, _)| name == "truncation/high-watermark"));
         for (given, meant) in [
             ("no-such-folder/truncation/high-watermark", None),
@@ -117,8 +155,21 @@ mod tests {
     }
 
     #[test]
-    fn every_file_is_carried_and_in_order() {
-        assert!(FILES.is_sorted_by_key(|(name, _)| name), "so that they can be searched");
+    fn former_names_and_folders_resolve_to_the_renamed_scenarios() {
+        assert!(renamed().count() > 114);
+        for (former, current) in renamed() {
+            assert!(text(&path_of(former)).is_none(), "the former name {former} is in use again");
+            assert!(text(&path_of(current)).is_some(), "{current} does not exist");
+            for given in [PathBuf::from(former), path_of(former)] {
+                assert_eq!(locate(&given), path_of(current));
+            }
+        }
+        assert_eq!(below(&locate(Path::new("fixes"))).len(), 80);
+    }
+
+    #[test]
+    fn every_file_is_built_in_and_sorted() {
+        assert!(FILES.is_sorted_by_key(|(name, _)| name), "`text` uses a binary search");
         assert!(scenarios().count() > 130 && below(Path::new("sim/vectors/clusters")).len() > 3);
         assert!(text(Path::new(MUSEUM)).is_some() && below(Path::new("scenarios/trunc")).is_empty());
     }

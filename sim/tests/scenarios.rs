@@ -136,21 +136,21 @@ const MORE_THAN_RULES: &[(&str, &str, &str)] = &[
     ),
     ("election/last-replica-standing", "4.4.0", ELIGIBLE_REPLICAS),
     ("isr/maximal-isr", "4.4.0", NO_ZOOKEEPER),
-    ("quorum/back-with-an-empty-log", "4.1.2", ELIGIBLE_REPLICAS),
+    ("quorum/empty-eligible-replica-elected", "4.1.2", ELIGIBLE_REPLICAS),
     (
         "quorum/empty-disk-in-the-isr",
         "3.5.2",
         "Fetch and AlterPartition name the life of a follower from 3.5 on (KIP-903)",
     ),
-    ("quorum/last-one-standing", "4.1.2", ELIGIBLE_REPLICAS),
-    ("rules/stale-epoch-answer", "2.1.0", "weak-isr is in force from 2.1 on (KIP-320)"),
+    ("quorum/eligible-leader-replica", "4.1.2", ELIGIBLE_REPLICAS),
+    ("truncation/stale-epoch-end-response", "2.1.0", "weak-isr is in force from 2.1 on (KIP-320)"),
     (
         "truncation/same-leader-again",
         "0.11.0.3",
         "records of 0.10.2 carry no epoch, of which prefix-per-epoch speaks",
     ),
-    ("transactions/yesterdays-decision", "4.0.2", OWN_EPOCHS),
-    ("truncation/fence-with-a-gap", "2.1.1", "weak-isr is in force from 2.1 on (KIP-320)"),
+    ("transactions/late-end-txn", "4.0.2", OWN_EPOCHS),
+    ("truncation/fetch-session-stale-epoch", "2.1.1", "weak-isr is in force from 2.1 on (KIP-320)"),
     ("truncation/stale-epoch-fetch", "2.1.0", "Fetch carries the leader epoch from version 9 on (KIP-320)"),
 ];
 

@@ -14,7 +14,7 @@ import { launch, root, trial } from "./browser.js";
 const folder = mkdtempSync(join(tmpdir(), "trial-page-"));
 
 /** Stories of several kinds. */
-const STORIES = ["truncation/high-watermark", "quorum/quick-is-not-quicker", "groups/cooperative", "replication/min-isr", "durability/page-cache"];
+const STORIES = ["truncation/high-watermark", "quorum/quick-restart-after-kill", "groups/cooperative", "replication/min-isr", "durability/page-cache"];
 /** So many moments of each are compared. */
 const MOMENTS = 12;
 

@@ -83,7 +83,7 @@ async function write(page, text) {
 test("the module comes to the hashes of the command line", () => {
   const module = new WebAssembly.Module(gunzipSync(readFileSync(join(site, "play/trial.wasm.gz"))));
   const own = new Trial(module, () => true);
-  for (const [name, era] of [["truncation/high-watermark", "0.10.2"], ["quorum/quick-is-not-quicker", "4.1"], ["producer/compression", "2.8.0"]]) {
+  for (const [name, era] of [["truncation/high-watermark", "0.10.2"], ["quorum/quick-restart-after-kill", "4.1"], ["producer/compression", "2.8.0"]]) {
     const { answer: text } = own.ask({ do: "story", name });
     const { answer } = own.ask({ do: "run", subject: { name, text, era, seed: "7" } });
     assert.equal(answer.came.hash, hashOf(name, "--era", era, "--seed", "7"), name);

@@ -190,7 +190,7 @@ pub enum Format {
   trial eras --list                       all rule changes, release by release
   trial eras --list broker-epoch          the changes of one rule
   trial eras 2.8.0..3.9.2                 what an upgrade would fix, and what it would make worse
-  trial eras 2.5..3.9 rules/epoch-zero    how an upgrade changes the result of one scenario")]
+  trial eras 2.5..3.9 log/recovery-skips-epoch-zero    how an upgrade changes the result of one scenario")]
 pub struct Eras {
     /// Scenario files, directories of scenario files, or names of built-in stories (see `trial course`). For an upgrade
     /// report, start with a range of releases: `2.8.0..3.9.2`.

@@ -3,17 +3,19 @@
 use super::Outcome;
 use super::args::Format;
 use super::out::Out;
-use crate::scenario::course::{FIRST, about};
+use crate::builtin;
+use crate::scenario::course::{FIRST, about, is_lesson};
 use crate::scenario::find::{Story, find};
 use crate::scenario::problem::Problem;
 use crate::trace::layout::{PAGE, table, wrapped};
 use clap::Args;
+use std::path::Path;
 
 /// List or search the built-in stories.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
-  trial course                              list all stories by chapter, and five to start with
-  trial course groups                       list one chapter
+  trial course                              list the lessons by chapter, and five to start with
+  trial course groups                       list all stories of one chapter
   trial course \"rolling restart\"            find the stories that answer a question
   trial course acks=1
   trial course my consumers do nothing
@@ -34,15 +36,18 @@ pub struct Course {
 pub fn course(arguments: &Course, out: &mut Out) -> Result<Outcome, Problem> {
     let all = Story::all();
     let question = arguments.question.join(" ");
-    let question = question.trim();
+    let question = builtin::current_name(question.trim());
     let chapter: Vec<&Story> = match question.trim_end_matches('/') {
-        "" => all.iter().collect(),
-        name => all.iter().filter(|story| story.chapter() == name).collect(),
+        "" => all.iter().filter(|story| arguments.format == Format::Json || is_lesson(story.name)).collect(),
+        name => {
+            let files = builtin::below(&Path::new(builtin::SCENARIOS).join(name));
+            all.iter().filter(|story| files.contains(&builtin::path_of(story.name))).collect()
+        }
     };
     let found = if chapter.is_empty() { find(&all, question) } else { Vec::new() };
     if chapter.is_empty() && found.is_empty() {
         return Err(Problem::new(format!("no story is about `{question}`")).help(
-            "try other words, such as a setting, an exception or a fault; `trial course` lists all stories",
+            "try other words, such as a setting, an exception or a fault; `trial course` lists the lessons",
         ));
     }
     if arguments.format == Format::Json {

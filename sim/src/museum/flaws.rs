@@ -52,80 +52,80 @@ use Mender::{Never, Rule};
 pub const FLAWS: &[Flaw] = &[
     flaw!("truncation/high-watermark", Rule("truncation", "to-epoch-end")),
     flaw!("truncation/two-quick-elections", Rule("truncation", "to-common-epoch")),
-    flaw!("truncation/leader-that-wrote-nothing", Rule("epoch-cache", "on-election")),
+    flaw!("truncation/leader-without-writes", Rule("epoch-cache", "on-election")),
     flaw!("truncation/stale-epoch-fetch", Rule("fencing", "leader-epoch")),
-    flaw!("truncation/fence-with-a-gap", Rule("session-epochs", "kept")),
+    flaw!("truncation/fetch-session-stale-epoch", Rule("session-epochs", "kept")),
     flaw!("truncation/same-leader-again", Rule("same-leader", "skips-adjacent-epochs")),
     flaw!("truncation/truncation-never-ends", Rule("truncate-at-log-end", "trims-epochs")),
     flaw!("truncation/diverging-fetch", Rule("diverging-fetch", "ignored")),
-    flaw!("truncation/answer-from-before", Rule("stale-fetch-answer", "dropped")),
-    flaw!("truncation/told-once", Never("unheard-answer")),
+    flaw!("truncation/stale-fetch-response", Rule("stale-fetch-answer", "dropped")),
+    flaw!("truncation/missed-high-watermark", Never("unheard-answer")),
     flaw!("truncation/end-offset-goes-back", Rule("end-offset", "waits-for-epoch-start")),
     flaw!(
-        "truncation/consumer-skips",
+        "truncation/consumer-skips-records",
         Rule("position-validation", "end-offset"),
         "Only one plan in five allows unclean leader election. The election must happen between two \
              fetches of a consumer, and the new leader's log must grow past the consumer's position \
              before the second fetch. More plans would have to allow unclean election."
     ),
     flaw!(
-        "rules/nearer-replica-gone",
+        "consumer/read-replica-unreachable",
         Rule("preferred-replica", "in-sync-at-once"),
         "Generated plans give no consumer a rack."
     ),
     flaw!(
-        "fixes/snapshot-ahead-of-its-log",
+        "log/producer-snapshot-ahead-of-log",
         Rule("rolled-producers", "as-the-log"),
         "A leader must lose the first batch of a segment, and become leader again before the producer retries."
     ),
-    flaw!("truncation/epoch-that-is-gone", Never("position-validation")),
+    flaw!("truncation/unknown-consumer-epoch", Never("position-validation")),
     flaw!(
-        "rules/stale-epoch-answer",
+        "truncation/stale-epoch-end-response",
         Rule("stale-epoch-answer", "dropped"),
         "An OffsetsForLeaderEpoch response must be in flight while leadership moves away and back, \
              on a connection that another partition keeps open, and must arrive before the follower \
              sends a new request. More plans would need two partitions on the same brokers."
     ),
-    flaw!("rules/epoch-zero", Rule("recovered-epochs", "newer")),
+    flaw!("log/recovery-skips-epoch-zero", Rule("recovered-epochs", "newer")),
     flaw!("isr/admitted-below-epoch-start", Rule("isr-admission", "at-epoch-start")),
     flaw!("isr/stale-isr-reply", Rule("isr-answer", "clears-its-own-request")),
-    flaw!("isr/high-watermark-forgotten", Rule("high-watermark-after-shrink", "rechecked")),
-    flaw!("isr/own-write-refused", Never("own-isr-write")),
+    flaw!("isr/high-watermark-stuck-after-shrink", Rule("high-watermark-after-shrink", "rechecked")),
+    flaw!("isr/isr-write-retry-fails", Never("own-isr-write")),
     flaw!(
-        "isr/fall-unnoticed",
+        "isr/reelected-leader-stale-offsets",
         Never("reelected-leader"),
         "A leader must miss a whole term of another leader: it is disconnected from the controller, \
              whose broker becomes leader and dies before the old leader learns of that. Plans would have \
              to disconnect a leader from the controller only, and make the controller's broker the next \
              leader."
     ),
-    flaw!("isr/forgotten-members", Never("leaving-members")),
-    flaw!("isr/old-list-of-brokers", Never("live-brokers")),
+    flaw!("isr/reassignment-ignores-old-replicas", Never("leaving-members")),
+    flaw!("isr/stale-live-broker-list", Never("live-brokers")),
     flaw!("isr/stopped-follower", Never("stopped-follower")),
     flaw!("election/last-replica-standing", Never("page-cache")),
     flaw!("failover/zombie-controller", Rule("controller-session", "drops-events")),
     flaw!("failover/zombie-controller-in-session", Rule("controller-writes", "fenced-by-epoch")),
     flaw!(
-        "failover/controller-gone-unseen",
+        "failover/missed-controller-deletion",
         Never("missed-deletion"),
         "The controller's znode must be deleted in the milliseconds between the notification of a \
              new controller and the other brokers setting their watches again, and a leader must fail \
              afterwards. More plans would have to make ZooKeeper slow for all brokers."
     ),
-    flaw!("failover/late-shutdown", Rule("broker-epoch", "exact")),
+    flaw!("failover/late-shutdown-request", Rule("broker-epoch", "exact")),
     flaw!("failover/broker-bounce", Rule("broker-bounce", "detected")),
     flaw!("failover/stop-replica-late", Rule("stop-replica", "leader-epoch")),
     flaw!("replication/deleted-records", Rule("batch-below-start", "starts-at-batch")),
-    flaw!("durability/recovered-not-flushed", Rule("recovered-point", "checkpointed")),
+    flaw!("log/recovered-not-flushed", Rule("recovered-point", "checkpointed")),
     flaw!(
-        "durability/marker-lies",
+        "log/stale-clean-shutdown-file",
         Rule("clean-marker", "goes-before-loading"),
         "A broker must shut down cleanly, fail while it loads its logs at the next start, and have \
              a corrupt log that is then not checked. Plans would need a disk that cannot read one file \
              for a while and then returns it corrupted."
     ),
     flaw!(
-        "producer/defaults-that-were-not-on",
+        "producer/default-idempotence-not-applied",
         Rule("default-idempotence", "on"),
         "A duplicate record does not fail a trial whose producer is not idempotent."
     ),
@@ -137,9 +137,9 @@ pub const FLAWS: &[Flaw] = &[
              request must arrive after another member got its partitions. Plans would have to delay only \
              JoinGroup, for longer than the session timeout."
     ),
-    flaw!("groups/member-that-never-revokes", Rule("poll-while-joining", "until-answer")),
+    flaw!("groups/stuck-member-blocks-rebalance", Rule("poll-while-joining", "until-answer")),
     flaw!(
-        "fixes/spin-without-a-coordinator",
+        "consumer/spin-without-a-coordinator",
         Rule("poll-without-coordinator", "waits"),
         "The loop spins only while `poll` waits for a heartbeat. The later fix of that wait also \
              fixes this bug, so failures are attributed to the later fix."
@@ -157,7 +157,7 @@ pub const FLAWS: &[Flaw] = &[
              longer than a plan lasts. In generated plans every consumer eventually polls again."
     ),
     flaw!("groups/static-member-forgotten", Rule("static-rejoin", "persists")),
-    flaw!("groups/partition-of-nobody", Never("static-rejoin")),
+    flaw!("groups/static-restart-orphans-partition", Never("static-rejoin")),
     flaw!(
         "groups/offsets-expire",
         Rule("offset-expiry", "after-members"),
@@ -173,22 +173,22 @@ pub const FLAWS: &[Flaw] = &[
              offset."
     ),
     flaw!("groups/stale-offsets-after-failover", Rule("loaded-groups", "at-the-end")),
-    flaw!("quorum/voter-that-forgot", Never("forgotten-vote")),
-    flaw!("quorum/who-remembers-must-follow", Never("last-leader")),
-    flaw!("quorum/back-with-an-empty-log", Never("eligible-replicas")),
-    flaw!("quorum/read-and-gone", Rule("high-watermark", "maximal-isr-above-minimum")),
-    flaw!("quorum/same-epoch-fewer-records", Rule("former-life", "is-removed-first")),
-    flaw!("quorum/answer-from-another-age", Rule("stale-fetch-answer", "dropped")),
-    flaw!("quorum/forgotten-proposal", Never("isr-from-log")),
-    flaw!("transactions/clock-decides", Rule("timed-out-transaction", "next-epoch")),
+    flaw!("quorum/static-voter-loses-its-disk", Never("forgotten-vote")),
+    flaw!("quorum/both-replicas-stop-uncleanly", Never("last-leader")),
+    flaw!("quorum/empty-eligible-replica-elected", Never("eligible-replicas")),
+    flaw!("quorum/read-below-min-isr", Rule("high-watermark", "maximal-isr-above-minimum")),
+    flaw!("quorum/leader-registers-before-fencing", Rule("former-life", "is-removed-first")),
+    flaw!("quorum/stale-fetch-response", Rule("stale-fetch-answer", "dropped")),
+    flaw!("quorum/pending-isr-change-lost", Never("isr-from-log")),
+    flaw!("transactions/transaction-timeout", Rule("timed-out-transaction", "next-epoch")),
     flaw!("transactions/last-epoch", Rule("last-epoch", "new-id")),
-    flaw!("transactions/two-results", Rule("offsets-of-members", "members")),
-    flaw!("transactions/another-place", Rule("transaction-verification", "records")),
-    flaw!("transactions/yesterdays-decision", Never("late-end")),
-    flaw!("transactions/second-marker", Rule("late-marker", "refused")),
-    flaw!("transactions/lost-in-the-restart", Rule("unhosted-marker", "refused")),
+    flaw!("transactions/zombie-duplicates-result", Rule("offsets-of-members", "members")),
+    flaw!("transactions/late-produce-in-next-transaction", Rule("transaction-verification", "records")),
+    flaw!("transactions/late-end-txn", Never("late-end")),
+    flaw!("transactions/late-marker-ends-next-transaction", Rule("late-marker", "refused")),
+    flaw!("transactions/marker-before-leader-and-isr", Rule("unhosted-marker", "refused")),
     flaw!(
-        "transactions/fence-that-fades",
+        "transactions/fenced-epoch-expires",
         Rule("marker-memory", "time"),
         "A record must arrive ten minutes late, and no plan delays a message that long."
     ),
@@ -326,6 +326,6 @@ mod tests {
         assert_eq!(releases("truncation/diverging-fetch"), as_text(("2.8.0", "2.8.1")));
         assert_eq!(releases("truncation/high-watermark"), as_text(("0.10.2.2", "0.11.0.0")));
         assert_eq!(releases("election/last-replica-standing"), as_text(("3.9.2", "")));
-        assert_eq!(releases("quorum/answer-from-another-age"), as_text(("4.0.0", "4.0.1")));
+        assert_eq!(releases("quorum/stale-fetch-response"), as_text(("4.0.0", "4.0.1")));
     }
 }

@@ -79,7 +79,7 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
         Question::Matrix {} => matrix(),
         Question::Page {} => Ok(page::page(&Value::Null).into()),
         Question::Story { name } => {
-            let found = builtin::scenarios().find(|(known, _)| *known == name);
+            let found = builtin::scenarios().find(|(known, _)| *known == builtin::current_name(&name));
             let near = || builtin::scenarios().map(|(known, _)| known);
             let (_, text) = found.ok_or_else(|| {
                 Problem::new(format!("there is no story `{name}`")).near_or_list(&name, near())

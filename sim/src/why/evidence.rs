@@ -228,13 +228,13 @@ mod tests {
         let cases = [
             ("election/last-replica-standing", "2.8", Evidence::CommittedRecordLost, true),
             ("truncation/high-watermark", "0.10.2", Evidence::CommittedRecordLost, false),
-            ("quorum/voter-that-forgot", "4.1", Evidence::MetadataLost, true),
-            ("quorum/voter-that-forgot", "4.1", Evidence::MetadataDirectoryLost, false),
-            ("transactions/yesterdays-decision", "3.9", Evidence::LateRequest, true),
-            ("transactions/yesterdays-decision", "3.9", Evidence::RepeatedMarker, false),
-            ("transactions/second-marker", "3.9", Evidence::RepeatedMarker, true),
-            ("transactions/second-marker", "3.9", Evidence::LateRequest, false),
-            ("transactions/clock-behind", "2.8", Evidence::TransactionEndLost, false),
+            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataLost, true),
+            ("quorum/static-voter-loses-its-disk", "4.1", Evidence::MetadataDirectoryLost, false),
+            ("transactions/late-end-txn", "3.9", Evidence::LateRequest, true),
+            ("transactions/late-end-txn", "3.9", Evidence::RepeatedMarker, false),
+            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::RepeatedMarker, true),
+            ("transactions/late-marker-ends-next-transaction", "3.9", Evidence::LateRequest, false),
+            ("transactions/coordinator-clock-set-back", "2.8", Evidence::TransactionEndLost, false),
         ];
         for (name, release, evidence, is_there) in cases {
             let era = Era::parse(release).unwrap();

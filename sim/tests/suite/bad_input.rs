@@ -286,7 +286,7 @@ fn every_bad_call_gets_one_error() {
         ("a directory instead of a file", &["run", "directory.json"]),
         ("a file of 100 MB", &["run", "huge.json"]),
         ("an era that Kafka never made", &["run", "x.json", "--era", "7.7"]),
-        ("a znode where there is none", &["run", "failover/controller-gone-unseen", "--era", "4.1"]),
+        ("a znode where there is none", &["run", "failover/missed-controller-deletion", "--era", "4.1"]),
         ("an unknown rule", &["run", "x.json", "--rule", "trunkation=on-fetch"]),
         ("an unknown value of a rule", &["run", "x.json", "--rule", "truncation=whatever"]),
         ("a rule without a value", &["run", "x.json", "--rule", "truncation"]),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-const SCENARIO: &str = "../scenarios/quorum/quick-is-not-quicker.json";
+const SCENARIO: &str = "../scenarios/quorum/quick-restart-after-kill.json";
 
 /// A folder of its own for a test, gone when it ends.
 struct Folder(PathBuf);
@@ -77,7 +77,7 @@ fn a_node_leaves_the_files_that_kafka_leaves() {
 fn only_what_a_run_has_left_is_replaced() {
     let folder = Folder::new("folder");
     assert!(run(&folder.0, &["--seeds", "0..2"]).status.success());
-    let place = "scenarios/quorum/quick-is-not-quicker/4.3.2";
+    let place = "scenarios/quorum/quick-restart-after-kill/4.3.2";
     assert_eq!(names(&folder.0.join(place)), ["seed-0", "seed-1"].map(str::to_owned).into());
     let again = run(&folder.0, &[]);
     assert!(again.status.success());

@@ -19,7 +19,7 @@ const NO_GROUP: &str =
 const NO_MEMBER: &str =
     "no scenario of a group comes to it; the tests of coordinator and members have a table of each";
 
-const TOLD_ALONE: &str = "what an application is told changes no run: transactions/clock-decides shows it, and tests of producers have a table";
+const TOLD_ALONE: &str = "what an application is told changes no run: transactions/transaction-timeout shows it, and tests of producers have a table";
 
 /// Values that no scenario shows: (rule, values, why).
 const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
@@ -99,7 +99,7 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "own-isr-write",
         &["recognised"],
-        "no release has it: isr/own-write-refused tells it with the rule swapped",
+        "no release has it: isr/isr-write-retry-fails tells it with the rule swapped",
     ),
     (
         "unknown-partition",
@@ -109,47 +109,47 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "reelected-leader",
         &["forgets"],
-        "no release has it: isr/fall-unnoticed tells it with the rule swapped",
+        "no release has it: isr/reelected-leader-stale-offsets tells it with the rule swapped",
     ),
     (
         "leaving-members",
         &["awaited"],
-        "no release has it: isr/forgotten-members tells it with the rule swapped",
+        "no release has it: isr/reassignment-ignores-old-replicas tells it with the rule swapped",
     ),
     (
         "unheard-answer",
         &["begins-anew"],
-        "no release has it: truncation/told-once tells it with the rule swapped",
+        "no release has it: truncation/missed-high-watermark tells it with the rule swapped",
     ),
     (
         "static-rejoin",
         &["rebalances"],
-        "no release has it: groups/partition-of-nobody asks what would be with the rule swapped",
+        "no release has it: groups/static-restart-orphans-partition asks what would be with the rule swapped",
     ),
     (
         "silent-application",
         &["stays"],
-        "no release has it: groups/member-that-never-revokes asks what would be with the rule swapped",
+        "no release has it: groups/stuck-member-blocks-rebalance asks what would be with the rule swapped",
     ),
     (
         "missing-member",
         &["awaited"],
-        "no release has it: groups/member-that-never-revokes asks what would be with the rule swapped",
+        "no release has it: groups/stuck-member-blocks-rebalance asks what would be with the rule swapped",
     ),
     (
         "live-brokers",
         &["ever-told"],
-        "no release has it: isr/old-list-of-brokers tells it with the rule swapped",
+        "no release has it: isr/stale-live-broker-list tells it with the rule swapped",
     ),
     (
         "position-validation",
         &["same-epoch"],
-        "no release has it: truncation/epoch-that-is-gone tells it with the rule swapped",
+        "no release has it: truncation/unknown-consumer-epoch tells it with the rule swapped",
     ),
     (
         "missed-deletion",
         &["runs"],
-        "up to 1.0 the moments are others, since who holds the znode raises the epoch afterwards; failover/controller-gone-unseen tells it with the rule swapped",
+        "up to 1.0 the moments are others, since who holds the znode raises the epoch afterwards; failover/missed-controller-deletion tells it with the rule swapped",
     ),
     (
         "remembered-batches",
@@ -195,17 +195,17 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
     (
         "unanswered-batch",
         &["network-error", "time-out"],
-        "what an application is told changes no run: the stories of fixes/no-answer-in-time show both",
+        "what an application is told changes no run: the stories of producer/timeout-reported-as-network-error show both",
     ),
     (
         "isr-from-log",
         &["kept"],
-        "no release has it: quorum/forgotten-proposal comes out differently with the rule swapped",
+        "no release has it: quorum/pending-isr-change-lost comes out differently with the rule swapped",
     ),
     (
         "eligible-replicas",
         &["assigned"],
-        "no release has it: quorum/back-with-an-empty-log comes out differently with the rule swapped",
+        "no release has it: quorum/empty-eligible-replica-elected comes out differently with the rule swapped",
     ),
     (
         "last-known-leader",

@@ -42,7 +42,7 @@ const FLAWS: &[(&str, &str, &str)] = &[
     ("truncation/two-quick-elections.json", "1.1", "truncation=to-common-epoch"),
     ("truncation/stale-epoch-fetch.json", "2.0.1", "fencing=leader-epoch"),
     ("isr/admitted-below-epoch-start.json", "2.0.0", "isr-admission=at-epoch-start"),
-    ("isr/fall-unnoticed.json", "3.9", "reelected-leader"),
+    ("isr/reelected-leader-stale-offsets.json", "3.9", "reelected-leader"),
     ("truncation/diverging-fetch.json", "2.8.0", "diverging-fetch=ignored"),
     ("election/last-replica-standing.json", "2.8", "page-cache"),
 ];

@@ -52,7 +52,7 @@ fn a_story_of_one_fix_is_not_named_for_another_of_the_same_rule() {
     let story = |number: &str| {
         &changes.iter().find(|change| change["number"] == number).expect("it is listed")["story"]
     };
-    assert_eq!(story("KAFKA-14379")["name"], "rules/nearer-replica-gone");
+    assert_eq!(story("KAFKA-14379")["name"], "consumer/read-replica-unreachable");
     assert!(story("KAFKA-13767").is_null());
 }
 
@@ -61,7 +61,7 @@ fn a_story_is_told_to_its_end_in_every_release_of_a_range() {
     for (release, answer) in
         [("2.6.3", "! Yes."), ("2.7.0", "! No."), ("3.2.3", "! No."), ("3.3.1", "! Yes.")]
     {
-        let story = said(&["run", "fixes/frozen-leader", "--era", release]);
+        let story = said(&["run", "producer/stuck-on-frozen-leader", "--era", release]);
         assert!(story.contains(answer) && !story.contains("not reached"), "{story}");
     }
 }
@@ -76,7 +76,7 @@ fn an_upgrade_names_what_changes_the_end_of_a_scenario() {
 
 #[test]
 fn an_upgrade_names_what_changes_the_lot_of_clients_though_no_promise_is_broken() {
-    let text = said(&["eras", "2.6.3..3.9.2", "fixes/overslept-connection"]);
+    let text = said(&["eras", "2.6.3..3.9.2", "producer/connection-timeout-missed"]);
     assert!(text.contains("Clients fare better in 3.9.2") && text.contains("KAFKA-9893"), "{text}");
 }
 

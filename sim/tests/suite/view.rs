@@ -19,11 +19,11 @@ use trial::world::nodes::Status;
 /// Stories of all kinds: elections, groups, losses of power, quorums, partitions that move.
 const STORIES: [&str; 6] = [
     "truncation/high-watermark",
-    "quorum/quick-is-not-quicker",
+    "quorum/quick-restart-after-kill",
     "replication/min-isr",
     "groups/cooperative",
     "durability/page-cache",
-    "quorum/new-disk-no-vote",
+    "quorum/dynamic-voter-loses-its-disk",
 ];
 
 fn story(name: &str) -> Ready {

@@ -113,8 +113,8 @@ fn the_chain_of_a_kraft_or_transaction_failure_is_told() {
             &["leads the metadata quorum", "ends at offset 0", "docs/known-flaws.md#metadata-in-page-cache"]
                 [..],
         ),
-        ("quorum/forgotten-proposal.json", "4.4", &["wants ISR {0,1} → {0,1,2}", "ISR {0} → {0,1}"]),
-        ("transactions/yesterdays-decision.json", "3.9", &["ABORTS, and tells", "EndTxn requests was still"]),
+        ("quorum/pending-isr-change-lost.json", "4.4", &["wants ISR {0,1} → {0,1,2}", "ISR {0} → {0,1}"]),
+        ("transactions/late-end-txn.json", "3.9", &["ABORTS, and tells", "EndTxn requests was still"]),
     ] {
         let said = why(name, era, &[]);
         let words = said.split_whitespace().collect::<Vec<_>>().join(" ");

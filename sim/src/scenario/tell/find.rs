@@ -33,7 +33,7 @@ const KEYWORDS: &[(&str, &[&str])] = &[
         "consumer does nothing idle not consuming receives nothing stuck hangs",
         &[
             "groups/idle-member",
-            "groups/member-that-never-revokes",
+            "groups/stuck-member-blocks-rebalance",
             "groups/never-rejoins",
             "groups/topic-found-late",
         ],
@@ -51,15 +51,20 @@ const KEYWORDS: &[(&str, &[&str])] = &[
     (
         "consume-transform-produce",
         &[
-            "transactions/one-result-each",
-            "transactions/two-results",
-            "transactions/nobody-rewinds",
-            "transactions/exactly-twice",
+            "transactions/exactly-once-after-crash",
+            "transactions/zombie-duplicates-result",
+            "transactions/abort-does-not-rewind",
+            "transactions/zombie-commits-offsets",
         ],
     ),
     (
         "rebalance rebalancing loop constantly keeps CommitFailedException max.poll.interval.ms too slow processing",
-        &["groups/kick-out-loop", "groups/rebalance-storm", "groups/cooperative-livelock", "groups/eager"],
+        &[
+            "groups/slow-record-rebalance-loop",
+            "groups/rebalance-storm",
+            "groups/cooperative-livelock",
+            "groups/eager",
+        ],
     ),
     ("rebalance stop the world pause cooperative sticky", &["groups/cooperative", "groups/eager"]),
     (
@@ -71,7 +76,10 @@ const KEYWORDS: &[(&str, &[&str])] = &[
         "network partition cut isolated unreachable disconnected",
         &["replication/stale-leader", "failover/zombie-controller"],
     ),
-    ("lag behind slow consumer", &["consumer/lag", "groups/kick-out-loop", "consumer/slow-link"]),
+    (
+        "lag behind slow consumer",
+        &["consumer/lag", "groups/slow-record-rebalance-loop", "consumer/slow-link"],
+    ),
     (
         "order ordering reordered out of sequence key",
         &["clients/reorder-in-flight", "producer/partitioner-and-key-order", "producer/five-in-flight"],
@@ -87,7 +95,7 @@ const KEYWORDS: &[(&str, &[&str])] = &[
     ),
     (
         "under replicated partitions URP out of sync follower behind",
-        &["replication/isr-shrink-expand", "replication/slow-follower", "isr/own-write-refused"],
+        &["replication/isr-shrink-expand", "replication/slow-follower", "isr/isr-write-retry-fails"],
     ),
     (
         "TimeoutException buffer.memory send blocks hangs slow producer",
@@ -95,11 +103,11 @@ const KEYWORDS: &[(&str, &[&str])] = &[
     ),
     (
         "dead letter queue DLQ retry topic poison pill bad message",
-        &["patterns/retry-and-dead-letter", "groups/kick-out-loop"],
+        &["patterns/retry-and-dead-letter", "groups/slow-record-rebalance-loop"],
     ),
     (
         "disk broken corrupt corrupted damaged full",
-        &["durability/corrupt-segment", "rules/disk-fails", "durability/torn-write"],
+        &["log/corrupt-segment", "log/leader-disk-fails", "log/torn-write"],
     ),
     (
         "broker node down dies died dead crash crashes crashed killed failover",
@@ -118,7 +126,7 @@ const KEYWORDS: &[(&str, &[&str])] = &[
     ("add partitions scale more", &["producer/partitioner-and-key-order", "groups/idle-member"]),
     (
         "read from follower nearest replica rack",
-        &["replication/why-not-read-from-followers", "rules/nearer-replica-gone"],
+        &["replication/fetch-from-follower", "consumer/read-replica-unreachable"],
     ),
     ("delayed delivery schedule later", &["patterns/delay-queue"]),
     ("leader skew imbalance unbalanced", &["failover/preferred-leader"]),
@@ -339,12 +347,12 @@ mod tests {
             ("KIP-101", "truncation/high-watermark"),
             ("KAFKA-13141", "truncation/diverging-fetch"),
             ("power failure", "durability/page-cache"),
-            ("the group rebalances all the time", "groups/kick-out-loop"),
+            ("the group rebalances all the time", "groups/slow-record-rebalance-loop"),
             ("split brain", "failover/zombie-controller"),
             ("consumer lag", "consumer/lag"),
             ("dead letter queue", "patterns/retry-and-dead-letter"),
             ("we lost our offsets", "groups/offsets-expire"),
-            ("can I read from a follower?", "replication/why-not-read-from-followers"),
+            ("can I read from a follower?", "replication/fetch-from-follower"),
             ("unclean.leader.election.enable=true", "election/unclean"),
             ("linger.ms", "producer/linger-and-batch"),
             ("rebalence storm", "groups/rebalance-storm"),

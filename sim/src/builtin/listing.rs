@@ -1,0 +1,48 @@
+//! Finds the built-in files on disk. `build.rs` includes this module too.
+
+use std::path::{Path, PathBuf};
+
+/// The built-in files, and folders of `.json` files, by their paths in the repository.
+const BUILT_IN: [&str; 3] = ["scenarios", "museum.json", "sim/vectors/clusters"];
+
+/// The name of each built-in file or folder, and its location for the package `trial` in this directory.
+///
+/// A published package contains the files, and the repository has symbolic links to them. Where git does not create
+/// links, as on some Windows machines, the files are found in the parent directory.
+pub fn locations(package: &Path) -> [(&'static str, PathBuf); 3] {
+    let root = if package.join("scenarios").is_dir() { package.to_owned() } else { package.join("..") };
+    BUILT_IN.map(|name| {
+        (name, name.strip_prefix("sim/").map_or_else(|| root.join(name), |own| package.join(own)))
+    })
+}
+
+/// The name and location of each built-in file, sorted by name.
+pub fn builtin_files(package: &Path) -> Vec<(String, PathBuf)> {
+    let mut found = Vec::new();
+    for (name, path) in locations(package) {
+        collect(&path, name, &["json"], &mut found);
+    }
+    found.sort();
+    found
+}
+
+/// Adds a file, or each file below a folder that has one of these extensions, to `found`.
+pub fn collect(path: &Path, name: &str, extensions: &[&str], found: &mut Vec<(String, PathBuf)>) {
+    if !path.is_dir() {
+        return found.push((name.to_owned(), path.to_owned()));
+    }
+    for entry in std::fs::read_dir(path).unwrap_or_else(|error| panic!("{}: {error}", path.display())) {
+        let path = entry.expect("the directory entry can be read").path();
+        let file_name = path.file_name().unwrap_or_default().to_string_lossy();
+        if path.is_dir() || extensions.iter().any(|wanted| path.extension().is_some_and(|own| own == *wanted))
+        {
+            collect(&path, &format!("{name}/{file_name}"), extensions, found);
+        }
+    }
+}
+
+/// The text of a file of the repository. Bytes that are not UTF-8 are replaced.
+pub fn read(path: &Path) -> String {
+    let bytes = std::fs::read(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    String::from_utf8_lossy(&bytes).into_owned()
+}
