@@ -1,60 +1,60 @@
-# The menu. Every recipe is a few plain commands, so nothing needs `just`.
+# Common commands. Each recipe is a few plain commands, so `just` is optional.
 
-# What there is
+# List the recipes
 list:
     @just --list
 
-# Formatting and lints
+# Check formatting and lints
 check:
     cargo fmt --all --check
     cargo clippy --workspace --all-targets --all-features -- -D warnings
 
-# All tests
+# Run all tests
 test:
     cargo test --workspace --all-features
 
-# One scenario: its story, and every verdict checked
+# Print the story of one scenario, and check its verdicts
 run FILE *ARGS:
-    cargo run --release -- run {{FILE}} {{ARGS}}
+    cargo trial run {{FILE}} {{ARGS}}
 
-# Every scenario, every verdict
+# Check the verdicts of all scenarios
 all:
-    cargo run --release -- run scenarios
+    cargo run -- run scenarios
 
-# The table of eras of a scenario
+# Print the verdict of a scenario in each release
 eras FILE:
-    cargo run --release -- eras {{FILE}}
+    cargo trial eras {{FILE}}
 
-# Accept new stories; then read the diff
+# Regenerate the stories; read the diff afterwards
 bless:
     TRIAL_BLESS=1 cargo test --workspace --all-features --test scenarios
     git diff --stat snapshots
 
-# A scenario to begin with
+# Write a new scenario from a template
 new NAME:
-    cargo run --release -- new {{NAME}}
+    cargo trial new {{NAME}}
 
-# The schema of scenario files
+# Print the JSON schema of scenario files
 schema:
-    cargo run --release -- schema
+    cargo trial schema
 
-# Benchmarks
+# Run the benchmarks
 bench:
     cargo bench
 
-# The fastest `trial`, for searches of hours: target/trained/trial
+# Build a profile-guided `trial` for long searches, as target/trained/trial
 trained:
     tools/trained-build
 
-# Documentation
+# Open the API documentation
 doc:
     cargo doc --no-deps --open
 
-# The site: course, playground, matrix and manual as a folder of files, in target/site
+# Build the site (course, playground, matrix and manual) in target/site
 site:
     npm ci --prefix sim/page --no-audit --no-fund
     node sim/page/site/build.js
 
-# What CI runs
+# Run everything that CI runs
 ci:
     .ci/run

@@ -1,15 +1,14 @@
 //! Runs jobs in parallel, one thread per processor, and returns their results in job order. Shows a progress bar on a
 //! terminal.
 //!
-//! Each trial is single-threaded and has its own host, so trials can run in parallel. This is the only module that
-//! starts threads.
+//! Each trial is single-threaded and has its own host, so trials can run in parallel. Only this module and
+//! `processors.rs` start threads.
 
 use crate::shrink::Progress;
-use crate::why::crew::Crew;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError, mpsc};
+use std::sync::mpsc;
 use std::time::Duration;
 
 /// The delay before a progress bar appears.
@@ -159,58 +158,6 @@ pub fn timed<T>(job: impl FnOnce() -> T) -> (T, Duration) {
     (result, watch.elapsed())
 }
 
-/// An executor that runs jobs, such as the shrinker's candidates, on all processors. The result does not depend on
-/// which thread finishes first.
-pub struct Processors;
-
-impl Crew for Processors {
-    fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
-        let (next, found) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
-        let results = Mutex::new(BTreeMap::new());
-        on_all_processors(count, &|| {
-            loop {
-                let index = next.fetch_add(1, Ordering::SeqCst);
-                // Indexes are taken in order, so all jobs before the first successful one are run.
-                if index >= count || index > found.load(Ordering::SeqCst) {
-                    return;
-                }
-                if let Some(result) = job(index) {
-                    found.fetch_min(index, Ordering::SeqCst);
-                    results.lock().unwrap_or_else(PoisonError::into_inner).insert(index, result);
-                }
-            }
-        });
-        results.into_inner().unwrap_or_else(PoisonError::into_inner).pop_first()
-    }
-
-    fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
-        let next = AtomicUsize::new(0);
-        let results = Mutex::new(BTreeMap::new());
-        on_all_processors(count, &|| {
-            loop {
-                let index = next.fetch_add(1, Ordering::SeqCst);
-                if index >= count {
-                    return;
-                }
-                let result = job(index);
-                results.lock().unwrap_or_else(PoisonError::into_inner).insert(index, result);
-            }
-        });
-        results.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect()
-    }
-}
-
-/// Calls `work` on one thread per processor, but on at most `count` threads.
-fn on_all_processors(count: usize, work: &(dyn Fn() + Sync)) {
-    let threads = std::thread::available_parallelism().map_or(1, |count| count.get()).min(count);
-    std::thread::scope(|scope| {
-        for _ in 1..threads {
-            scope.spawn(work);
-        }
-        work();
-    });
-}
-
 /// Shows the progress of shrinking, and tracks its time limit.
 pub struct Meter {
     bar: ProgressBar,
@@ -262,7 +209,8 @@ impl Meter {
 
 #[cfg(test)]
 mod tests {
-    use super::{Processors, in_order};
+    use super::in_order;
+    use crate::processors::Processors;
     use crate::why::crew::{Alone, Crew};
 
     #[test]

@@ -14,6 +14,9 @@
 //! 6. [`playground`] handles requests from a browser.
 //! 7. [`library`] has the two functions for using Trial in your own tests.
 //!
+//! The default feature `cli` has the command line, upgrade reports and log output. A library user can turn it off with
+//! `default-features = false`, and then compiles fewer dependencies.
+//!
 //! ```no_run
 //! // In a test:
 //! trial::explore("everything").era("3.9").trials(200).check();
@@ -46,12 +49,12 @@
 
 mod builtin;
 pub mod checkers;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(feature = "cli")]
 pub mod cli;
 pub mod disk;
 pub mod explore;
 pub mod figures;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(feature = "cli")]
 mod jobs;
 pub mod kernel;
 #[cfg(not(target_family = "wasm"))]
@@ -63,13 +66,15 @@ pub mod museum;
 pub mod net;
 pub mod outages;
 pub mod playground;
+#[cfg(not(target_family = "wasm"))]
+mod processors;
 pub mod record_name;
 pub mod recording;
 pub mod scenario;
 pub mod shrink;
 pub mod trace;
 pub mod tracing_log;
-#[cfg(not(target_family = "wasm"))]
+#[cfg(feature = "cli")]
 pub mod upgrade;
 pub mod view;
 pub mod why;

@@ -10,7 +10,7 @@
 //! | `trial::kernel` | trace | each input of a node, in full, in the node's span |
 //! | `trial::net`    | trace | every packet: sent, arrived, held, lost           |
 
-#[cfg(not(target_family = "wasm"))]
+#[cfg(feature = "cli")]
 pub use printed::{VirtualTime, set_up, set_up_from_environment, subscriber};
 
 use kafka::node::Input;
@@ -46,8 +46,8 @@ pub(crate) fn enter(name: &str, life: u32, input: &Input) -> EnteredSpan {
     span
 }
 
-/// The subscriber that prints the log. It is not built for the browser.
-#[cfg(not(target_family = "wasm"))]
+/// The subscriber that prints the log. Only the feature `cli` has it.
+#[cfg(feature = "cli")]
 mod printed {
     use super::NOW;
     use kafka::time::Time;

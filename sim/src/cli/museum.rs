@@ -1,7 +1,7 @@
 //! `trial museum`: prints the bug catalogue from a results file, and adds new trials to that file.
 
 use super::args::{Museum as Arguments, MuseumFormat};
-use super::jobs::{Jobs, Meter, Processors, in_parallel, timed};
+use super::jobs::{Jobs, Meter, in_parallel, timed};
 use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::builtin;
@@ -13,6 +13,7 @@ use crate::museum::planted::{found_by, mutations, wing_of};
 use crate::museum::table::Museum;
 use crate::museum::wing::Wing;
 use crate::museum::work::{BASES, Place, question, take, trial, try_again};
+use crate::processors::Processors;
 use crate::scenario::eras;
 use crate::scenario::problem::Problem;
 use crate::shrink::{Order, shrink};

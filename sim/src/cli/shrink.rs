@@ -1,13 +1,14 @@
 //! `trial shrink`: finds the smallest scenario that has the same failure, with the same cause.
 
 use super::args::{Failing, Shrink};
-use super::jobs::{Meter, Processors};
+use super::jobs::Meter;
 use super::options::{Overrides, Which};
 use super::out::Out;
 use super::replay::from_line;
 use super::{Outcome, interrupt};
 use crate::explore::found::{is_stream, link_target, write_whole};
 use crate::explore::line;
+use crate::processors::Processors;
 use crate::scenario::eras;
 use crate::scenario::parse;
 use crate::scenario::problem::Problem;

@@ -2,9 +2,9 @@
 
 use super::Outcome;
 use super::args::{Format, Why as Arguments};
-use super::jobs::Processors;
 use super::out::Out;
 use super::shrink::subject;
+use crate::processors::Processors;
 use crate::scenario::problem::Problem;
 use crate::shrink::{Diagnosis, diagnosis};
 use crate::why::case::Case;

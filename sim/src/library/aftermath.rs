@@ -9,7 +9,7 @@
 //! None of these steps can hide the failure: an error in writing or shrinking only adds a line to the report.
 
 use crate::explore::found::Found;
-use crate::jobs::Processors;
+use crate::processors::Processors;
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::report;

@@ -6,7 +6,7 @@ use crate::explore::found::{name, replay_line, titled};
 use crate::explore::ground::{Ground, Own};
 use crate::explore::search::{FIRST_SEED, Summary};
 use crate::explore::trial::{Outcome, Question};
-use crate::jobs::Processors;
+use crate::processors::Processors;
 use crate::scenario::eras::{self, Override};
 use crate::scenario::given::Given;
 use crate::scenario::problem::Problem;

@@ -10,7 +10,7 @@ use std::fmt;
 
 /// A category of bugs in the catalogue.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
-#[cfg_attr(not(target_family = "wasm"), derive(clap::ValueEnum))]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "lowercase")]
 pub enum Wing {
     /// Bugs in replication: brokers, controllers, disks, and the consumers that read from them.

@@ -43,7 +43,7 @@ static CLOSEST: OnceLock<Zoom> = OnceLock::new();
 
 /// The level of detail of a story.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-#[cfg_attr(not(target_family = "wasm"), derive(clap::ValueEnum))]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Zoom {
     /// Protocol events and faults. The committed snapshots use this level.
     #[default]

@@ -1,0 +1,58 @@
+//! Runs the attempts of `why` and of the shrinker on all processors.
+
+use crate::why::crew::Crew;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+/// An executor that runs jobs, such as the shrinker's candidates, on all processors. The result does not depend on
+/// which thread finishes first.
+pub struct Processors;
+
+impl Crew for Processors {
+    fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
+        let (next, found) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
+        let results = Mutex::new(BTreeMap::new());
+        on_all_processors(count, &|| {
+            loop {
+                let index = next.fetch_add(1, Ordering::SeqCst);
+                // Indexes are taken in order, so all jobs before the first successful one are run.
+                if index >= count || index > found.load(Ordering::SeqCst) {
+                    return;
+                }
+                if let Some(result) = job(index) {
+                    found.fetch_min(index, Ordering::SeqCst);
+                    results.lock().unwrap_or_else(PoisonError::into_inner).insert(index, result);
+                }
+            }
+        });
+        results.into_inner().unwrap_or_else(PoisonError::into_inner).pop_first()
+    }
+
+    fn all<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> T + Sync)) -> Vec<T> {
+        let next = AtomicUsize::new(0);
+        let results = Mutex::new(BTreeMap::new());
+        on_all_processors(count, &|| {
+            loop {
+                let index = next.fetch_add(1, Ordering::SeqCst);
+                if index >= count {
+                    return;
+                }
+                let result = job(index);
+                results.lock().unwrap_or_else(PoisonError::into_inner).insert(index, result);
+            }
+        });
+        results.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect()
+    }
+}
+
+/// Calls `work` on one thread per processor, but on at most `count` threads.
+fn on_all_processors(count: usize, work: &(dyn Fn() + Sync)) {
+    let threads = std::thread::available_parallelism().map_or(1, |count| count.get()).min(count);
+    std::thread::scope(|scope| {
+        for _ in 1..threads {
+            scope.spawn(work);
+        }
+        work();
+    });
+}
