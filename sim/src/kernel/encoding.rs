@@ -256,6 +256,8 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::ZooKeeper(request) => zookeeper::request(hash, request),
+        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        other => by_debug_text(hash, other),
     }
 }
 
@@ -448,6 +450,8 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
             }
         }
         Response::ZooKeeper(response) => zookeeper::response(hash, response),
+        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        other => by_debug_text(hash, other),
     }
 }
 
@@ -465,6 +469,14 @@ pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
 
 /// "None" where a number of four bytes stands for an option; no id or epoch is that small.
 const NONE: i32 = i32::MIN;
+
+/// Hashes a message that has no hand-written encoding by its `Debug` text, which has the API's name and every field and
+/// is the same on every machine. A frequent message needs its own encoding for speed.
+#[cold]
+fn by_debug_text(hash: &mut RunningHash, message: &dyn std::fmt::Debug) {
+    head(hash, 254, 0, 0);
+    hash.put_bytes(format!("{message:?}").as_bytes());
+}
 
 /// The head of a message: Kafka's number of the API.
 #[inline]

@@ -158,6 +158,8 @@ pub fn request(request: &Request, era: &Era) -> String {
             format!("{} isr {} version {}", change.partition, isr(&change.new_isr), change.zk_version)
         })),
         Request::ZooKeeper(zookeeper) => self::zookeeper(zookeeper, era),
+        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        other => format!("{other:?}"),
     };
     format!("{} {body}", request.api().name_in(era))
 }
@@ -332,6 +334,8 @@ pub fn response(response: &Response, names: &Names, era: &Era) -> String {
             })),
         },
         Response::ZooKeeper(answer) => zookeeper_response(answer, era),
+        #[allow(unreachable_patterns, reason = "the default for a new API")]
+        other => format!("{other:?}"),
     };
     format!("{} response: {body}", response.api().map_or("no", |api| api.name_in(era)))
 }

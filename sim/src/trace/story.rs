@@ -29,7 +29,7 @@ pub struct Telling<'a> {
     pub rules: Vec<(String, String)>,
     /// The settings that override those of the scenario.
     pub set: &'a [String],
-    /// One line for each neighbouring release that has a different outcome, with the reason.
+    /// Extra lines of the heading: the set-up, then each neighbouring release with a different outcome and the reason.
     pub otherwise: Vec<String>,
     /// The recorder that holds the entries of the run.
     pub recorder: &'a Recorder,
