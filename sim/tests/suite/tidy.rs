@@ -38,9 +38,11 @@ fn sources() -> Vec<(String, String)> {
     all
 }
 
-/// What stands before the tests of a file.
+/// The text of a file before its inline test module.
 fn without_tests(text: &str) -> &str {
-    text.split("#[cfg(test)]\nmod ").next().unwrap_or(text)
+    let is_inline = |at: &usize| text[*at..].lines().nth(1).is_some_and(|line| line.ends_with('{'));
+    let end = text.match_indices("#[cfg(test)]\nmod ").map(|(at, _)| at).find(is_inline);
+    &text[..end.unwrap_or(text.len())]
 }
 
 fn nothing(found: Vec<String>, what: &str) {
@@ -135,9 +137,43 @@ fn the_repository_stands_alone() {
     nothing(found, "paths of a machine");
 }
 
-/// The rooms of `sim/src`, from the ground up. A file imports from its own room and from those before it. The longest name that a path
-/// begins with says where a file stands.
-const ROOMS: &[&[&str]] = &[
+/// The layers of `src`, lowest first. A file may import from its own layer and from lower ones.
+const CORE_LAYERS: &[&[&str]] = &[
+    &["ids", "time", "phases", "partition_map"],
+    &[
+        "era",
+        "rules",
+        "fixes",
+        "error",
+        "java_map",
+        "hash_order",
+        "common",
+        "config",
+        "messages",
+        "command",
+        "disk",
+        "log",
+        "metadata",
+    ],
+    &["note"],
+    &["node"],
+    &["client"],
+    &["zookeeper"],
+    &["coordinator"],
+    &["producer"],
+    &["consumer"],
+    &["admin"],
+    &["raft"],
+    &["quorum"],
+    &["controller"],
+    &["group"],
+    &["transaction"],
+    &["broker"],
+    &["lib"],
+];
+
+/// The layers of `sim/src`, lowest first.
+const SIMULATOR_LAYERS: &[&[&str]] = &[
     &["record_name", "tracing_log", "builtin"],
     &["world/facts", "world/spec", "world/nodes", "world/control_plane"],
     &["disk"],
@@ -158,7 +194,7 @@ const ROOMS: &[&[&str]] = &[
     &["explore"],
     &["museum"],
     &["playground"],
-    &["jobs"],
+    &["jobs", "processors"],
     &["upgrade"],
     &["cli"],
     &["library"],
@@ -202,34 +238,62 @@ fn named(text: &str) -> Vec<String> {
     found
 }
 
-#[test]
-fn imports_go_down_from_room_to_room() {
-    assert_eq!(named("use crate::{a::{B, c::{D}}, e as f};\ncrate::g::h()"), ["a/B", "a/c/D", "e", "g/h"]);
-    let floor = |path: &str| {
-        let begins = |name: &&&str| {
+/// The imports in `directory` that go to a higher layer. The longest matching prefix of a path decides its layer.
+fn upward_imports(directory: &str, layers: &[&[&str]]) -> Vec<String> {
+    let layer_of = |path: &str| {
+        let is_prefix = |name: &&&str| {
             path.strip_prefix(**name).is_some_and(|rest| rest.is_empty() || rest.starts_with(['/', '.']))
         };
-        let in_room = |room: &&[&str]| room.iter().filter(begins).map(|name| name.len()).max();
-        let rooms = ROOMS.iter().enumerate().filter_map(|(floor, room)| Some((in_room(room)?, floor)));
-        rooms.max().map(|(_, floor)| floor)
+        let longest = |layer: &&[&str]| layer.iter().filter(is_prefix).map(|name| name.len()).max();
+        let matching = layers.iter().enumerate().filter_map(|(index, layer)| Some((longest(layer)?, index)));
+        matching.max().map(|(_, index)| index)
     };
     let mut found = Vec::new();
-    for (name, text) in files("sim/src", "rs") {
-        let file = name.trim_start_matches("sim/src/");
-        if file.contains("tests") {
+    for (name, text) in files(directory, "rs") {
+        let file = &name[directory.len() + 1..];
+        if file.contains("tests") || file.contains("testing") {
             continue;
         }
-        let Some(own) = floor(file) else {
-            found.push(format!("{name} is in no room"));
+        let Some(own) = layer_of(file) else {
+            found.push(format!("{name} is in no layer"));
             continue;
         };
         for path in named(without_tests(&text)) {
-            if floor(&path).is_some_and(|other| other > own) {
+            if layer_of(&path).is_some_and(|other| other > own) {
                 found.push(format!("{name} imports {path}"));
             }
         }
     }
-    nothing(found, "imports that go up, see ROOMS");
+    found
+}
+
+#[test]
+fn no_import_goes_to_a_higher_layer() {
+    assert_eq!(named("use crate::{a::{B, c::{D}}, e as f};\ncrate::g::h()"), ["a/B", "a/c/D", "e", "g/h"]);
+    let reversed: Vec<&[&str]> = CORE_LAYERS.iter().rev().copied().collect();
+    assert!(upward_imports("src", &reversed).len() > 100, "the check finds upward imports");
+    nothing(upward_imports("src", CORE_LAYERS), "upward imports, see CORE_LAYERS");
+    nothing(upward_imports("sim/src", SIMULATOR_LAYERS), "upward imports, see SIMULATOR_LAYERS");
+}
+
+#[test]
+fn comments_name_their_subject_and_fit_120_columns() {
+    let stub = r"^(Who|Whom|Whose|Which|What|They|It|Where|When|Why|How|How many)\.$";
+    let pronoun = r"(?i)\b(he|him|his|whoever|somebody)\b";
+    let unclear = regex::Regex::new(&format!("{stub}|{pronoun}")).expect("the pattern is valid");
+    assert!(unclear.is_match("Who.") && !unclear.is_match("The voter that this progress belongs to."));
+    let mut found = Vec::new();
+    for (name, text) in sources() {
+        for (number, line) in text.lines().enumerate() {
+            let Some(comment) = line.trim_start().strip_prefix("//") else { continue };
+            let comment = comment.trim_start_matches(['/', '!', ' ']);
+            let is_table_row = comment.starts_with('|');
+            if unclear.is_match(comment) || (line.chars().count() > 120 && !is_table_row) {
+                found.push(format!("{name}:{}: {comment}", number + 1));
+            }
+        }
+    }
+    nothing(found, "unclear or wider than 120 columns");
 }
 
 #[test]

@@ -1,10 +1,10 @@
 //! A leader's view can be stale, so the controller validates its ISR changes (`KafkaController.processAlterPartition`).
 
+use crate::common::znode::PartitionState;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, ZkVersion};
 use crate::messages::alter_partition::IsrChange;
-use crate::zookeeper::znode::PartitionState;
 
 rule! {
     /// Which ISR changes the controller accepts from a leader.

@@ -1,9 +1,9 @@
 //! Without fencing, a deposed controller can still write to ZooKeeper (`KafkaZkClient.retryRequestsUntilConnected`).
 
+use crate::common::znode::CONTROLLER_EPOCH;
 use crate::era::Release;
 use crate::ids::ZkVersion;
 use crate::messages::zookeeper::Op;
-use crate::zookeeper::znode::CONTROLLER_EPOCH;
 
 rule! {
     /// How a controller's writes to ZooKeeper are fenced.

@@ -1,9 +1,9 @@
 //! A controller that takes over during a reassignment must find its progress in ZooKeeper.
 
+use crate::common::znode::ReplicaAssignment;
 use crate::era::Release;
 use crate::ids::BrokerId;
 use crate::rules::isr_writer::IsrWriter;
-use crate::zookeeper::znode::ReplicaAssignment;
 
 rule! {
     /// How the controller records the progress of a partition reassignment.

@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn no_release_remembers() {
-        for release in [Release::new(0, 10, 2), Release::new(2, 4, 0), Release::new(3, 9, 2)] {
+        for release in [Release::FIRST, Release::new(2, 4, 0), Release::new(3, 9, 2)] {
             assert_eq!(LiveBrokers::of(release), LiveBrokers::ToldLast, "{release}");
         }
     }

@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn no_release_forgets() {
-        for release in [Release::new(0, 10, 2), Release::new(2, 8, 0), Release::new(3, 9, 2)] {
+        for release in [Release::FIRST, Release::new(2, 8, 0), Release::new(3, 9, 2)] {
             assert_eq!(ReelectedLeader::of(release), ReelectedLeader::Remembers, "{release}");
         }
     }
