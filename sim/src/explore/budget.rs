@@ -1,10 +1,10 @@
-//! The fault budget: what the era's contract survives.
+//! The fault budget: limits a plan to the damage that Kafka's durability guarantee covers.
 //!
-//! Kafka promises that a record acknowledged by the whole ISR outlives the failure of fewer than
-//! `min.insync.replicas` machines. Processes may die and come back as often as they like; but a machine that loses its
-//! page cache, or whose disk is damaged, counts for the whole run: nobody can know beforehand when it has everything
-//! again. So a run damages fewer machines than the smallest `min.insync.replicas`, unless its profile says that it may go
-//! beyond: then the auditor calls the loss declared, by power loss.
+//! Kafka guarantees that a record acknowledged by the whole ISR survives the failure of fewer than
+//! `min.insync.replicas` machines. Processes may be killed and restarted any number of times. A machine that loses its
+//! page cache, or whose disk is damaged, counts as failed for the whole run, because the plan cannot know in advance
+//! when it will have caught up. A run therefore damages fewer machines than the smallest `min.insync.replicas`, unless
+//! its profile allows more. In that case the auditor reports lost records as a declared loss caused by power loss.
 
 use super::settings::Shape;
 use crate::scenario::file::Scenario;
@@ -12,7 +12,7 @@ use crate::scenario::step::{Fault, Step};
 use crate::scenario::words::Role;
 use std::collections::BTreeSet;
 
-/// What a run may do to machines.
+/// Tracks how many machines a run may still damage.
 #[derive(Clone, Debug)]
 pub struct Budget {
     most: usize,
@@ -20,13 +20,13 @@ pub struct Budget {
 }
 
 impl Budget {
-    /// That of a cluster; `beyond`: as much as one likes.
+    /// Creates the budget for a cluster. With `beyond`, every broker may be damaged.
     pub fn new(shape: &Shape, beyond: bool) -> Budget {
         let most = if beyond { shape.brokers } else { shape.min_isr - 1 };
         Budget { most: most as usize, spent: BTreeSet::new() }
     }
 
-    /// Whether this machine may lose its page cache. If so, it counts from now on.
+    /// Returns whether this broker may lose its page cache, and if so counts it as damaged.
     pub fn may_damage(&mut self, broker: u32) -> bool {
         if self.spent.contains(&broker) {
             return true;
@@ -39,7 +39,7 @@ impl Budget {
     }
 }
 
-/// The machines that a plan damages, by name.
+/// Returns the names of the machines that a plan damages.
 pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
     let mut damaged = BTreeSet::new();
     look(&scenario.steps, &mut damaged);
@@ -62,7 +62,7 @@ fn look(steps: &[Step], damaged: &mut BTreeSet<String>) {
         };
         match role {
             Role::Node(name) => damaged.insert(name.clone()),
-            role => damaged.insert(format!("whoever is {role}")),
+            role => damaged.insert(format!("the node that is {role}")),
         };
     }
 }

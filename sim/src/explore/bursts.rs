@@ -1,10 +1,11 @@
-//! Bursts: faults that belong together, all about one partition, as in life: a message is late, a leader goes, somebody
-//! writes, the next leader goes.
+//! Bursts: sequences of related faults on one partition, as in a real incident. For example, a message is delayed, the
+//! leader fails, a producer writes, and the next leader fails.
 //!
-//! A burst begins at a moment, or at something that happens: the n-th leader of the partition, a follower out of the ISR,
-//! the second controller. Its acts follow each other after drawn gaps; some wait for what the one before has brought
-//! about, a record that is acknowledged or the next leader. Each act is late messages, a change of leaders, or a write, by
-//! the kinds of fault that this run has. What waits for a condition waits no longer than the faults last.
+//! A burst starts at a fixed time or on an event, such as the n-th leader of the partition, a follower leaving the ISR,
+//! or the second controller. Its actions are separated by random gaps. Some actions wait for the effect of the previous
+//! one, such as an acknowledged record or a new leader. Each action delays messages, changes the leader or writes
+//! records, using the fault kinds enabled for the run. No action waits for its condition beyond the end of the fault
+//! window.
 
 use super::budget::Budget;
 use super::draw::{Draw, Draws, Purpose};
@@ -19,59 +20,59 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A burst has at most so many rounds.
+/// The maximum number of rounds in a burst.
 const MOST_ROUNDS: u64 = 4;
 
-/// What a round is made of: late messages, a write, a change of leaders, another write.
+/// The number of actions in a round: delayed messages, a write, a leader change and another write.
 const ACTS: u32 = 4;
 
-/// Numbers of acts that a burst has for itself.
+/// The number of action indexes reserved for each burst.
 const MOST_ACTS: u32 = MOST_ROUNDS as u32 * ACTS;
 
-/// What an act follows.
+/// The point from which the start time of an action is measured.
 #[derive(Clone)]
 enum Anchor {
-    /// A moment of the plan.
+    /// A fixed time in the plan.
     Moment(Micros),
-    /// Something that happens.
+    /// The time at which a condition becomes true.
     Happens(Box<Condition>),
 }
 
-/// A burst that is being drawn.
+/// The state of a burst while it is being generated.
 struct Going {
-    /// What the next act follows.
+    /// The point from which the start time of the next action is measured.
     anchor: Anchor,
-    /// After so long.
+    /// The delay between the anchor and the next action.
     offset: Micros,
-    /// In which leader epoch, at least, if all has happened so far.
+    /// The minimum leader epoch of the partition if all actions so far have taken effect.
     epoch: i32,
-    /// In which controller epoch, at least.
+    /// The minimum controller epoch if all actions so far have taken effect.
     controller_epoch: i32,
-    /// The steps that take back what was done: after so many rounds more, and which gap then.
+    /// Faults still to be undone: the number of rounds left, the gap before undoing, and the steps that undo the fault.
     held: Vec<(u64, Micros, Vec<Step>)>,
-    /// The last kind of late messages, and of change.
+    /// The last fault kind used to delay messages, and the last one used to change the leader.
     last: BTreeMap<&'static str, FaultKind>,
     planned: Vec<Planned>,
 }
 
-/// What bursts are drawn from.
+/// The inputs for generating bursts.
 pub struct Bursts<'a> {
-    /// The draws.
+    /// The source of random values.
     pub draws: &'a Draws,
-    /// The cluster.
+    /// The brokers, partitions and clients of the cluster.
     pub shape: &'a Shape,
-    /// The kinds of fault that this run has.
+    /// The fault kinds enabled for this run, with their weights.
     pub kinds: &'a [(FaultKind, u32)],
-    /// The partition that it is all about.
+    /// The index of the partition that the bursts target.
     pub focus: usize,
-    /// The broker that most of it happens to.
+    /// The broker that most of the faults target.
     pub victim: i32,
-    /// How long faults last.
+    /// The length of the period in which faults are injected.
     pub window: Micros,
 }
 
 impl Bursts<'_> {
-    /// Draws the `number`-th burst.
+    /// Generates the `number`-th burst.
     pub fn draw(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
         let draw = self.draws.about(Purpose::Burst, number);
         let (anchor, epoch) = self.anchor(draw, number);
@@ -109,7 +110,7 @@ impl Bursts<'_> {
         going.planned
     }
 
-    /// What has lasted as many rounds as it should is taken back, or all: one after the other.
+    /// Undoes, one after the other, the faults whose rounds have run out, or all faults if `all` is set.
     fn take_back(&self, going: &mut Going, all: bool) {
         for (rounds, gap, steps) in std::mem::take(&mut going.held) {
             if rounds == 0 || all {
@@ -121,7 +122,7 @@ impl Bursts<'_> {
         }
     }
 
-    /// A fault of this family, if this run has any.
+    /// Adds a fault of this family to the burst, if the run has a fault kind of that family.
     fn fault(
         &self,
         going: &mut Going,
@@ -137,7 +138,7 @@ impl Bursts<'_> {
         if kinds.is_empty() {
             return;
         }
-        // What was done once is done again.
+        // Repeat the previous fault kind half of the time.
         let name = if family == Family::Late { "late" } else { "change" };
         let again = going.last.get(name).copied().filter(|_| act.one_in(6, 2));
         let kind = again.unwrap_or_else(|| act.weighed(3, &kinds));
@@ -147,7 +148,7 @@ impl Bursts<'_> {
         let mut drawing = Drawing::new(self.shape, draw, format!("b{index}"), about);
         drawing.make(kind, budget);
         let mut planned = std::mem::take(&mut drawing.planned);
-        // It may last for several rounds: then the burst takes it back.
+        // The fault may last for several rounds. In that case the burst holds back the steps that undo it.
         let mut held: BTreeMap<Micros, Vec<Step>> = BTreeMap::new();
         if act.one_in(4, 2) {
             let (ends, begins): (Vec<Planned>, Vec<Planned>) =
@@ -169,7 +170,7 @@ impl Bursts<'_> {
         }
         going.epoch += drawing.epochs;
         going.controller_epoch += i32::from(kind == FaultKind::MoveController);
-        // What comes next may wait for what this brings about.
+        // The next action may wait for the effect of this fault.
         let of = Partition(self.focus().0);
         let (epoch, controller) = (going.epoch, going.controller_epoch);
         let led = |epoch| Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
@@ -189,7 +190,7 @@ impl Bursts<'_> {
         going.offset = Micros::ZERO;
     }
 
-    /// A write. What comes next may wait for its acknowledgement.
+    /// Adds a write to the burst. The next action may wait for its acknowledgement.
     fn write(&self, going: &mut Going, index: u32) {
         let act = self.draws.about(Purpose::Act, index);
         going.offset = going.offset + self.gap(act, 0);
@@ -207,7 +208,7 @@ impl Bursts<'_> {
         }
     }
 
-    /// Somebody writes all the while.
+    /// Returns a step that produces records at a steady rate during the burst.
     fn stream(&self, draw: Draw, number: u32) -> Step {
         let mut step = produce(self.shape, draw.up_to(7, 7) as usize, self.focus);
         let letter = char::from(b'p' + number as u8);
@@ -216,7 +217,7 @@ impl Bursts<'_> {
         Step::Produce(step)
     }
 
-    /// Steps follow the anchor. Says whether there are any, and time enough for them.
+    /// Schedules steps after the current anchor. Returns false if there are no steps or no time is left for them.
     fn add(&self, going: &mut Going, steps: Vec<Planned>) -> bool {
         let anchored = self.anchored(&going.anchor, going.offset, steps);
         let any = !anchored.is_empty();
@@ -228,7 +229,7 @@ impl Bursts<'_> {
         &self.shape.partitions[self.focus]
     }
 
-    /// Where a burst begins, and in which leader epoch, if nothing else has happened.
+    /// Chooses where a burst starts. Also returns the leader epoch at that point if no other fault has changed it.
     fn anchor(&self, draw: Draw, number: u32) -> (Anchor, i32) {
         let (partition, replicas) = self.focus();
         let of = Partition(*partition);
@@ -260,7 +261,7 @@ impl Bursts<'_> {
         (Anchor::Happens(Box::new(condition)), number as i32 + 1)
     }
 
-    /// The time between two acts: as long as a message takes, a fetch, a time-out, or a session.
+    /// Chooses the gap between two actions: about as long as a message, a fetch, a timeout or a session.
     fn gap(&self, draw: Draw, place: usize) -> Micros {
         let session = self.shape.session.0 / 1000;
         let millis = match draw.up_to(place, 9) {
@@ -272,7 +273,7 @@ impl Bursts<'_> {
         Micros(millis * 1000)
     }
 
-    /// Steps at their moments after an anchor. Those that begin something wait no longer than the faults last.
+    /// Schedules steps relative to an anchor. Steps that start a fault wait only until the end of the fault window.
     fn anchored(&self, anchor: &Anchor, offset: Micros, steps: Vec<Planned>) -> Vec<Planned> {
         let condition = match anchor {
             Anchor::Moment(moment) => {
@@ -280,7 +281,7 @@ impl Bursts<'_> {
             }
             Anchor::Happens(condition) => condition,
         };
-        // Its ends may come when faults are over, and do no harm then; its beginnings may not.
+        // A step that ends a fault may run after the fault window. A step that starts a fault must run within it.
         let begins = steps.iter().filter(|(_, step)| !ends(step)).map(|(after, _)| *after).max();
         let last = offset + begins.unwrap_or(Micros::ZERO) + PATIENCE;
         let Some(within) = self.window.0.checked_sub(last.0).filter(|within| *within > 0) else {
@@ -308,7 +309,7 @@ impl Bursts<'_> {
     }
 }
 
-/// Whether a step takes back what another has done, and nothing else.
+/// Returns whether a step only undoes a fault.
 pub fn ends(step: &Step) -> bool {
     match step {
         Step::Restart(_) | Step::Resume(_) | Step::Release(_) | Step::Heal(_) => true,
@@ -317,7 +318,7 @@ pub fn ends(step: &Step) -> bool {
     }
 }
 
-/// Whether a step of a fault, later than its first, takes back what that has done.
+/// Returns whether a step undoes its fault. Only valid for steps scheduled after the first step of the fault.
 fn takes_back(step: &Step) -> bool {
     match step {
         Step::When(_) => false,

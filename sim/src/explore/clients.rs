@@ -1,7 +1,7 @@
-//! Clients of a plan that is about them: producers with settings of every kind, records with keys, and what befalls a
-//! client or its connections.
+//! Client variations and client faults: varied producer settings, records with keys, and faults of a client or its
+//! connections.
 //!
-//! Left out: partitioners' own settings, clients of another release than the brokers.
+//! Left out: partitioner settings, and clients of a different release than the brokers.
 
 use super::draw::{Draw, Draws, Purpose};
 use super::faults::Drawing;
@@ -15,7 +15,7 @@ use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::time::Micros;
 
-/// Gives the producers of a cluster settings of many kinds.
+/// Gives the producers of a cluster varied idempotence, batching and compression settings.
 pub fn vary(draws: &Draws, era: &Era, clients: &mut Table<ClientSpec>, shape: &mut Shape) {
     shape.has_keys = true;
     let producers = clients.0.iter_mut().filter(|(name, _)| name.starts_with("producer-"));
@@ -26,7 +26,7 @@ pub fn vary(draws: &Draws, era: &Era, clients: &mut Table<ClientSpec>, shape: &m
     }
 }
 
-/// It numbers its records, or not, whatever the default of its release is.
+/// In most runs, turns producer idempotence on or off regardless of the default of the release.
 fn numbers(draw: &Draw, era: &Era, settings: &mut Table<Setting>) {
     if default_of(ConfigKind::Producer, era, "enable.idempotence").is_none() || draw.one_in(0, 4) {
         return;
@@ -34,13 +34,13 @@ fn numbers(draw: &Draw, era: &Era, settings: &mut Table<Setting>) {
     let is = |name: &str, value: &str| settings.get(name).is_some_and(|Setting(own)| own == value);
     let may = is("acks", "all") && !draw.one_in(1, 4);
     if may {
-        // What does not go with it.
+        // Remove settings that conflict with idempotence.
         settings.0.retain(|(name, _)| name != "retries" && name != "max.in.flight.requests.per.connection");
     }
     set(settings, "enable.idempotence", may);
 }
 
-/// Its sends share batches, or not; some are compressed, and its memory is small in some runs.
+/// Varies a producer's batching and compression, and gives it a small buffer in some runs.
 fn gathers(draw: &Draw, settings: &mut Table<Setting>) {
     if draw.one_in(2, 2) {
         set(settings, "linger.ms", draw.of(3, &[0, 20, 300]));
@@ -65,7 +65,7 @@ fn all(shape: &Shape) -> Vec<String> {
 }
 
 impl Drawing<'_> {
-    /// Draws what happens to a client, or on its way to a broker.
+    /// Generates a fault of a client or of its connection to a broker.
     pub(super) fn befall_client(&mut self, kind: FaultKind) {
         let draw = self.draw;
         if kind == FaultKind::ProducerDies {
@@ -83,7 +83,7 @@ impl Drawing<'_> {
         match draw.up_to(6, 4) {
             0 | 1 => self.now(Step::Reset(Between { between: [client, at] })),
             2 | 3 => {
-                // Nothing gets through, or only what the client asks, and no answer.
+                // Block both directions, or only the broker's responses.
                 let one_way = draw.one_in(7, 2);
                 self.now(Step::Cut(Cut { from: one.clone(), to: other.clone(), one_way }));
                 self.later(self.lasts(8), Step::Heal(Link { from: one, to: other }));
@@ -100,7 +100,7 @@ impl Drawing<'_> {
     }
 }
 
-/// The steps by which clients are there again, and reach all brokers.
+/// Returns the steps that restart the producers and heal the links between clients and brokers.
 pub fn settle(shape: &Shape) -> Vec<Step> {
     if !shape.has_keys && shape.members.is_empty() && shape.transactional.is_empty() {
         return Vec::new();

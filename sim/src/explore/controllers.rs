@@ -1,8 +1,9 @@
-//! What befalls the controllers of a quorum: they die, stand still, are cut off, slow, or lose their disks, one after the other or
-//! a majority at once.
+//! Faults of KRaft controllers: a controller is killed, paused, partitioned or slowed down, or loses its disk. Faults
+//! affect one controller at a time or a majority at once.
 //!
-//! Drawn apart from all other faults: a plan is the same without them. A quorum survives any loss of power, since whoever
-//! acknowledges has flushed; new disks it survives as long as a majority keeps its own, and no plan replaces more.
+//! These faults use their own random draws, so the rest of a plan does not depend on them. A quorum survives any power
+//! loss, because a voter flushes before it acknowledges. It survives disk replacement as long as a majority keep their
+//! disks, and no plan replaces more than that.
 
 use super::draw::{Draw, Draws, Purpose};
 use super::profile::{FaultKind, Profile};
@@ -17,10 +18,10 @@ use crate::scenario::words::{Many, Role, Span};
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// What is judged at the end of a plan whose controllers are touched, beside the rest.
+/// The additional property that is checked at the end of a plan with controller faults.
 pub const LIVENESS: &str = "metadata-arrives";
 
-/// Draws how many controllers there are, if nobody has said it: mostly three.
+/// Chooses the number of controllers (usually three) unless the cluster already specifies it.
 pub(super) fn count(draws: &Draws, cluster: &mut Cluster) {
     let draw = draws.about(Purpose::Controllers, 0);
     let count = draw.weighed(0, &[(None, 8), (Some(1), 1), (Some(5), 1)]);
@@ -34,7 +35,7 @@ pub(super) fn names(cluster: &Cluster) -> Vec<String> {
     cluster.controller_names()
 }
 
-/// Draws what befalls them: kinds, and steps at their moments.
+/// Generates the controller faults. Returns the fault kinds used and the scheduled steps.
 pub(super) fn faults(
     draws: &Draws,
     cluster: &Cluster,
@@ -70,17 +71,17 @@ pub(super) fn faults(
     (had, planned)
 }
 
-/// One fault that is being drawn.
+/// Generates the steps of one controller fault.
 struct Befalls<'a> {
     draw: Draw,
     names: &'a [String],
     shape: &'a Shape,
-    /// A name for what it holds.
+    /// The name of the `hold` step, if the fault holds back messages.
     name: String,
     steps: Vec<Planned>,
 }
 
-/// All controllers, at the end of a link.
+/// The role that stands for all controllers as one end of a link.
 fn all() -> Role {
     Role::Node("zookeeper".to_owned())
 }
@@ -94,17 +95,17 @@ impl Befalls<'_> {
         self.steps.push((after, step));
     }
 
-    /// One controller by its name.
+    /// Chooses a random controller by name.
     fn named(&self, place: usize) -> Role {
         Role::Node(self.draw.of(place, self.names))
     }
 
-    /// The active one, or any.
+    /// Chooses either the active controller or a random one.
     fn whom(&self, place: usize) -> Role {
         if self.draw.one_in(place, 2) { Role::Controller } else { self.named(place + 1) }
     }
 
-    /// How long it lasts: unnoticed, as long as an election, or so long that brokers miss it.
+    /// Chooses the duration of a fault: too short to notice, as long as an election, or long enough to affect brokers.
     fn lasts(&self, place: usize) -> Micros {
         let millis = match self.draw.up_to(place, 2) {
             0 => self.draw.between(place + 1, 20, 1_500),
@@ -120,7 +121,7 @@ impl Befalls<'_> {
         }
     }
 
-    /// More than half of them.
+    /// Chooses a random majority of the controllers.
     fn majority(&self, place: usize) -> Vec<Role> {
         let all = self.draw.shuffled(place, self.names);
         all.into_iter().take(self.names.len() / 2 + 1).map(Role::Node).collect()
@@ -190,7 +191,7 @@ impl Befalls<'_> {
                     self.hold(draw.of(5, &apis), Some(from), Some(to));
                 }
             }
-            kind => unreachable!("{kind:?} befalls no controller"),
+            kind => unreachable!("{kind:?} is not a controller fault"),
         }
     }
 
@@ -201,7 +202,7 @@ impl Befalls<'_> {
         self.later(self.lasts(6), Step::Release(self.name.clone()));
     }
 
-    /// From the others, from brokers, or from everybody.
+    /// Partitions a controller from the other controllers, from brokers, or from both.
     fn cut_off(&mut self) {
         let brokers = self.shape.broker_names().into_iter().map(Role::Node);
         let mut others = match self.draw.up_to(8, 3) {
@@ -223,7 +224,7 @@ impl Befalls<'_> {
         self.later(self.lasts(6), Step::Heal(Link { from: Many(vec![all()]), to }));
     }
 
-    /// Its processor, its disk, or its links.
+    /// Slows down the CPU, the disk or the links of a controller.
     fn slow_down(&mut self) {
         let (node, draw) = (self.named(4), self.draw);
         let (slow, normal) = match draw.up_to(8, 2) {
@@ -255,7 +256,7 @@ impl Befalls<'_> {
     }
 }
 
-/// The steps by which all that befell controllers stops: they run, and reach each other and all brokers.
+/// Returns the steps that heal all controller faults, so that controllers run and reach each other and all brokers.
 pub(super) fn settle(cluster: &Cluster, shape: &Shape) -> Vec<Step> {
     let brokers = shape.broker_names().into_iter().map(Role::Node);
     let everybody = Many(brokers.chain([all()]).collect());

@@ -1,5 +1,5 @@
-//! What trials have seen between them: notes, rules that decided, kinds of fault, and how partitions moved from one state
-//! to another; and what never came.
+//! The coverage of a search: which notes, deciding rules, fault kinds and partition state transitions occurred in its
+//! trials, and which never occurred.
 
 use super::profile::FaultKind;
 use super::trial::Question;
@@ -11,21 +11,21 @@ use kafka::partition_map::PartitionMap;
 use kafka::zookeeper::znode::PartitionState;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How a partition stands in ZooKeeper.
+/// The leader and ISR state of a partition, as stored in the control plane.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize, serde::Deserialize)]
 pub enum Standing {
-    /// Led, and every replica is in the ISR.
+    /// The partition has a leader, and every replica is in the ISR.
     Whole,
-    /// Led, and some are not.
+    /// The partition has a leader, and the ISR has several replicas but not all.
     Shrunk,
-    /// Led, and its leader is alone.
+    /// The leader is the only replica in the ISR.
     Alone,
-    /// Nobody leads.
+    /// The partition has no leader.
     Leaderless,
 }
 
 impl Standing {
-    /// Every one.
+    /// All partition states.
     pub const ALL: [Standing; 4] = [Standing::Whole, Standing::Shrunk, Standing::Alone, Standing::Leaderless];
 
     fn of(state: &PartitionState, replicas: usize) -> Standing {
@@ -37,7 +37,7 @@ impl Standing {
         }
     }
 
-    /// In a word.
+    /// The name of the state in reports.
     pub fn name(self) -> &'static str {
         match self {
             Standing::Whole => "whole",
@@ -48,20 +48,20 @@ impl Standing {
     }
 }
 
-/// A move: from, to, and whether the leader is another one.
+/// A partition state transition: the old state, the new state, and whether the leader changed.
 pub type Move = (Standing, Standing, bool);
 
-/// Watches how partitions move, during one trial.
+/// Counts partition state transitions during one trial.
 #[derive(Default)]
 pub struct Moves {
     version: u64,
     stands: PartitionMap<(Standing, BrokerId)>,
-    /// What was seen.
+    /// How often each transition occurred.
     pub seen: BTreeMap<Move, u64>,
 }
 
 impl Moves {
-    /// After an event.
+    /// Records any partition state transitions. Call this after each event.
     #[inline]
     pub fn look(&mut self, world: &World) {
         let agreed = world.nodes.control_plane();
@@ -85,21 +85,21 @@ impl Moves {
     }
 }
 
-/// What was seen, and how often: in so many trials.
+/// The number of trials in which each note, rule, fault kind and partition state transition occurred.
 #[derive(Clone, Default, Debug)]
 pub struct Coverage {
-    /// Names of notes.
+    /// The number of trials per note name.
     pub notes: BTreeMap<&'static str, u64>,
-    /// Rules that decided something that a note tells of.
+    /// The number of trials per rule decision that a note reported.
     pub decided: BTreeMap<Decided, u64>,
-    /// Kinds of fault.
+    /// The number of trials per fault kind.
     pub faults: BTreeMap<FaultKind, u64>,
-    /// Moves of partitions.
+    /// The number of trials per partition state transition.
     pub moves: BTreeMap<Move, u64>,
 }
 
 impl Coverage {
-    /// What one trial saw.
+    /// Returns the coverage of one trial.
     pub fn of(world: &World, moves: &Moves, faults: &BTreeSet<FaultKind>) -> Coverage {
         Coverage {
             notes: world.recorder.noted().iter().map(|name| (*name, 1)).collect(),
@@ -109,7 +109,7 @@ impl Coverage {
         }
     }
 
-    /// Adds what another has seen.
+    /// Adds the counts of `other` to this coverage.
     pub fn add(&mut self, other: &Coverage) {
         fn add<K: Ord + Copy>(to: &mut BTreeMap<K, u64>, from: &BTreeMap<K, u64>) {
             from.iter().for_each(|(key, count)| *to.entry(*key).or_default() += count);
@@ -120,12 +120,12 @@ impl Coverage {
         add(&mut self.moves, &other.moves);
     }
 
-    /// Notes that were never made.
+    /// Returns the names of the notes that no trial emitted.
     pub fn silent(&self) -> Vec<&'static str> {
         note_names().filter(|name| !self.notes.contains_key(name)).collect()
     }
 
-    /// Kinds of fault that might have come, and never did.
+    /// Returns the fault kinds that the search allows but no trial injected.
     pub fn spared(&self, question: &Question) -> Vec<&'static str> {
         let kinds = question.kinds().into_iter().filter(|kind| !self.faults.contains_key(kind));
         kinds.map(FaultKind::name).collect()

@@ -1,13 +1,13 @@
-//! Draws of a plan: each has an address, (purpose, ordinal, place), and depends on it and the seed alone.
+//! Random draws for generating plans. Each draw depends only on the seed and its address: (purpose, ordinal, place).
 //!
-//! Nothing is drawn in sequence, so leaving out one fault or record moves no other draw. Integers only: the same plan
-//! on every machine.
+//! Draws are not sequential, so omitting one fault or record does not change any other draw. Only integers are used, so
+//! a seed gives the same plan on every machine.
 
 use crate::kernel::entropy::up_to;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 
-/// What a draw is about.
+/// The part of a plan that a random draw is used for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u16)]
 pub enum Purpose {
@@ -17,62 +17,62 @@ pub enum Purpose {
     BrokerSettings = 2,
     /// Settings of topics.
     TopicSettings = 3,
-    /// Where replicas are.
+    /// The replica assignment.
     Assignment = 4,
     /// Clients and their settings.
     Clients = 5,
-    /// What is sent.
+    /// The records that producers send.
     Workload = 6,
-    /// Which kinds of fault there are.
+    /// The fault kinds enabled for the run.
     Kinds = 7,
-    /// Around which moments.
+    /// The times around which faults are concentrated.
     Moments = 8,
     /// One fault.
     Fault = 9,
-    /// Who is there in the end.
+    /// The brokers that are running at the end of the run.
     Core = 10,
-    /// Which partition a run is about.
+    /// The partition that the faults of a run target.
     Focus = 11,
-    /// Where a burst begins.
+    /// The start of a burst.
     Burst = 12,
-    /// One act of a burst.
+    /// One action of a burst.
     Act = 13,
     /// A consumer group and its members.
     Group = 14,
     /// The controllers of a quorum.
     Controllers = 15,
-    /// What befalls one of them.
+    /// One fault of a quorum controller.
     ControllerFault = 16,
     /// The metadata log.
     Metadata = 17,
-    /// Producers with transactions, and what they do.
+    /// Transactional producers and their steps.
     Transactions = 18,
     /// An application that consumes, transforms and produces.
     Transforms = 19,
 }
 
-/// All draws of a seed.
+/// The source of all random draws for one seed.
 #[derive(Clone)]
 pub struct Draws(ChaCha8Rng);
 
 /// Keeps the streams of plans apart from those of the kernel under the same seed.
 const DOMAIN: u64 = 0x70 << 56;
 
-/// The streams of extras begin here, above every [`Purpose`].
+/// The first stream number used by extras. It is above every [`Purpose`].
 const EXTRAS: u16 = 0x1300;
 
 impl Draws {
-    /// Those of this seed.
+    /// Creates the random draws for a seed.
     pub fn new(seed: u64) -> Draws {
         Draws(ChaCha8Rng::seed_from_u64(seed))
     }
 
-    /// The draws about one thing: the `ordinal`-th of its kind.
+    /// Returns the random values for the `ordinal`-th item of this purpose.
     pub fn about(&self, purpose: Purpose, ordinal: u32) -> Draw {
         self.stream(purpose as u16, ordinal)
     }
 
-    /// The draws of the extras of a plan: `extra` says which one, `ordinal` which of its parts.
+    /// Returns the random values for part `ordinal` of the extra with number `extra`.
     pub(super) fn of_extra(&self, extra: u16, ordinal: u32) -> Draw {
         self.stream(EXTRAS + extra, ordinal)
     }
@@ -87,40 +87,40 @@ impl Draws {
     }
 }
 
-/// Draws about one thing: a thing has at most so many.
+/// The number of random values in one [`Draw`].
 const WORDS: usize = 24;
 
-/// The draws about one thing, by place: two draws of one place are the same.
+/// The random values for one item of a plan, indexed by place. Reading a place twice uses the same value.
 #[derive(Copy, Clone, Debug)]
 pub struct Draw([u64; WORDS]);
 
 impl Draw {
-    /// From 0 up to and including `bound`.
+    /// Returns a number from 0 to `bound`, inclusive.
     pub fn up_to(&self, place: usize, bound: u64) -> u64 {
         up_to(self.0[place], bound)
     }
 
-    /// From `least` to `most`, both included.
+    /// Returns a number from `least` to `most`, inclusive.
     pub fn between(&self, place: usize, least: u64, most: u64) -> u64 {
         least + self.up_to(place, most - least)
     }
 
-    /// True in one of `of` cases.
+    /// Returns true with probability 1 / `of`.
     pub fn one_in(&self, place: usize, of: u64) -> bool {
         self.up_to(place, of - 1) == 0
     }
 
-    /// True in so many of ten cases.
+    /// Returns true with probability `cases` / 10.
     pub fn in_ten(&self, place: usize, cases: u64) -> bool {
         self.up_to(place, 9) < cases
     }
 
-    /// One of several.
+    /// Chooses one element of `all` uniformly.
     pub fn of<T: Clone>(&self, place: usize, all: &[T]) -> T {
         all[self.up_to(place, all.len() as u64 - 1) as usize].clone()
     }
 
-    /// One of several, each as often as its weight says.
+    /// Chooses one element of `all` with probability proportional to its weight.
     pub fn weighed<T: Copy>(&self, place: usize, all: &[(T, u32)]) -> T {
         let total: u64 = all.iter().map(|(_, weight)| u64::from(*weight)).sum();
         let mut left = self.up_to(place, total - 1);
@@ -130,10 +130,10 @@ impl Draw {
                 None => return *one,
             }
         }
-        unreachable!("less than the total was drawn")
+        unreachable!("the random value is less than the total weight")
     }
 
-    /// All of them, in a drawn order: uses as many places as there are, from `place` on.
+    /// Returns `all` in random order. Uses one place per element, starting at `place`.
     pub fn shuffled<T: Clone>(&self, place: usize, all: &[T]) -> Vec<T> {
         let mut left = all.to_vec();
         let mut order = Vec::with_capacity(all.len());

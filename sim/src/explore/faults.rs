@@ -1,9 +1,11 @@
-//! The faults of a plan: which kinds there are in this run at all, around which moments, each with its beginning and its
-//! end.
+//! Generates the faults of a plan: which fault kinds the run uses, when they happen, and the steps that start and end
+//! each fault.
 //!
-//! Faults come in clusters, as in life: one election is no danger, a second one while messages of the first are still on
-//! their way is. What waits is named, and released after a drawn time. A broker is named, or told by its role at that
-//! moment; then whoever may be down or paused is tried when it ends, and those that are not are passed over.
+//! Faults are concentrated around a few points in time, because a single election is harmless but a second election
+//! while messages of the first are still in flight is dangerous. Each `hold` step has a name and is released after a
+//! random time. A fault selects a broker either by name or by its role at that time. In the second case the broker is
+//! not known in advance, so the fault ends by restarting or resuming every broker. Those steps are skipped for brokers
+//! that are running.
 
 use super::budget::Budget;
 use super::draw::{Draw, Draws, Purpose};
@@ -19,17 +21,17 @@ use crate::scenario::words::{Jump, Many, Partition, Role, Setting, Span, Table};
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// Draws the kinds of fault that this run has: some of the profile's.
+/// Chooses the subset of the profile's fault kinds that this run uses.
 pub fn kinds(draws: &Draws, profile: Profile) -> Vec<(FaultKind, u32)> {
     let draw = draws.about(Purpose::Kinds, 0);
     let all = profile.kinds();
-    // Few in most runs, so that the same two come again and again; many in some.
+    // Most runs have few kinds, so that the same combination recurs within the run. Some runs have many.
     let wanted = draw.weighed(0, &[(2u64, 1), (3, 3), (4, 3), (6, 3), (8, 2)]);
     let mut chosen: Vec<(FaultKind, u32)> = Vec::new();
     for number in 0..wanted {
         let mut left: Vec<(FaultKind, u32)> =
             all.iter().filter(|(kind, _)| chosen.iter().all(|(known, _)| known != kind)).copied().collect();
-        // Leaders that change and messages that are late are dangerous together: most runs have one of each.
+        // Leader changes and delayed messages are dangerous together, so most runs have one fault kind of each.
         let family = match number {
             0 => Some(Family::Change),
             1 => Some(Family::Late),
@@ -43,12 +45,15 @@ pub fn kinds(draws: &Draws, profile: Profile) -> Vec<(FaultKind, u32)> {
             break;
         }
         let kind = draw.weighed(1 + number as usize, &left);
-        chosen.push((kind, all.iter().find(|(known, _)| *known == kind).expect("it was drawn").1));
+        chosen.push((
+            kind,
+            all.iter().find(|(known, _)| *known == kind).expect("the kind was chosen from this list").1,
+        ));
     }
     chosen
 }
 
-/// Draws the moments around which faults happen.
+/// Chooses the times around which faults are concentrated.
 pub fn moments(draws: &Draws, window: Micros) -> Vec<Micros> {
     let draw = draws.about(Purpose::Moments, 0);
     let count = draw.weighed(0, &[(1, 3), (2, 4), (3, 2)]);
@@ -56,52 +61,52 @@ pub fn moments(draws: &Draws, window: Micros) -> Vec<Micros> {
     (0..count).map(|number| Micros(draw.between(1 + number, 500, within - 500) * 1000)).collect()
 }
 
-/// An operator's command waits for a leader so long, and is forgotten then.
+/// How long an operator command waits for the partition to have a leader before the command is dropped.
 pub const PATIENCE: Micros = Micros(500_000);
 
-/// Somebody who waits for a broker to be gone, or to be back, waits at most so long.
+/// The maximum time that a `when` step waits for a broker to stop or to rejoin the ISR.
 const LONG_PATIENCE: Micros = Micros(20_000_000);
 
-/// What the faults of a run are about: where somebody has been touched, he is touched again.
+/// The partition and the broker on which a run concentrates its faults.
 #[derive(Copy, Clone, Debug)]
 pub struct About {
-    /// The partition, if not any.
+    /// The index of the target partition. `None` means any partition.
     pub focus: Option<usize>,
-    /// The broker that most of it happens to, if not any.
+    /// The broker that most faults target. `None` means any broker.
     pub victim: Option<i32>,
 }
 
-/// A fault that is being drawn.
+/// Generates the steps of one fault.
 pub struct Drawing<'a> {
     pub(super) shape: &'a Shape,
     pub(super) draw: Draw,
-    /// A name for what it holds.
+    /// The name of the `hold`, `delay` or `drop` step, by which it is released later.
     name: String,
     about: About,
-    /// How many leader epochs it brings, if nothing comes between.
+    /// The number of leader epoch bumps that the fault causes if no other fault interferes.
     pub epochs: i32,
-    /// Its steps, each so long after it begins.
+    /// The steps of the fault, each with its delay from the start of the fault.
     pub planned: Vec<Planned>,
 }
 
-/// What faults are drawn from.
+/// The inputs for generating individual faults.
 pub struct Faults<'a> {
-    /// The draws.
+    /// The source of random values.
     pub draws: &'a Draws,
-    /// The cluster.
+    /// The brokers, partitions and clients of the cluster.
     pub shape: &'a Shape,
-    /// The kinds of fault that this run has.
+    /// The fault kinds enabled for this run, with their weights.
     pub kinds: &'a [(FaultKind, u32)],
-    /// Around which moments.
+    /// The times around which faults are concentrated.
     pub moments: &'a [Micros],
-    /// How long faults last.
+    /// The length of the period in which faults are injected.
     pub window: Micros,
-    /// What they are about.
+    /// The partition and the broker that the faults target.
     pub about: About,
 }
 
 impl Faults<'_> {
-    /// Draws the `ordinal`-th fault: its steps, each at its moment. Empty if the budget refuses it.
+    /// Generates the `ordinal`-th fault. Returns its kind and timed steps, or no steps if the budget does not allow it.
     pub fn draw(&self, ordinal: u32, budget: &mut Budget) -> (FaultKind, Vec<Planned>) {
         let draw = self.draws.about(Purpose::Fault, ordinal);
         let kind = draw.weighed(0, self.kinds);
@@ -118,7 +123,7 @@ impl Faults<'_> {
 }
 
 impl Drawing<'_> {
-    /// One of which nothing is drawn yet.
+    /// Creates a generator for one fault, with no steps yet.
     pub fn new(shape: &Shape, draw: Draw, name: String, about: About) -> Drawing<'_> {
         Drawing { shape, draw, name, about, epochs: 1, planned: Vec::new() }
     }
@@ -131,7 +136,7 @@ impl Drawing<'_> {
         self.planned.push((after, step));
     }
 
-    /// How long it lasts: a moment, a while, or so long that others notice.
+    /// Chooses the duration of a fault: up to 200 ms, up to 3 s, or up to 10 s, which is long enough for timeouts.
     pub(super) fn lasts(&self, place: usize) -> Micros {
         let millis = match self.draw.up_to(place, 2) {
             0 => self.draw.between(place + 1, 2, 200),
@@ -141,12 +146,12 @@ impl Drawing<'_> {
         Micros(millis * 1000)
     }
 
-    /// What happens after something else: at once, or a little later. Uses one place.
+    /// Chooses a short delay, from 1 ms to 1 s. Uses one place of the draw.
     fn moment(&self, place: usize) -> Micros {
         Micros(self.draw.of(place, &[1, 3, 10, 30, 100, 300, 1_000]) * 1000)
     }
 
-    /// How long a process is away: shorter or longer than its session.
+    /// Chooses how long a process is down or paused: shorter or longer than the broker session timeout.
     pub(super) fn away(&self, place: usize) -> Micros {
         let session = self.shape.session.0 / 1000;
         let millis = match self.draw.up_to(place, 3) {
@@ -157,14 +162,15 @@ impl Drawing<'_> {
         Micros(millis * 1000)
     }
 
-    /// A partition and its replicas.
+    /// Returns the target partition and its replicas, or a random partition if there is no target.
     fn partition(&self, place: usize) -> &(TopicPartition, Vec<i32>) {
         let last = self.shape.partitions.len() as u64 - 1;
         let any = self.draw.up_to(place, last) as usize;
         &self.shape.partitions[self.about.focus.unwrap_or(any)]
     }
 
-    /// A broker that holds a replica: more than half of the time the one that it all happens to.
+    /// Chooses a broker with a replica of the partition. The target broker, if any, is chosen at least half of the
+    /// time.
     fn broker(&self, place: usize) -> u32 {
         let (_, replicas) = self.partition(place);
         let mut among = replicas.clone();
@@ -172,7 +178,7 @@ impl Drawing<'_> {
         self.draw.of(place + 1, &among) as u32
     }
 
-    /// A broker, by its role at that moment or by name.
+    /// Chooses a broker, either by name or by the role that it has when the step runs.
     fn whom(&self, place: usize) -> Role {
         let (partition, _) = *self.partition(place);
         match self.draw.up_to(place + 2, 7) {
@@ -183,7 +189,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Two brokers that hold replicas of one partition, or any two.
+    /// Chooses two brokers, usually replicas of the same partition.
     fn pair(&self, place: usize) -> (Role, Role) {
         let (_, replicas) = self.partition(place);
         let order = if replicas.len() > 1 && self.draw.up_to(place + 1, 3) > 0 {
@@ -193,7 +199,7 @@ impl Drawing<'_> {
             self.draw.shuffled(place + 2, &all)
         };
         let (mut one, mut other) = (order[0], order[1]);
-        // One of them is who it all happens to.
+        // Make the target broker one of the two.
         if let Some(victim) = self.about.victim.filter(|victim| ![one, other].contains(victim)) {
             *(if self.draw.one_in(23, 2) { &mut one } else { &mut other }) = victim;
         }
@@ -206,7 +212,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// All that are down start, so long after one of these is.
+    /// Restarts all stopped brokers `after` the time at which one of the given brokers has stopped.
     fn restart_once_down(&mut self, these: &[u32], after: Micros) {
         let gone = |id: &u32| Condition::Not(Box::new(Condition::Alive(node(*id))));
         let condition = Condition::Any(these.iter().map(gone).collect());
@@ -215,7 +221,7 @@ impl Drawing<'_> {
         self.later(Micros(1000), Step::When(When { within, after, ..When::at_once(condition, steps) }));
     }
 
-    /// What is held is let go so long after a broker is in the ISR again.
+    /// Releases the held messages `after` the time at which broker `id` has rejoined the ISR.
     fn release_once_back(&mut self, of: TopicPartition, id: u32, armed: Micros, after: Micros) {
         let back = ReplicaIs { in_isr: Some(true), ..ReplicaIs::any(node(id), Partition(of)) };
         let back = Condition::All(vec![Condition::Alive(node(id)), Condition::Replica(back)]);
@@ -252,7 +258,7 @@ impl Drawing<'_> {
         self.later(after, Step::Release(name));
     }
 
-    /// An operator's command, given when there is a leader: nobody waits for its end.
+    /// Runs an operator command once the partition has a leader. The plan does not wait for its result.
     pub(super) fn operate(&mut self, after: Micros, of: TopicPartition, step: Step) {
         let condition = Condition::Leader(LeaderIs { of: Partition(of), is: None, epoch: None });
         self.when(after, condition, step);
@@ -263,7 +269,7 @@ impl Drawing<'_> {
         self.later(after, Step::When(when));
     }
 
-    /// Draws a fault of a kind. Nothing if the budget refuses it.
+    /// Generates the steps of a fault of this kind. Generates nothing if the budget does not allow the fault.
     pub fn make(&mut self, kind: FaultKind, budget: &mut Budget) {
         let draw = self.draw;
         match kind {
@@ -272,11 +278,11 @@ impl Drawing<'_> {
                 self.restart_all(self.away(8));
             }
             FaultKind::Shutdown => {
-                // It comes back at once, before anybody has looked, or after a while.
+                // The broker restarts either before the rest of the cluster notices or after a longer time.
                 let soon = Micros(draw.between(15, 1, 300) * 1000);
                 let away = if draw.one_in(16, 2) { soon } else { self.away(8) };
                 if draw.one_in(12, 2) {
-                    // Its last request is late, and comes when it may be another broker by now.
+                    // Delay the broker's ControlledShutdown request, so that it may arrive after the broker restarts.
                     let (of, id) = (self.partition(4).0, self.broker(4));
                     let messages = self.messages(Some("ControlledShutdown"), Some(node(id)), None, false);
                     self.now(Step::Hold(Messages { count: Some(1), ..messages }));
@@ -310,7 +316,7 @@ impl Drawing<'_> {
                 let (of, replicas) = self.partition(4).clone();
                 let mut after = Micros::ZERO;
                 if draw.up_to(5, 2) > 0 {
-                    // First another replica becomes the preferred one.
+                    // First reorder the replicas, so that a different one becomes the preferred leader.
                     let mut target = replicas.clone();
                     target.rotate_left(draw.up_to(6, replicas.len() as u64 - 1) as usize);
                     self.operate(after, of, Step::Reassign(Table(vec![(of.to_string(), target)])));
@@ -335,7 +341,7 @@ impl Drawing<'_> {
                 let to = to.filter(|_| !draw.one_in(14, 7));
                 let mut messages = self.messages(Some(api), from, to, draw.one_in(7, 4));
                 if draw.in_ten(12, 3) {
-                    // Each of them, rather than the first and all behind it.
+                    // Delay each message, instead of holding back the first one and everything queued after it.
                     let by = Span(Micros(draw.of(13, &[100, 500, 1_500, 3_000]) * 1000));
                     self.now(Step::Delay(Delay::of(messages, by)));
                     self.release(8);
@@ -354,7 +360,7 @@ impl Drawing<'_> {
                     6 => (Some(reader), Some(to)),
                     _ => (None, None),
                 };
-                // Questions, answers, or both; and those that a follower has before it fetches.
+                // Hold Fetch requests, responses or both, and usually the OffsetsForLeaderEpoch that precedes them.
                 let which = draw.up_to(13, 2);
                 let mut all = Vec::new();
                 all.extend((which != 1).then_some(("Fetch", false)));
@@ -411,7 +417,7 @@ impl Drawing<'_> {
                 let (from, to) = (Many(vec![whom.clone()]), Many(vec![Role::Node("zookeeper".to_owned())]));
                 self.now(Step::Cut(Cut { from: from.clone(), to: to.clone(), one_way: draw.one_in(6, 4) }));
                 if draw.one_in(9, 3) {
-                    // It has been silent for long: its session ends, and it does not hear of it.
+                    // The session expires while the broker is partitioned, so the broker does not learn of the expiry.
                     self.now(Step::ExpireSession(whom));
                 }
                 self.later(self.away(7), Step::Heal(Link { from, to }));
@@ -420,7 +426,7 @@ impl Drawing<'_> {
                 let (from, to) = self.pair(4);
                 let (mut from, mut to) = (Many(vec![from]), Many(vec![to]));
                 if draw.one_in(18, 3) {
-                    // ZooKeeper is slow, for all.
+                    // Slow down the links between ZooKeeper and all brokers.
                     from = Many(self.shape.broker_names().into_iter().map(Role::Node).collect());
                     to = Many(vec![Role::Node("zookeeper".to_owned())]);
                 }
@@ -459,7 +465,7 @@ impl Drawing<'_> {
                     let mut back = self.away(7);
                     self.later(back, Step::Restart(node(id)));
                     for place in [10, 14] {
-                        // Power that is gone once goes again, perhaps while it starts; or the process ends.
+                        // The machine may lose power again, possibly while the broker is starting.
                         if draw.one_in(place, 3) {
                             let again = back + Micros(draw.between(place + 1, 20, 5_000) * 1000);
                             self.later(again, off.clone());
@@ -471,7 +477,7 @@ impl Drawing<'_> {
             }
             FaultKind::SlowDisk => {
                 let at = node(self.broker(4));
-                // A thousand times slower, one start of a broker would outlast the run.
+                // With a factor of 1,000, a single broker startup would outlast the run.
                 let factor = draw.of(6, &[3, 10, 50]);
                 self.now(Step::Disk(DiskStep { at: at.clone(), fault: Fault::Slow(factor) }));
                 self.later(self.lasts(7), Step::Disk(DiskStep { at, fault: Fault::Slow(1) }));
@@ -525,11 +531,13 @@ impl Drawing<'_> {
             | FaultKind::ControllerLosesDisk
             | FaultKind::QuorumIsLost
             | FaultKind::LateToController
-            | FaultKind::LateInQuorum => unreachable!("what befalls controllers is drawn apart"),
+            | FaultKind::LateInQuorum => {
+                unreachable!("controller faults are generated by the `controllers` module")
+            }
         }
     }
 
-    /// An operator makes another broker the controller: because this one hangs, or until it is where he wants it.
+    /// An operator deletes the `/controller` znode, sometimes twice and sometimes while the controller is paused.
     fn move_controller(&mut self) {
         let draw = self.draw;
         let controller = Condition::Controller(ControllerIs { is: None, epoch: None });
@@ -560,19 +568,19 @@ impl Drawing<'_> {
             target[0] = self.draw.of(12, &others);
         }
         if target.len() > 1 && self.draw.one_in(13, 2) {
-            // One of them goes: rather who has been touched.
-            let last = *target.last().expect("there are several");
+            // Remove one replica, preferably the target broker.
+            let last = *target.last().expect("the target has at least two replicas");
             let leaves = self.about.victim.filter(|victim| target.contains(victim)).unwrap_or(last);
             target.retain(|id| *id != leaves);
         }
         let late = self.draw.one_in(18, 2);
-        // And back: if a message is late, rather when others have tired of waiting for its answer.
+        // Maybe reassign back later. If StopReplica is held, usually do so after that request has timed out.
         let mut back = self.draw.one_in(14, 2).then(|| self.lasts(15) + Micros(20_000));
         if let Some(request) = self.shape.request.filter(|_| late && self.draw.in_ten(23, 8)) {
             back = Some(request + Micros(self.draw.between(16, 100, 2_000) * 1000));
         }
         if late {
-            // What the controller tells those who leave is late, and comes when they are at home again.
+            // Hold the StopReplica request for the removed replica, so that it arrives after the replica is added back.
             let leaves = *replicas.iter().find(|id| !target.contains(id)).unwrap_or(&replicas[0]) as u32;
             let messages = self.messages(Some("StopReplica"), None, Some(node(leaves)), false);
             let count = (!self.draw.one_in(21, 4)).then_some(1);

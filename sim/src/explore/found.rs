@@ -1,8 +1,8 @@
-//! What was found becomes a file: the realised plan, in the style of any scenario, with the verdict that came out.
+//! Writes failing trials as scenario files: the steps that were executed, with the resulting verdict.
 //!
-//! Written beside its place and then renamed, so that a file is whole or not there. A file that is there and says something
-//! else, of another search or somebody's own, is left as it is. Whether the directory can be written is asked before the
-//! search begins.
+//! A file is written under a temporary name and then renamed, so it is either complete or absent. An existing file with
+//! different content, whether from another search or from the user, is never overwritten. The directory is checked for
+//! write access before the search starts.
 
 use super::line::Line;
 use super::trial::{Failure, Outcome};
@@ -14,52 +14,54 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{Error, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// A directory for what is found.
+/// The directory to which the plans of failing trials are written.
 #[derive(Clone, Debug)]
 pub struct Found {
     directory: PathBuf,
 }
 
 impl Found {
-    /// Makes the directory if it is not there, and tries it.
+    /// Creates the directory if it does not exist, and checks that it is writable.
     ///
     /// # Errors
-    /// If nothing can be written there.
+    /// If the directory cannot be created or written to.
     pub fn open(directory: &Path) -> Result<Found, Problem> {
         let found = Found { directory: directory.to_owned() };
         let place = directory.display();
         let refused = |what: String| {
-            Problem::new(what).help("what is found goes there; `--found DIRECTORY` names another one")
+            Problem::new(what).help(
+                "failing plans are written there; choose a different directory with `--found DIRECTORY`",
+            )
         };
         if directory.is_file() {
             return Err(refused(format!("{place} is a file; expected a directory")));
         }
         std::fs::create_dir_all(directory)
-            .map_err(|error| refused(format!("the directory {place} cannot be made: {error}")))?;
+            .map_err(|error| refused(format!("cannot create the directory {place}: {error}")))?;
         let probe = aside(&directory.join("probe"));
         let probed = std::fs::write(&probe, b"").and_then(|()| std::fs::remove_file(&probe));
-        let cannot = |error: Error| refused(format!("nothing can be written to {place}: {error}"));
+        let cannot = |error: Error| refused(format!("cannot write to the directory {place}: {error}"));
         probed.map(|()| found).map_err(cannot)
     }
 
-    /// Writes a failing trial. Returns the file's name.
+    /// Writes the plan of a failing trial. Returns the path of the file.
     ///
     /// # Errors
-    /// If it cannot be written.
+    /// If the file cannot be written.
     pub fn keep(&self, outcome: &Outcome, failure: &Failure) -> Result<PathBuf, Problem> {
         self.write(&name(failure), &titled(outcome, failure))
     }
 
-    /// Writes a scenario as `NAME.json`; as `NAME-2.json` and so on, if there is one that says something else. Returns the
-    /// file's name.
+    /// Writes a scenario as `NAME.json`, or as `NAME-2.json` and so on if that file exists with different content.
+    /// Returns the path of the file.
     ///
     /// # Errors
-    /// If it cannot be written.
+    /// If the file cannot be written.
     pub fn write(&self, name: &str, scenario: &Scenario) -> Result<PathBuf, Problem> {
         let text = write(scenario);
         let mut path = self.directory.join(format!("{name}.json"));
         let mut number = 1;
-        // What is there and cannot be read is what `write_whole` complains of.
+        // If the file exists but cannot be read, `write_whole` reports the error.
         while !is_stream(&path)
             && let Ok(known) = std::fs::read(&path)
         {
@@ -74,8 +76,8 @@ impl Found {
     }
 }
 
-/// A name beside a file's that nobody else writes to: searches on several machines may have one directory. It is random, since
-/// processes in containers all have the same id.
+/// Returns a unique temporary path next to `path`, since searches on several machines may share one directory. The name
+/// is random because processes in containers can all have the same process id.
 fn aside(path: &Path) -> PathBuf {
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     path.with_file_name(format!(".{name}.{:016x}.part", RandomState::new().hash_one(std::process::id())))
@@ -83,11 +85,11 @@ fn aside(path: &Path) -> PathBuf {
 
 /// Writes a text to a path. Every command writes its output files with this function.
 ///
-/// A regular file is written whole or not at all: next to its place, and then renamed. A symbolic link is followed and stays a link.
-/// A pipe or a device is opened and written.
+/// A regular file is written atomically: to a temporary file next to it, which is then renamed. A symbolic link is
+/// followed and stays a link. A pipe or a device is opened and written.
 ///
 /// # Errors
-/// If it cannot be written.
+/// If the file cannot be written.
 pub fn write_whole(path: &Path, text: &str) -> Result<(), Problem> {
     let target = link_target(path);
     // The link of an open file descriptor leads to no path if the file was deleted.
@@ -119,7 +121,7 @@ fn write_in_place(path: &Path, text: &str) -> Result<(), Error> {
 
 /// The end of a chain of symbolic links, which need not exist. For a loop of links, one of the links.
 pub(crate) fn link_target(path: &Path) -> PathBuf {
-    /// The limit of Linux.
+    /// The maximum number of symbolic links that Linux follows.
     const MOST_LINKS: usize = 40;
     let mut target = path.to_owned();
     for _ in 0..MOST_LINKS {
@@ -130,12 +132,12 @@ pub(crate) fn link_target(path: &Path) -> PathBuf {
     target
 }
 
-/// Whether a path leads to a pipe or a device. It has no content to protect, and reading it may block.
+/// Returns whether a path leads to a pipe or a device, which has no content to protect and may block when read.
 pub(crate) fn is_stream(path: &Path) -> bool {
     path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
-/// What the file of a failing trial is called, without its ending.
+/// Returns the file name for a failing trial, without the extension.
 pub fn name(failure: &Failure) -> String {
     let Line { era, profile, seed, .. } = &failure.line;
     format!("{era}-{profile}-{seed}")
@@ -148,13 +150,13 @@ pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     format!("{}{}", failure.line, fails.unwrap_or_default())
 }
 
-/// The realised plan of a failing trial, which says where it is from and how it fails.
+/// Returns the executed plan of a failing trial, with a title and `about` lines that give its origin and its failure.
 pub fn titled(outcome: &Outcome, failure: &Failure) -> Scenario {
     let mut scenario = failure.scenario.clone();
     let line = &failure.line;
     scenario.title = format!("Found: {} in {}", outcome.fails_by.join(", "), line.era);
     scenario.about = vec![replay_line(outcome, failure)];
-    // The first of what was asked for: others may have come before.
+    // Describe the first violation of a property that the search looks for. Other violations may be earlier.
     let mut violations = failure.violations.iter();
     if let Some(first) = violations.find(|violation| outcome.fails_by.contains(&violation.property)) {
         let moment = format!("At {} ms, event {}: {}.", first.at.millis(), first.event.0, first.property);

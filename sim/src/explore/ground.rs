@@ -1,13 +1,12 @@
-//! What plans stand on: a cluster that is drawn, or the caller's own, and settings of his that are the same in every plan.
-//! "My cluster and my settings, a thousand accidents."
+//! The base cluster of a plan: a generated cluster or the user's own, plus user settings that apply to every plan.
 //!
-//! 1. Of a scenario file the cluster is taken: brokers, topics, settings, clients, network and disks. Its steps are not.
-//! 2. Who is missing there for random traffic is drawn: a producer, a consumer. Where replicas are whose number alone is
-//!    given is drawn, too, as Kafka places them.
-//! 3. Settings take the place of both, by the rules of `trial run --set` ([`crate::scenario::given`]). Drawn settings of a
-//!    client that do not go with them give way.
-//! 4. What the rest of a plan must know of its cluster ([`Shape`]) is read from all that again, and whoever has long
-//!    time-outs is given the time for them in the end.
+//! 1. From a scenario file, only the cluster is used: brokers, topics, settings, clients, network and disks.
+//! 2. If the cluster lacks a producer or a consumer for the random workload, one is generated. Topics that give only a
+//!    replication factor get a random replica assignment, using Kafka's placement algorithm.
+//! 3. User settings override both the file and the generated values, as in `trial run --set`
+//!    ([`crate::scenario::given`]). Generated client settings that conflict with them are removed.
+//! 4. The [`Shape`] is recomputed from the resulting cluster. If clients have long timeouts, the end of the plan is
+//!    extended to cover them.
 
 use super::draw::{Draws, Purpose};
 use super::profile::Profile;
@@ -32,31 +31,31 @@ use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use std::path::Path;
 
-/// What plans stand on. Nothing of it is given if nobody says so.
+/// The user's cluster and settings on which plans are based. By default there are none and everything is generated.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Ground {
-    /// The caller's cluster.
+    /// The user's cluster, from `--cluster`.
     pub cluster: Option<Own>,
-    /// Settings, as `--set` takes them.
+    /// The user's settings, from `--set`.
     pub set: Vec<Given>,
 }
 
-/// A cluster of a scenario file.
+/// A cluster read from a scenario file.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Own {
-    /// The file, as it was asked for.
+    /// The path of the file, as the user gave it.
     pub file: String,
-    /// Its cluster.
+    /// The cluster defined in the file.
     pub cluster: Cluster,
 }
 
-/// Random traffic goes to so many partitions of a plan; others only stand there.
+/// The maximum number of partitions that receive the random workload. The other partitions stay idle.
 const BUSY: usize = 10;
 
-/// So many plans are looked at for somebody whom a setting concerns.
+/// The number of plans that are sampled to check that a user setting applies to some broker, client or topic.
 const LOOKED_AT: u64 = 32;
 
-/// What a consumer keeps of what was drawn, whatever gives way: by this it is who it is.
+/// Generated settings that define a consumer's role. They are kept when conflicting settings are removed.
 const ITS_OWN: [&str; 5] = [
     "group.id",
     "group.instance.id",
@@ -65,28 +64,28 @@ const ITS_OWN: [&str; 5] = [
     "partition.assignment.strategy",
 ];
 
-/// What clients wait for. In the end there must be time for it twice.
+/// The client timeouts that the end of a plan must cover twice over.
 const WAITS: [(ConfigKind, &[&str]); 2] = [
     (ConfigKind::Producer, &["delivery.timeout.ms", "request.timeout.ms"]),
     (ConfigKind::Consumer, &["request.timeout.ms", "metadata.max.age.ms"]),
 ];
 
-/// So many milliseconds drawn clients wait at most: for that there is time in any plan.
+/// The longest timeout of a generated client, in milliseconds. The end of every plan is long enough for it.
 const DRAWN_WAIT: u64 = 25_000;
 
-/// The longest time that is given for it: a trial ends after a quarter of an hour.
+/// The maximum extra time for client timeouts at the end of a plan. A trial is stopped after 15 simulated minutes.
 const LONGEST_REST: Micros = Micros::from_millis(500_000);
 
 impl Own {
     /// Reads the cluster of a scenario file.
     ///
     /// # Errors
-    /// If the file cannot be run in this era, or random plans cannot stand on its cluster.
+    /// If the file is not valid for this release, or its cluster is not suitable for random plans.
     pub fn read(file: &str, era: &Era) -> Result<Own, Problem> {
         Own::of(parse(Source::read(Path::new(file))?)?, file, era)
     }
 
-    /// The cluster of a scenario that was read from this file.
+    /// Takes the cluster from a scenario that was parsed from `file`.
     ///
     /// # Errors
     /// As [`Own::read`].
@@ -100,17 +99,18 @@ impl Own {
         let expected: Vec<String> = (0..names.len() as u32).map(broker).collect();
         if names != expected || names.len() < 2 {
             let problem =
-                Problem::new(format!("{file}: random plans need two brokers or more, numbered from 0 on"));
-            return Err(problem.help("as `\"brokers\": 3` makes them: broker-0, broker-1, broker-2"));
+                Problem::new(format!("{file}: random plans need at least two brokers, numbered from 0"));
+            return Err(problem.help("for example, `\"brokers\": 3` creates broker-0, broker-1 and broker-2"));
         }
         if !own.cluster.topics.0.iter().any(|(name, spec)| takes_anything(name, spec)) {
-            let problem = Problem::new(format!("{file}: there is no topic for random records"));
-            return Err(problem.help("expected one under `cluster` that is not compacted"));
+            let problem =
+                Problem::new(format!("{file}: the cluster has no topic that random records can be sent to"));
+            return Err(problem.help("add a topic that is not compacted under `cluster`"));
         }
         Ok(own)
     }
 
-    /// This cluster, with what else a plan needs of a drawn one.
+    /// Returns the user's cluster, completed with the parts of the generated cluster that a plan needs.
     fn with(&self, drawn: Cluster, shape: &mut Shape, draws: &Draws, era: &Era) -> Cluster {
         let mut own = self.cluster.clone();
         shape.brokers = own.brokers.0.0.len() as u32;
@@ -144,7 +144,7 @@ impl Own {
         own
     }
 
-    /// The clients of the file; of those that are drawn who is missing.
+    /// Keeps the clients of the file, and adds generated clients of each kind that the file lacks.
     fn clients(&self, drawn: Cluster, own: &mut Cluster, shape: &mut Shape) {
         let kind = |name: &str| ClientKind::of(name);
         let has_producers = own.clients.names().any(|name| kind(name) == Some(ClientKind::Producer));
@@ -181,7 +181,7 @@ impl Own {
             }
             own.clients.0.push((name, spec));
         }
-        // The place of a group that is drawn is there from the beginning, and so is that of transactions.
+        // Create the internal topics up front if the generated cluster has a group or transactions.
         for topic in [OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC] {
             if let (Some(drawn), None) = (drawn.topics.get(topic), own.topics.get(topic)) {
                 let replicas = (0..shape.brokers.min(3) as i32).collect();
@@ -192,13 +192,13 @@ impl Own {
     }
 }
 
-/// Whether a topic takes records of every kind: a compacted one wants keys.
+/// Returns whether a topic accepts random records. A compacted topic does not, because it requires keys.
 fn takes_anything(name: &str, spec: &TopicSpec) -> bool {
     let policy = spec.settings.get("cleanup.policy");
     name != OFFSETS_TOPIC && policy.is_none_or(|Setting(policy)| !policy.contains("compact"))
 }
 
-/// Says where the replicas of a topic are, if only their number is given.
+/// Assigns the replicas of a topic that specifies only a replication factor.
 fn place(spec: &mut TopicSpec, brokers: u32, start: u64, era: &Era) {
     if spec.assignment.is_some() {
         return;
@@ -208,21 +208,21 @@ fn place(spec: &mut TopicSpec, brokers: u32, start: u64, era: &Era) {
     let factor = i32::from(spec.replication_factor.unwrap_or(1));
     let start = Start::Fixed(start as usize % ring.len());
     let placed = assign_replicas(&ring, spec.partition_count(), factor, 0, start, era);
-    let placed = placed.expect("the file was checked");
+    let placed = placed.expect("the scenario file was validated");
     spec.assignment = Some(placed.into_values().map(|of| of.into_iter().map(|id| id.0).collect()).collect());
     (spec.partitions, spec.replication_factor) = (None, None);
 }
 
 impl Ground {
-    /// Whether anything is given.
+    /// Returns whether everything is generated, because the user gave neither a cluster nor settings.
     pub fn is_drawn(&self) -> bool {
         self.cluster.is_none() && self.set.is_empty()
     }
 
-    /// Whether plans can stand on it.
+    /// Checks that plans can be generated from this cluster and these settings.
     ///
     /// # Errors
-    /// A setting that cannot be, or that concerns nobody.
+    /// If a setting is invalid, or applies to no broker, client or topic.
     pub fn check(&self, era: &Era, profile: Profile) -> Result<(), Problem> {
         profile.check(era)?;
         let can = |set: &[Given]| {
@@ -240,7 +240,7 @@ impl Ground {
         can(&self.set)
     }
 
-    /// What somebody should know who asks for this: settings with which there is nothing to find.
+    /// Returns notes for the user about settings that make the search unlikely to find failures.
     pub fn notes(&self, era: &Era, profile: Profile) -> Vec<String> {
         if self.is_drawn() {
             return Vec::new();
@@ -249,24 +249,28 @@ impl Ground {
         let shapes: Vec<Shape> = seeds.map(|seed| self.lay(&Draws::new(seed), era, profile).1).collect();
         let mut notes = Vec::new();
         if profile.has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
-            notes.push("with min.insync.replicas=1 Kafka promises nothing once a machine has lost power: hardly any does here".to_owned());
+            notes.push(
+                "with min.insync.replicas=1 Kafka guarantees nothing after a power loss, so few of \
+                 these plans include one"
+                    .to_owned(),
+            );
         }
         if shapes.iter().all(|shape| shape.producers.iter().all(|(_, waits)| !waits)) {
             notes.push(
-                "no producer here waits for all in-sync replicas (acks=all): what is lost was never promised"
+                "no producer uses acks=all, so Kafka does not guarantee that any of their records survive"
                     .to_owned(),
             );
         }
         notes
     }
 
-    /// The cluster of a plan, and what the rest of the plan must know of it.
+    /// Returns the cluster of a plan and its [`Shape`].
     pub(super) fn lay(&self, draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         if self.is_drawn() {
             return cluster(draws, era, profile);
         }
         let mut left = self.clone();
-        // Settings of somebody who is not in this plan.
+        // Drop the settings of clients, brokers or topics that this plan does not have.
         while !left.set.is_empty() {
             match left.try_it(draws, era, profile) {
                 Ok(laid) => return laid,
@@ -280,7 +284,7 @@ impl Ground {
                 }
             }
         }
-        left.try_it(draws, era, profile).expect("a plan without settings of the caller's is valid")
+        left.try_it(draws, era, profile).expect("a plan without user settings is valid")
     }
 
     fn try_it(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
@@ -291,9 +295,9 @@ impl Ground {
         };
         if profile == Profile::Quorum && !quorum::has_quorum(&laid, era) {
             return Err(Problem::new(
-                "this cluster has ZooKeeper, and the profile `quorum` is about a quorum of controllers",
+                "the profile `quorum` needs a KRaft cluster, but this cluster uses ZooKeeper",
             )
-            .help("write `\"controller\": \"kraft\"` into the `cluster` of the file"));
+            .help("add `\"controller\": \"kraft\"` to the `cluster` section of the file"));
         }
         if !self.set.is_empty() {
             let mut scenario = bare(laid, era);
@@ -313,7 +317,7 @@ impl Ground {
         Ok((laid, shape))
     }
 
-    /// Lets drawn settings of clients give way to those that were given: time-outs first, then all of them.
+    /// Removes generated client settings until they no longer conflict with the user's: timeouts first, then the rest.
     fn go_together(&self, mut laid: Cluster, era: &Era) -> Result<Cluster, Problem> {
         let valid = |laid: &Cluster| Ready::of(bare(laid.clone(), era), "the cluster");
         let is_given = |name: &str| {
@@ -336,12 +340,14 @@ impl Ground {
             }
         }
         match (valid(&laid), problem) {
-            (Err(_), Some(problem)) => Err(problem.help("with the settings given by `--set`")),
+            (Err(_), Some(problem)) => {
+                Err(problem.help("this error was caused by the settings given with `--set`"))
+            }
             _ => Ok(laid),
         }
     }
 
-    /// The time that clients need in the end, beyond what drawn ones do.
+    /// Returns an extra final wait if a client has longer timeouts than generated clients have.
     pub(super) fn rest(&self, laid: &Cluster, era: &Era) -> Option<Step> {
         if self.is_drawn() {
             return None;
@@ -362,17 +368,17 @@ impl Ground {
     }
 }
 
-/// A scenario of this cluster in which nothing happens.
+/// Returns a scenario with this cluster and no steps.
 fn bare(cluster: Cluster, era: &Era) -> Scenario {
     const NOTHING: &str =
         r#"{ "title": "A cluster", "cluster": { "brokers": 1 }, "steps": [], "verdicts": {} }"#;
-    let mut scenario: Scenario = serde_json::from_str(NOTHING).expect("it is one");
+    let mut scenario: Scenario = serde_json::from_str(NOTHING).expect("the constant is a valid scenario");
     scenario.cluster = cluster;
     scenario.verdicts = Table(vec![(era.release.to_string(), Verdict::default())]);
     scenario
 }
 
-/// What a setting is, or is by default.
+/// Returns the value of a setting, or its default.
 fn value(settings: &Table<Setting>, kind: ConfigKind, era: &Era, name: &str) -> Option<String> {
     let set = settings.get(name).map(|Setting(value)| value.clone());
     set.or_else(|| match default_of(kind, era, name)? {
@@ -385,14 +391,14 @@ fn number(settings: &Table<Setting>, kind: ConfigKind, era: &Era, name: &str) ->
     value(settings, kind, era, name)?.trim().parse().ok()
 }
 
-/// What `min.insync.replicas` is for a topic.
+/// Returns the effective `min.insync.replicas` of a topic.
 fn minimum(laid: &Cluster, spec: &TopicSpec, era: &Era) -> u32 {
     let own = spec.settings.get("min.insync.replicas").and_then(|Setting(value)| value.trim().parse().ok());
     let of_all = || number(&laid.settings, ConfigKind::Broker, era, "min.insync.replicas");
     own.or_else(|| of_all().map(|minimum| minimum as u32)).unwrap_or(1)
 }
 
-/// Drawn topics get as many replicas as a given `min.insync.replicas` wants: else nobody could write.
+/// Adds replicas to generated topics until they satisfy `min.insync.replicas`, so that producers can write.
 fn enough_replicas(laid: &mut Cluster, era: &Era, shape: &mut Shape) {
     let wanted: Vec<u32> = laid.topics.0.iter().map(|(_, spec)| minimum(laid, spec, era)).collect();
     for ((name, spec), wanted) in laid.topics.0.iter_mut().zip(wanted) {
@@ -407,7 +413,7 @@ fn enough_replicas(laid: &mut Cluster, era: &Era, shape: &mut Shape) {
     }
 }
 
-/// Reads from the settings what the rest of a plan must know.
+/// Updates `shape` from the settings of the final cluster.
 fn measure(laid: &Cluster, era: &Era, shape: &mut Shape) {
     let of_brokers = |name: &str| number(&laid.settings, ConfigKind::Broker, era, name);
     let time = |name: &str, known: Micros| of_brokers(name).map_or(known, millis);
@@ -431,7 +437,7 @@ fn measure(laid: &Cluster, era: &Era, shape: &mut Shape) {
     };
     let is_transactional = |spec: &ClientSpec| spec.settings.get("transactional.id").is_some();
     let transactional = producers.clone().filter(|(_, spec)| is_transactional(spec));
-    // The caller's own have transactions only where a plan is about them.
+    // The user's producers run transactions only if the profile generates transactions.
     if !shape.transactional.is_empty() {
         shape.transactional = transactional.map(|(name, _)| name.clone()).collect();
     }
@@ -512,8 +518,8 @@ mod tests {
                 let cluster = &drawn.scenario.cluster;
                 assert_eq!(cluster.topics.get("orders").unwrap().assignment.as_ref().unwrap().len(), 12);
                 assert_eq!(cluster.clients.get("producer-1"), own.cluster.clients.get("producer-1"));
-                assert!(cluster.clients.get("consumer-1").is_some(), "somebody reads all");
-                // The line draws it again, whatever the file is called.
+                assert!(cluster.clients.get("consumer-1").is_some(), "one consumer reads all partitions");
+                // The replay line regenerates the plan, even if the file name contains a space.
                 let line = question.line(seed, &drawn).to_string();
                 let asked = crate::explore::line::read(&[line]).unwrap();
                 assert_eq!(asked.question.plan(seed).0.scenario, drawn.scenario);

@@ -1,12 +1,13 @@
-//! Consumer groups of a plan: who is a member, with which settings, and what happens to members.
+//! The consumer group of a plan: its members, their settings, and their faults.
 //!
-//! All members are in one group, by settings that are drawn once for the group or once for each. The last of them reads all
-//! topics of the plan; so do the others, or in some plans they leave one topic to it alone.
-//! Members die and come back, are busy, stop polling, leave and join again, and what they say about it may be late or lost;
-//! their coordinator moves. In the end all are there, work quickly, and the group must come to rest and get on ([`LIVENESS`]).
+//! All members belong to one group. Some settings are chosen per group and others per member. The last member
+//! subscribes to all topics of the plan. The other members do too, except in some plans where they omit one topic.
+//! Members are killed and restarted, process slowly, stop polling, or leave and rejoin. Their group requests may be
+//! delayed or lost, and their coordinator moves. At the end all members run and process quickly, and the group must
+//! become stable and make progress ([`LIVENESS`]).
 //!
-//! Left out: members of different releases; applications that commit before they work, and so lose records when they
-//! are killed.
+//! Left out: members of different releases, and applications that commit before processing and therefore lose records
+//! when they are killed.
 
 use super::draw::{Draws, Purpose};
 use super::faults::Drawing;
@@ -23,17 +24,17 @@ use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// What is judged at the end of a plan with a group, besides.
+/// The additional properties that are checked at the end of a plan with a consumer group.
 pub const LIVENESS: [&str; 2] = ["group-converges", "consumer-progress"];
 
-/// So long a member may work on what it was given, at most.
+/// The largest `max.poll.interval.ms` of a member.
 const LONGEST_POLL: u64 = 20_000;
 
-/// How long the group has in the end: until who is missing is missed, those that are there have joined, and the properties
-/// can tell.
+/// The extra time at the end of a plan with a group: enough for dead members to time out, for the others to rejoin, and
+/// for the liveness properties to be checked.
 pub const PATIENCE: Micros = Micros::from_millis(2 * LONGEST_POLL as i64 + 60_000);
 
-/// Assignors, from the release on that has them: what a client of 2.4 may ask for, one of 2.3 refuses.
+/// The assignors, each with the first release that has it. A client of an earlier release rejects the assignor.
 const ASSIGNORS: [(Release, &str); 4] = [
     (Release::FIRST, "org.apache.kafka.clients.consumer.RangeAssignor"),
     (Release::FIRST, "org.apache.kafka.clients.consumer.RoundRobinAssignor"),
@@ -41,12 +42,12 @@ const ASSIGNORS: [(Release, &str); 4] = [
     (Release::new(2, 4, 0), "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
 ];
 
-/// The only partition of the topic in which the group has its place.
+/// The only partition of `__consumer_offsets`. Its leader is the group coordinator.
 fn home() -> TopicPartition {
     TopicPartition::new(OFFSETS_TOPIC, 0)
 }
 
-/// Gives a cluster a group.
+/// Adds a consumer group to a cluster.
 pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     let draw = draws.about(Purpose::Group, 0);
     let all: Vec<i32> = (0..shape.brokers as i32).collect();
@@ -60,7 +61,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         set(&mut cluster.settings, "group.initial.rebalance.delay.ms", draw.of(7, &[0, 500, 3_000]));
     }
     if draw.one_in(14, 3) {
-        // What a new coordinator reads at once: as in a log that is longer than that by default.
+        // A small buffer makes a new coordinator load in several reads, as it does with a long log by default.
         set(&mut cluster.settings, "offsets.load.buffer.size", 500);
     }
 
@@ -92,7 +93,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
         set(&mut settings, "heartbeat.interval.ms", session / 3);
         set(&mut settings, "max.poll.interval.ms", draw.of(0, &[8_000, LONGEST_POLL]));
         set(&mut settings, "max.poll.records", draw.of(1, &[1, 5, 500]));
-        // Before 2.0 whoever joins waits for the answer no longer than for any other.
+        // Before 2.0, JoinGroup uses the ordinary request timeout, which must therefore cover a rebalance.
         set(&mut settings, "request.timeout.ms", LONGEST_POLL + 5_000);
         set(&mut settings, "metadata.max.age.ms", 10_000);
         if let Some(assignor) = assignor {
@@ -112,7 +113,7 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
             settings,
             ..ClientSpec::default()
         };
-        cluster.clients.add(name.clone(), spec).expect("members have names of their own");
+        cluster.clients.add(name.clone(), spec).expect("member names are unique");
         shape.members.push((name, wants));
     }
 }
@@ -124,7 +125,7 @@ fn topics(shape: &Shape) -> Many<String> {
 }
 
 impl Drawing<'_> {
-    /// Draws what happens to a member, or to the coordinator of its group.
+    /// Generates a fault of a group member or of the group coordinator.
     pub(super) fn befall_group(&mut self, kind: FaultKind) {
         let draw = self.draw;
         let (name, wants) = draw.of(4, &self.shape.members);
@@ -150,7 +151,7 @@ impl Drawing<'_> {
                 self.later(self.away(5), Step::PollAgain(by));
             }
             FaultKind::MemberLeaves => {
-                // Or it wants only some of the topics for a while.
+                // The member either unsubscribes or temporarily subscribes to only one of its topics.
                 match wants.0.len() > 1 && draw.one_in(7, 2) {
                     true => {
                         let (by, to) = (by.clone(), Some(Many(vec![draw.of(8, &wants.0)])));
@@ -183,12 +184,12 @@ impl Drawing<'_> {
                     );
                 }
             }
-            other => unreachable!("{other:?} befalls no group"),
+            other => unreachable!("{other:?} is not a consumer group fault"),
         }
     }
 
-    /// The next time that this member asks to join, or for its part, that or the answer is late or lost: for longer than its
-    /// session, perhaps.
+    /// Returns a step that delays or drops the member's next JoinGroup or SyncGroup request, or its response. The delay
+    /// may exceed the session timeout.
     fn speaks_in_vain(&self, member: String) -> Step {
         let draw = self.draw;
         let api = draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]);
@@ -202,11 +203,11 @@ impl Drawing<'_> {
     }
 }
 
-/// Until members have joined again there is no point in sending them anything.
+/// How long the end of a plan waits for members to rejoin before it produces the last records.
 const JOINED: Span = Span(Micros(30_000_000));
 
-/// The steps by which all members are there again, and work quickly. Then each partition gets one more record: an
-/// application that could not commit, and went on all the same, has nothing to commit until something comes.
+/// Returns the steps that make all members run and process quickly again. Each partition then gets one more record,
+/// because an application whose commit failed commits again only after it receives a new record.
 pub fn settle(shape: &Shape) -> Vec<Step> {
     let mut steps = Vec::new();
     for (name, wants) in &shape.members {

@@ -1,8 +1,8 @@
-//! The line by which a trial is drawn again: `trial replay era=2.8.0 profile=elections seed=4711 version=0.1.0
-//! plan=0123456789abcdef`.
+//! The replay line, from which a trial is generated again: `trial replay era=2.8.0 profile=elections seed=4711
+//! version=0.1.0 plan=0123456789abcdef`.
 //!
-//! Plans are drawn alike by one version, on any machine. The version and the hash of the plan say so: a version that draws
-//! another plan does not run it, and says that the file in `found/` still does.
+//! One version of Trial generates the same plans on every machine. The line includes the version and the plan hash. A
+//! version that generates a different plan refuses to run it, and points to the file in `found/`, which still runs.
 
 use super::ground::{Ground, Own};
 use super::plan::{self, Drawn, Generation};
@@ -17,30 +17,30 @@ use kafka::era::Release;
 use std::fmt;
 use std::path::Path;
 
-/// What names a trial.
+/// A replay line: everything that identifies a trial.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Line {
-    /// The release.
+    /// The Kafka release.
     pub era: Release,
-    /// The profile.
+    /// The fault profile.
     pub profile: Profile,
-    /// The seed.
+    /// The seed from which the plan is generated.
     pub seed: u64,
-    /// Rules that are decided otherwise.
+    /// The rule overrides.
     pub rules: Vec<Override>,
-    /// The only properties that make it fail; all, if empty.
+    /// The properties whose violation fails the trial. Empty means all properties.
     pub properties: Vec<String>,
-    /// The file whose cluster it stands on.
+    /// The scenario file that supplies the cluster, if any.
     pub cluster: Option<String>,
-    /// Settings that were given.
+    /// The settings given with `--set`.
     pub set: Vec<Given>,
-    /// The version that drew it.
+    /// The version of Trial that generated the plan.
     pub version: String,
     /// The hash of the plan.
     pub plan: u64,
 }
 
-/// Words of a line.
+/// The keys that a replay line may contain.
 const KEYS: [&str; 10] =
     ["era", "profile", "seed", "rule", "property", "cluster", "set", "version", "plan", "fails"];
 
@@ -59,14 +59,14 @@ impl fmt::Display for Line {
     }
 }
 
-/// The words for a cluster and settings that were given, each after a space.
+/// Formats the `cluster=` and `set=` words of a replay line, each preceded by a space.
 pub(super) fn given(cluster: Option<&str>, set: &[Given]) -> String {
     let cluster = cluster.map(|file| format!(" cluster={}", in_a_word(file)));
     let set = set.iter().map(|(name, value)| format!(" set={name}={}", in_a_word(value)));
     cluster.into_iter().chain(set).collect()
 }
 
-/// Spaces would end a word of the line.
+/// Escapes spaces and `%`, so that the text is a single word of a replay line.
 fn in_a_word(text: &str) -> String {
     text.replace('%', "%25").replace(' ', "%20")
 }
@@ -75,20 +75,20 @@ fn from_a_word(word: &str) -> String {
     word.replace("%20", " ").replace("%25", "%")
 }
 
-/// What a line asks for. Its version and its plan's hash may be left out.
+/// A parsed replay line. The version and the plan hash are optional.
 #[derive(Clone, Debug)]
 pub struct Asked {
-    /// What was explored.
+    /// The parameters of the search.
     pub question: Question,
-    /// The seed.
+    /// The seed from which the plan is generated.
     pub seed: u64,
-    /// The version that drew it.
+    /// The version of Trial that generated the plan.
     pub version: Option<String>,
     /// The hash of the plan.
     pub plan: Option<u64>,
 }
 
-/// Whether words are those of a line, rather than the name of a file.
+/// Returns whether the arguments are a replay line rather than a file name.
 pub fn is_line(words: &[String]) -> bool {
     match words {
         [word] => !is_file(word),
@@ -96,16 +96,16 @@ pub fn is_line(words: &[String]) -> bool {
     }
 }
 
-/// Whether a word is the name of a file: of one that is there, or that only a file can have.
+/// Returns whether an argument is a file name: the file exists, ends in `.json`, or the argument has no `=`.
 fn is_file(word: &str) -> bool {
     !word.contains('=') || word.ends_with(".json") || Path::new(word).is_file()
 }
 
-/// Reads the words of a line. `trial replay` in front of them may have been copied with it, and the remark behind; all may
-/// be one word, in quotes.
+/// Parses a replay line. A leading `trial replay` and a trailing `#` comment are ignored. The whole line may be one
+/// quoted argument.
 ///
 /// # Errors
-/// The first word that is none, and what it should have been.
+/// If a word is invalid. The error names the first such word and what was expected.
 pub fn read(words: &[String]) -> Result<Asked, Problem> {
     let (mut era, mut profile, mut seed, mut version, mut plan) = (None, None, None, None, None);
     let (mut rules, mut properties): (Vec<Override>, Vec<String>) = (Vec::new(), Vec::new());
@@ -113,17 +113,17 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     if words.len() > 1 && words.iter().all(|word| is_file(word)) {
         let all: Vec<&str> = words.iter().map(String::as_str).collect();
         return Err(Problem::new(format!(
-            "this is not a replay line, but {} words: {}",
+            "expected one file or a replay line, but got {} arguments: {}",
             words.len(),
             list(&all)
         ))
-        .help("expected one file, or a line: era=2.8.0 profile=elections seed=4711"));
+        .help("expected one file, or a line such as: era=2.8.0 profile=elections seed=4711"));
     }
     let words = words.iter().flat_map(|word| word.split_whitespace());
     let words = words.take_while(|word| !word.starts_with('#'));
     for word in words.filter(|word| !matches!(*word, "trial" | "replay" | "shrink" | "why")) {
         let Some((key, value)) = word.split_once('=') else {
-            return Err(Problem::new(format!("`{word}` does not belong into a replay line"))
+            return Err(Problem::new(format!("`{word}` does not belong in a replay line"))
                 .help(format!("expected KEY=VALUE, with one of {}", list(&KEYS))));
         };
         let is_twice = match key {
@@ -134,7 +134,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
             "plan" => plan.replace(read_hash(value)?).is_some(),
             "rule" => {
                 let Some((rule, value)) = value.split_once('=') else {
-                    return Err(Problem::new(format!("`{word}` names no value; expected rule=NAME=VALUE")));
+                    return Err(Problem::new(format!("`{word}` has no value; expected rule=NAME=VALUE")));
                 };
                 rules.push((rule.to_owned(), value.to_owned()));
                 false
@@ -142,7 +142,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
             "cluster" => cluster.replace(from_a_word(value)).is_some(),
             "set" => {
                 let Some((name, value)) = value.split_once('=') else {
-                    return Err(Problem::new(format!("`{word}` names no value; expected set=SETTING=VALUE")));
+                    return Err(Problem::new(format!("`{word}` has no value; expected set=SETTING=VALUE")));
                 };
                 set.push((name.to_owned(), from_a_word(value)));
                 false
@@ -152,15 +152,19 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 properties.push(value.to_owned());
                 false
             }
-            _ => return Err(Problem::new(format!("a replay line has no `{key}`")).near_or_list(key, KEYS)),
+            _ => {
+                return Err(
+                    Problem::new(format!("unknown key `{key}` in the replay line")).near_or_list(key, KEYS)
+                );
+            }
         };
         if is_twice {
-            return Err(Problem::new(format!("`{key}` stands twice in this line")));
+            return Err(Problem::new(format!("`{key}` appears twice in the replay line")));
         }
     }
     let missing = |key: &str| {
-        Problem::new(format!("`{key}` is missing in this line"))
-            .help("as in: trial replay era=2.8.0 profile=elections seed=4711")
+        Problem::new(format!("`{key}` is missing from the replay line"))
+            .help("for example: trial replay era=2.8.0 profile=elections seed=4711")
     };
     let mut era = era.ok_or_else(|| missing("era"))?;
     eras::override_rules(&mut era, &rules).map_err(|(_, problem)| problem)?;
@@ -174,13 +178,13 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
 }
 
 impl Asked {
-    /// What was explored. A line from before seeds shifted phases names the plan without that: it is still drawn.
+    /// Returns the search parameters, with fixed timer phases if the line's plan hash is that of such a plan.
     pub fn question_of_its_time(&self) -> Question {
         Question { phases: self.plan_of_its_time().0.scenario.phases, ..self.question.clone() }
     }
 
-    /// The plan, ready to run. If the line has a plan hash, this is the plan with that hash, whichever generation of
-    /// the generator drew it; otherwise the newest.
+    /// Returns the plan, ready to run. If the line has a plan hash, this is the plan with that hash from any generation
+    /// of the plan generator. Otherwise it is the plan of the newest generation.
     pub fn plan_of_its_time(&self) -> (Drawn, Ready) {
         let named = self.plan.and_then(|wanted| {
             let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
@@ -192,25 +196,27 @@ impl Asked {
         named.unwrap_or_else(|| self.question.plan(self.seed))
     }
 
-    /// Whether this version draws the plan that was asked for.
+    /// Checks that the hash of the generated plan matches the plan hash in the replay line.
     ///
     /// # Errors
-    /// If it draws another one.
+    /// If the hashes differ.
     pub fn check_plan(&self, drawn: u64) -> Result<(), Problem> {
         match self.plan {
             Some(wanted) if wanted != drawn => {
                 let own = env!("CARGO_PKG_VERSION");
                 let problem = Problem::new(format!(
-                    "this is another plan: the line says {wanted:016x}, and seed {} draws {drawn:016x}",
+                    "the plan does not match: the replay line has hash {wanted:016x}, but seed {} \
+                         generates {drawn:016x}",
                     self.seed
                 ));
                 Err(match &self.version {
                     Some(version) if version != own => problem.help(format!(
-                        "the line was printed by version {version}, and this is {own}: plans are drawn alike by one version only"
+                        "the line was printed by version {version}, and this is {own}; different \
+                             versions may generate different plans"
                     )),
-                    _ => problem.help("is the whole line copied? or was it printed by another build?"),
+                    _ => problem.help("check that the whole line was copied, and that this build printed it"),
                 }
-                .help("the file that was found with it still runs: trial replay found/FILE"))
+                .help("the scenario file that the search wrote still runs: trial replay found/FILE"))
             }
             _ => Ok(()),
         }
@@ -223,10 +229,10 @@ pub(crate) fn recorded_failure(words: &[String]) -> Option<&str> {
     words.take_while(|word| !word.starts_with('#')).find_map(|word| word.strip_prefix("fails="))
 }
 
-/// Reads a profile's name.
+/// Parses the name of a profile.
 ///
 /// # Errors
-/// If there is none of this name.
+/// If there is no profile with this name.
 pub fn read_profile(text: &str) -> Result<Profile, Problem> {
     let names = Profile::ALL.map(Profile::name);
     Profile::parse(text).ok_or_else(|| {
@@ -239,10 +245,10 @@ pub fn read_profile(text: &str) -> Result<Profile, Problem> {
     })
 }
 
-/// Reads a seed.
+/// Parses a seed.
 ///
 /// # Errors
-/// If it is none.
+/// If the text is not an unsigned 64-bit integer.
 pub fn read_seed(text: &str) -> Result<u64, Problem> {
     text.parse().map_err(|_| {
         Problem::new(format!("`{text}` is not a seed"))
@@ -253,7 +259,7 @@ pub fn read_seed(text: &str) -> Result<u64, Problem> {
 fn read_hash(text: &str) -> Result<u64, Problem> {
     let is_hash = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_hash.then(|| u64::from_str_radix(text, 16).ok()).flatten().ok_or_else(|| {
-        Problem::new(format!("`{text}` is not a hash of a plan")).help("expected 16 hexadecimal digits")
+        Problem::new(format!("`{text}` is not a plan hash")).help("expected 16 hexadecimal digits")
     })
 }
 
@@ -322,13 +328,13 @@ mod tests {
             ("era=2.8.0 profile=elections seed=-1", "`-1` is not a seed"),
             ("era=2.8.0 profile=elections seed=99999999999999999999", "is not a seed"),
             ("era=2.8.0 profile=elections sed=1", "did you mean `seed`?"),
-            ("era=2.8.0 profile=elections seed=1 seed=1", "`seed` stands twice"),
-            ("era=2.8.0 profile=elections seed=1 plan=12", "`12` is not a hash"),
+            ("era=2.8.0 profile=elections seed=1 seed=1", "`seed` appears twice"),
+            ("era=2.8.0 profile=elections seed=1 plan=12", "`12` is not a plan hash"),
             ("era=2.8.0 profile=elections seed=1 rule=truncation", "expected rule=NAME=VALUE"),
             ("era=2.8.0 profile=elections seed=1 rule=truncatoin=x", "there is no rule `truncatoin`"),
             (
                 "era=2.8.0 profile=elections seed=1 rule=truncation=to-epoch-end rule=truncation=on-fetch",
-                "rule `truncation` is decided twice: `to-epoch-end` and `on-fetch`",
+                "rule `truncation` is set twice: `to-epoch-end` and `on-fetch`",
             ),
             ("era=2.8.0 profile=elections seed=1 property=acked-durabel", "did you mean `acked-durable`?"),
             ("era=2.8.0 profile=elections seed=1 set=acks", "expected set=SETTING=VALUE"),

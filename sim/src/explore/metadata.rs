@@ -1,13 +1,13 @@
-//! What plans of clusters without ZooKeeper do to the metadata log: snapshots of it are made early.
+//! Makes some plans for KRaft clusters take metadata log snapshots early.
 //!
-//! Drawn apart from everything else: a plan is the same without it.
+//! These settings use their own random draws, so the rest of a plan does not depend on them.
 
 use super::draw::{Draws, Purpose};
 use super::settings::set;
 use crate::scenario::cluster::Cluster;
 
-/// In some plans controllers and brokers write down what the metadata log adds up to every few seconds, and forget the log before
-/// that. By default that takes an hour.
+/// In some plans, makes controllers and brokers snapshot the metadata every few seconds and delete the older log. By
+/// default a snapshot is taken once an hour.
 pub(super) fn snapshots(draws: &Draws, cluster: &mut Cluster) {
     let draw = draws.about(Purpose::Metadata, 0);
     if !draw.one_in(0, 3) {

@@ -1,12 +1,16 @@
-//! Exploring: random clusters, settings, workloads and faults, each run checked; a failure is a line to replay and a
-//! scenario file.
+//! Random search: generates clusters, settings, workloads and faults, and checks each run. A failure is reported as a
+//! replay line and a scenario file.
 //!
-//! A [`plan`] is an ordinary scenario, drawn and not written: its cluster and settings, or those that somebody gives
-//! ([`ground`]), its workload ([`workload`]), its faults ([`faults`] and [`bursts`] of them, within a [`budget`]) and its end ([`settle`]), by a [`profile`]. [`draw`] is where every random number
-//! comes from. [`trial`] runs one, [`search`] many, whole or in [`parts`]; [`coverage`] is what they have seen between them. A failing one has
-//! a [`mod@line`] by which anybody draws it again, and the steps that were carried out become a file ([`found`]).
+//! A [`plan`] is an ordinary scenario that is generated instead of written by hand. It consists of a cluster and
+//! settings, either generated or given by the user ([`ground`]), a [`workload`], [`faults`] and [`bursts`] of faults
+//! within a [`budget`], and a final phase that heals the faults ([`settle`]). The [`profile`] selects the fault kinds,
+//! and [`draw`] supplies all random numbers.
 //!
-//! Built on it, and on the scenario alone: whatever makes a found file smaller or explains it.
+//! [`trial`] runs one plan. [`search`] summarizes many trials, in one process or in [`parts`], and [`coverage`] records
+//! what occurred in them. A failing trial has a replay [`mod@line`] that generates it again, and its executed steps are
+//! written to a file ([`found`]).
+//!
+//! Shrinking and explaining a failure are separate modules, which need only the scenario file.
 
 pub mod budget;
 pub mod bursts;

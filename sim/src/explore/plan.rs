@@ -1,15 +1,16 @@
-//! A plan: a scenario that was drawn. From (era, profile, seed) it is always the same, as long as the version is.
+//! Generates plans. A plan is a generated scenario. For one version of Trial, the same era, profile and seed always
+//! give the same plan. A plan has these parts:
 //!
-//! 1. The cluster and its settings ([`super::settings`]), or those that somebody gives ([`super::ground`]).
-//! 2. A window of some seconds, with moments around which faults happen ([`super::faults`]), and with bursts of faults that
-//!    belong together ([`super::bursts`]); fewer damaged machines than the contract survives ([`super::budget`]).
-//! 3. What applications send meanwhile ([`super::workload`]).
-//! 4. What befalls the controllers of a quorum and the metadata log, if there is one (`controllers`, `metadata`).
+//! 1. A cluster and its settings, generated ([`super::settings`]) or given by the user ([`super::ground`]).
+//! 2. A fault window of several seconds, with individual faults ([`super::faults`]) and bursts of related faults
+//!    ([`super::bursts`]). No more machines are damaged than Kafka guarantees to survive ([`super::budget`]).
+//! 3. The records that applications send during the window ([`super::workload`]).
+//! 4. In KRaft clusters, controller faults and early metadata snapshots (`controllers`, `metadata`).
 //! 5. In one plan of three, verbs and client options that the steps above do not use (`extras`).
-//! 6. The end: faults stop, and the cluster must come to rest ([`super::settle`]).
+//! 6. A final phase in which faults are healed and the cluster must recover ([`super::settle`]).
 //!
-//! All in the order of their moments, with `run_for` between. Nobody has tried it: it is run leniently
-//! ([`crate::scenario::run::realise`]).
+//! Steps are sorted by time and separated by `run_for` steps. A generated step may not apply when its time comes, so a
+//! plan is run leniently ([`crate::scenario::run::realise`]).
 
 use super::budget::Budget;
 use super::bursts::Bursts;
@@ -29,23 +30,23 @@ use kafka::era::Era;
 use kafka::time::Micros;
 use std::collections::BTreeSet;
 
-/// A plan, and what it is made of.
+/// A generated plan and facts about its content.
 #[derive(Clone, Debug)]
 pub struct Drawn {
-    /// The plan.
+    /// The plan as a scenario.
     pub scenario: Scenario,
-    /// The kinds of fault that it has.
+    /// The fault kinds that the plan contains.
     pub kinds: BTreeSet<FaultKind>,
-    /// The first of the steps by which faults stop.
+    /// The index of the first step of the final phase, which heals the faults.
     pub settles_at: usize,
 }
 
-/// Draws the plan of a seed, for an era with some of its rules decided otherwise.
+/// Generates the plan of a seed, for an era with the given rule overrides.
 pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
     draw_on(&Ground::default(), era, rules, profile, seed)
 }
 
-/// The same on a cluster or with settings that are given.
+/// Like [`draw`], but based on the user's cluster or settings.
 pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
     draw_as(ground, era, rules, profile, Generation::NEWEST, seed)
 }
@@ -93,13 +94,13 @@ pub(super) fn draw_as(
 ) -> Drawn {
     let draws = Draws::new(seed);
     let (mut cluster, mut shape) = ground.lay(&draws, era, profile);
-    // A caller's own cluster and settings are about his own producers.
+    // Do not add a transactional producer if the user gave a cluster or settings.
     let is_mixed = generation >= Generation::Transactions
         && ground.is_drawn()
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
     let are_befallen = has_quorum && generation >= Generation::Controllers;
-    // A caller's own cluster has his topics and settings.
+    // Do not change the metadata log settings of the user's own cluster.
     let is_log_touched = are_befallen && generation >= Generation::MetadataLog && ground.cluster.is_none();
     let window = Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000);
     let moments = faults::moments(&draws, window);
@@ -118,7 +119,7 @@ pub(super) fn draw_as(
     let about = draws.about(Purpose::Focus, 0);
     let focus = about.up_to(0, shape.partitions.len() as u64 - 1) as usize;
     let bursts = about.weighed(1, &[(0, 2), (1, 4), (2, 5)]);
-    // Who leads in the beginning, or another one.
+    // The target broker is the initial leader at least half of the time.
     let (_, replicas) = &shape.partitions[focus];
     let victim = if about.one_in(3, 2) { replicas[0] } else { about.of(4, replicas) };
     let (shape_of, kinds_of) = (&shape, kinds.as_slice());
@@ -126,7 +127,7 @@ pub(super) fn draw_as(
         let bursts = Bursts { draws: &draws, shape: shape_of, kinds: kinds_of, focus, victim, window };
         planned.extend(bursts.draw(number, &mut budget, &mut had));
     }
-    // Where there are bursts, there are fewer faults besides.
+    // A plan with bursts has fewer individual faults.
     let count = if bursts == 0 { amount.between(0, 2, 9) } else { amount.between(0, 0, 4) };
     let close = about.one_in(2, 2);
     let about = About { focus: close.then_some(focus), victim: close.then_some(victim) };
@@ -160,7 +161,7 @@ pub(super) fn draw_as(
     let settles_at = steps.len();
     let mut last = settle::settle(&draws, &shape, &steps);
     let mut in_force = settle::liveness(&shape);
-    // Clients have been restarted by then, and the last step is the wait for the cluster to settle.
+    // Insert before the final wait for the cluster to recover. Clients have been restarted by then.
     last.splice(last.len() - 1..last.len() - 1, settle_extras);
     if are_befallen {
         last.splice(0..0, controllers::settle(&cluster, &shape));
@@ -170,6 +171,7 @@ pub(super) fn draw_as(
     steps.extend(ground.rest(&cluster, era));
     let scenario = Scenario {
         schema: None,
+        // The title is part of the plan hash in replay lines, so it must not change.
         title: format!("Drawn: {era}, {profile}, seed {seed}"),
         lesson: None,
         about: Vec::new(),
@@ -192,7 +194,7 @@ pub(super) fn draw_as(
     Drawn { scenario, kinds: had, settles_at }
 }
 
-/// The steps in the order of their moments, with the time between them, up to the end of the window at least.
+/// Sorts steps by time and inserts `run_for` steps between them. The result lasts at least until the end of `window`.
 fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
     planned.sort_by_key(|(at, _)| *at);
     let mut steps = Vec::new();
@@ -204,13 +206,13 @@ fn in_order(mut planned: Vec<Planned>, window: Micros) -> Vec<Step> {
         }
         steps.push(step);
     }
-    // Whatever an operator was about to do at the last moment is done or forgotten.
+    // Wait until every pending operator command has either run or been dropped.
     let rest = window.max(now) + PATIENCE;
     steps.push(Step::RunFor(Span(Micros(rest.0 - now.0))));
     steps
 }
 
-/// The hash by which a plan is known: of its text. That its steps may come to nothing goes without saying.
+/// Returns the hash of a plan's text. `may_miss` is excluded, because it is set in every plan.
 pub fn hash(plan: &Scenario) -> u64 {
     let plan = Scenario { may_miss: false, ..plan.clone() };
     xxhash_rust::xxh3::xxh3_64(without_format(&plan).as_bytes())

@@ -1,73 +1,74 @@
-//! Profiles: which kinds of fault a random run may have, and how often. Few, shared, none made for one flaw.
+//! Profiles: the fault kinds that a random run may have, and their weights. There are few profiles, and none is tuned
+//! to find one particular bug.
 
 use crate::scenario::problem::Problem;
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use std::fmt;
 
-/// What a run is about.
+/// A fault profile: the area of Kafka that a search concentrates on.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub enum Profile {
-    /// Leaders and controllers change: sessions expire, processes die or stand still, control messages and fetches are
-    /// late.
+    /// Leaders and controllers change: sessions expire, processes are killed or paused, and controller requests and
+    /// fetches are delayed.
     Elections,
     /// Machines lose power, disks fail.
     Durability,
-    /// Links are cut, slow, late, or go one way.
+    /// Network links are partitioned in one or both directions, slowed down or delayed.
     Network,
-    /// All of it.
+    /// The faults of `elections`, `durability` and `network` together.
     #[default]
     Everything,
-    /// A consumer group: members come, go and are busy, and their coordinator moves.
+    /// A consumer group: members join, leave and process slowly, and their coordinator moves.
     Groups,
-    /// Producers of every kind, and what befalls clients and their connections.
+    /// Producers with varied settings, and faults of clients and their connections.
     Clients,
-    /// The controllers of a quorum: from 3.3 on, in clusters without ZooKeeper.
+    /// Faults of the KRaft controller quorum. Needs Kafka 3.3 or later.
     Quorum,
-    /// Producers with transactions, and who reads what they commit: from 0.11 on.
+    /// Transactional producers and `read_committed` consumers. Needs Kafka 0.11 or later.
     Transactions,
 }
 
-/// A kind of fault, or of what an operator does.
+/// A kind of fault or operator action.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FaultKind {
     /// A broker is killed, and restarted after a while.
     Kill,
-    /// A broker stands still for a while.
+    /// A broker process is paused for a while.
     Pause,
-    /// A broker is shut down in order, and restarted.
+    /// A broker goes through a controlled shutdown and is restarted.
     Shutdown,
-    /// ZooKeeper ends the session of a broker that runs.
+    /// ZooKeeper expires the session of a running broker.
     ExpireSession,
-    /// The controller's znode is deleted: another broker may win it.
+    /// The `/controller` znode is deleted, so that another broker may become the controller.
     MoveController,
     /// The preferred leaders are elected.
     ElectPreferred,
-    /// A partition gets other replicas, or the same in another order.
+    /// A partition is reassigned to other replicas, or its replicas are reordered.
     Reassign,
-    /// What the controller tells brokers waits.
+    /// Requests between the controller and brokers, such as LeaderAndIsr, are held back.
     HoldControl,
-    /// Fetches between replicas, or their answers, wait.
+    /// Fetch requests or responses are held back.
     HoldFetch,
-    /// Questions and answers about epochs wait.
+    /// OffsetsForLeaderEpoch requests or responses are held back.
     HoldEpochs,
-    /// What a leader tells of its ISR waits.
+    /// A leader's ISR updates are held back.
     HoldIsr,
-    /// All that one node sends to another is late.
+    /// Messages from one node to another are delayed.
     Delay,
-    /// Messages are lost, and their connection with them.
+    /// Messages are dropped, which also breaks their connection.
     Drop,
-    /// Nothing gets through between two groups.
+    /// The network is partitioned between two groups of nodes.
     Cut,
-    /// Nothing gets through one way.
+    /// The network is partitioned in one direction only.
     CutOneWay,
-    /// A broker does not reach ZooKeeper.
+    /// A broker cannot reach ZooKeeper.
     CutFromZooKeeper,
     /// A link is slow.
     SlowLink,
     /// Connections break.
     Reset,
-    /// A broker computes slowly.
+    /// A broker's CPU is slowed down.
     SlowCpu,
     /// A machine loses power.
     PowerOff,
@@ -75,7 +76,7 @@ pub enum FaultKind {
     SlowDisk,
     /// A disk fails, or is full.
     DiskFails,
-    /// The operating system writes back what was not flushed.
+    /// The operating system writes unflushed data to disk.
     WrittenBack,
     /// A wall clock jumps.
     StepClock,
@@ -85,61 +86,61 @@ pub enum FaultKind {
     DeleteRecords,
     /// A member of the group is killed, and restarted.
     MemberDies,
-    /// A member works long on every record.
+    /// A group member takes a long time to process each record.
     MemberIsBusy,
     /// A member does not poll for a while.
     MemberStopsPolling,
-    /// A member leaves, or wants fewer topics, and joins again.
+    /// A group member leaves or subscribes to fewer topics, and later subscribes again.
     MemberLeaves,
-    /// The coordinator of the group goes, or stands still.
+    /// The group coordinator is killed, shut down or paused, or loses its session.
     CoordinatorGoes,
     /// A producer is killed, and restarted.
     ProducerDies,
-    /// A client's connection to a broker breaks, is cut or slow.
+    /// A client's connection to a broker is reset, partitioned or slowed down.
     ClientLinkFails,
-    /// The coordinator of transactions goes, stands still or moves.
+    /// The transaction coordinator is killed, shut down or paused, or loses its session.
     TransactionCoordinatorGoes,
-    /// What producers, coordinators and leaders say to each other about a transaction is late or lost.
+    /// Requests or responses of the transaction protocol are delayed or dropped.
     LateInTransaction,
-    /// A producer stands still for a while.
+    /// A producer process is paused for a while.
     ProducerStandsStill,
     /// A controller of a quorum is killed, and restarted.
     ControllerDies,
-    /// A controller stands still for a while.
+    /// A KRaft controller is paused for a while.
     ControllerStandsStill,
-    /// A controller does not reach the others, brokers, or anybody.
+    /// A KRaft controller is partitioned from the other controllers, from brokers, or from both.
     ControllerIsCutOff,
     /// The processor, the disk or the links of a controller are slow.
     ControllerIsSlow,
-    /// The wall clock of a controller runs at another speed.
+    /// The wall clock of a controller runs too fast or too slow.
     ControllerClock,
     /// The machines of one controller or of several lose power.
     ControllerLosesPower,
     /// The disk of a controller is replaced by an empty one.
     ControllerLosesDisk,
-    /// So many controllers are gone that the others are no majority.
+    /// A majority of the controllers are killed or paused.
     QuorumIsLost,
-    /// What a broker and a controller say to each other waits.
+    /// Messages between a broker and a KRaft controller are held back.
     LateToController,
-    /// What controllers say to each other waits.
+    /// Messages between KRaft controllers are held back.
     LateInQuorum,
 }
 
-/// What faults are to each other.
+/// A category of fault kinds. Plans combine faults of different categories.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Family {
     /// Messages are late or lost.
     Late,
-    /// Somebody else may lead after it.
+    /// The fault may change a leader or the controller.
     Change,
-    /// No fault: somebody writes.
+    /// A write by a producer, which is not a fault.
     Write,
-    /// Anything else.
+    /// Any other fault.
     Other,
 }
 
-/// A kind, and how often it is drawn in each profile: elections, durability, network, everything, groups, clients, quorum,
-/// transactions.
+/// A fault kind, its name, and its weight in each profile: elections, durability, network, everything, groups, clients,
+/// quorum, transactions.
 type Row = (FaultKind, &'static str, [u32; 8]);
 
 const TABLE: &[Row] = &[
@@ -181,7 +182,7 @@ const TABLE: &[Row] = &[
     (FaultKind::ProducerStandsStill, "producer-stands-still", [0, 0, 0, 0, 0, 0, 0, 4]),
 ];
 
-/// What befalls controllers, drawn apart, by the same profiles.
+/// The weights of KRaft controller faults, which are generated separately from the other faults.
 const OF_CONTROLLERS: &[Row] = &[
     (FaultKind::ControllerDies, "controller-dies", [5, 3, 2, 4, 2, 2, 6, 2]),
     (FaultKind::ControllerStandsStill, "controller-stands-still", [4, 1, 2, 3, 2, 2, 5, 2]),
@@ -208,7 +209,7 @@ impl Profile {
         Profile::Transactions,
     ];
 
-    /// As it is asked for.
+    /// The name of the profile on the command line.
     pub fn name(self) -> &'static str {
         match self {
             Profile::Elections => "elections",
@@ -222,70 +223,66 @@ impl Profile {
         }
     }
 
-    /// What there is in it, in a line.
+    /// A one-line description of the profile.
     pub fn about(self) -> &'static str {
         match self {
-            Profile::Elections => "brokers die, sessions expire, control messages are late",
+            Profile::Elections => "brokers are killed, sessions expire, controller requests are delayed",
             Profile::Durability => "machines lose power, disks fail",
-            Profile::Network => "links are cut, slow or reset",
+            Profile::Network => "network links are partitioned, slowed down or reset",
             Profile::Everything => "elections, durability and network together",
             Profile::Groups => {
-                "members of a group die, are busy, leave and join again; their coordinator moves"
+                "group members are killed, are slow, leave and rejoin; their coordinator moves"
             }
-            Profile::Clients => "producers with all kinds of settings, which die and lose their connections",
-            Profile::Quorum => {
-                "controllers of clusters without ZooKeeper die, stand still or lose their disks"
-            }
-            Profile::Transactions => {
-                "producers commit, abort and replace each other; their coordinator moves"
-            }
+            Profile::Clients => "producers with varied settings are killed and lose their connections",
+            Profile::Quorum => "KRaft controllers are killed, are paused or lose their disks",
+            Profile::Transactions => "producers commit, abort and fence each other; their coordinator moves",
         }
     }
 
-    /// The one of this name.
+    /// Returns the profile with this name.
     pub fn parse(name: &str) -> Option<Profile> {
         Profile::ALL.into_iter().find(|profile| profile.name() == name)
     }
 
-    /// Its kinds of fault, with their weights.
+    /// Returns the fault kinds of this profile, with their weights.
     pub fn kinds(self) -> Vec<(FaultKind, u32)> {
         let weight = |(.., weights): &Row| weights[self as usize];
         TABLE.iter().filter(|row| weight(row) > 0).map(|row| (row.0, weight(row))).collect()
     }
 
-    /// What befalls controllers where there is a quorum of them, with the weights.
+    /// Returns the KRaft controller fault kinds of this profile, with their weights.
     pub fn controller_kinds(self) -> Vec<(FaultKind, u32)> {
         let weight = |row: &Row| row.2[self as usize];
         OF_CONTROLLERS.iter().filter(|row| weight(row) > 0).map(|row| (row.0, weight(row))).collect()
     }
 
-    /// Whether a release has what it is about.
+    /// Checks that a release has the features that this profile needs.
     ///
     /// # Errors
-    /// If it has not.
+    /// If the profile needs transactions or KRaft and the release lacks them.
     pub fn check(self, era: &Era) -> Result<(), Problem> {
         if self == Profile::Transactions && !has_transactions(era) {
             return Err(Problem::new(format!(
-                "Kafka {era} has no transactions, and the profile `transactions` is about them"
+                "Kafka {era} has no transactions, which the profile `transactions` needs"
             ))
-            .help("expected a release from 0.11 on, such as `--era 2.8`"));
+            .help("use release 0.11 or later, for example `--era 2.8`"));
         }
         if self != Profile::Quorum || era.has_quorum() {
             return Ok(());
         }
         Err(Problem::new(format!(
-            "Kafka {era} has no quorum of controllers, and the profile `quorum` is about one"
+            "Kafka {era} has no KRaft controller quorum, which the profile `quorum` needs"
         ))
-        .help("expected a release from 3.3.1 on, such as `--era 4.4`"))
+        .help("use release 3.3.1 or later, for example `--era 4.4`"))
     }
 
-    /// Whether machines lose their power.
+    /// Returns whether the profile includes power loss.
     pub fn has_power_failures(self) -> bool {
         self.kinds().iter().any(|(kind, _)| *kind == FaultKind::PowerOff)
     }
 
-    /// In one of so many runs, machines may lose more page caches at once than the contract survives: the auditor then
-    /// tells declared losses apart. `None`: never.
+    /// Returns `Some(n)` if, in one run out of n, more machines may lose their page cache than Kafka guarantees to
+    /// survive. The auditor reports the resulting losses as declared losses.
     pub fn beyond_the_contract(self) -> Option<u64> {
         match self {
             Profile::Durability => Some(5),
@@ -300,7 +297,7 @@ impl Profile {
     }
 }
 
-/// Whether producers of a release can have transactions.
+/// Returns whether a release supports transactions.
 pub(super) fn has_transactions(era: &Era) -> bool {
     default_of(ConfigKind::Producer, era, "transactional.id").is_some()
 }
@@ -312,12 +309,12 @@ impl fmt::Display for Profile {
 }
 
 impl FaultKind {
-    /// Every kind.
+    /// Returns all fault kinds.
     pub fn all() -> impl Iterator<Item = FaultKind> {
         TABLE.iter().chain(OF_CONTROLLERS).map(|row| row.0)
     }
 
-    /// What it is to others.
+    /// Returns the category of this fault kind.
     pub fn family(self) -> Family {
         match self {
             FaultKind::Kill
@@ -369,7 +366,7 @@ impl FaultKind {
         }
     }
 
-    /// A stable name, for coverage.
+    /// The stable name of this fault kind, used in coverage reports.
     pub fn name(self) -> &'static str {
         TABLE.iter().chain(OF_CONTROLLERS).find(|row| row.0 == self).expect("every kind has a row").1
     }
@@ -392,7 +389,7 @@ mod tests {
                     .any(is_drawn)
             );
         }
-        // What befalls controllers is drawn apart.
+        // Controller faults have their own table.
         assert_eq!(Profile::Quorum.controller_kinds().len(), OF_CONTROLLERS.len());
         for profile in Profile::ALL {
             assert_eq!(Profile::parse(profile.name()), Some(profile));

@@ -1,7 +1,8 @@
-//! Plans for releases without ZooKeeper: the same clusters and faults, in the words that mean something there.
+//! Adapts plans to KRaft clusters: the same clusters and faults, with KRaft's settings and steps.
 //!
-//! What is drawn for ZooKeeper's session is the one that the controller of the quorum counts. Links to `zookeeper` are links to
-//! all controllers ([`crate::scenario::verbs`]). What befalls controllers themselves is drawn apart ([`super::controllers`]).
+//! The generated ZooKeeper session timeout becomes `broker.session.timeout.ms`. A link to `zookeeper` means the links
+//! to all controllers ([`crate::scenario::verbs`]). Controller faults are generated separately
+//! ([`super::controllers`]).
 
 use super::profile::Profile;
 use super::settings::set;
@@ -11,15 +12,15 @@ use crate::scenario::words::Setting;
 use kafka::config::{self, ConfigKind};
 use kafka::era::Era;
 
-/// Since KIP-1030 a segment has at least 1 MB: these runs write less.
+/// This setting is removed from plans for 4.0 and later: KIP-1030 requires at least 1 MB, and plans write less.
 const SEGMENT: &str = "segment.bytes";
 
-/// Whether a quorum of controllers keeps the metadata of this cluster.
+/// Returns whether this cluster uses KRaft instead of ZooKeeper.
 pub(super) fn has_quorum(cluster: &Cluster, era: &Era) -> bool {
     !era.has_zookeeper() || cluster.controller == ControllerKind::KRaft
 }
 
-/// Puts the settings of clusters without ZooKeeper in the place of those that have no meaning there.
+/// Replaces ZooKeeper-only settings with their KRaft counterparts, if the cluster uses KRaft.
 pub(super) fn adapt_cluster(cluster: &mut Cluster, era: &Era, profile: Profile) {
     if era.has_zookeeper() && profile == Profile::Quorum {
         cluster.controller = ControllerKind::KRaft;
@@ -46,7 +47,8 @@ pub(super) fn adapt_cluster(cluster: &mut Cluster, era: &Era, profile: Profile) 
     }
 }
 
-/// Says of a broker that is taken for dead what can be said in any cluster, and deletes no znodes.
+/// Adapts steps to KRaft: session expiry becomes `fence`, znode deletions are removed, and so is `segment.bytes` in
+/// releases without ZooKeeper.
 pub(super) fn adapt_steps(steps: &mut Vec<Step>, era: &Era) {
     for step in &mut *steps {
         match step.bare_mut() {

@@ -1,4 +1,4 @@
-//! What a search says: a line for each trial that fails, and a summary.
+//! The output of a search: one line for each failing trial, and a summary.
 
 use super::coverage::{Coverage, Standing};
 use super::found::replay_line;
@@ -14,19 +14,19 @@ use kafka::rules::Rules;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// What a search says first: what it asks, from which seed on, and a remark.
+/// Formats the header of a search: its parameters, the first seed, and a remark.
 pub fn head(question: &Question, seed: u64, remark: &str) -> String {
     let (version, Question { era, profile, ground, .. }) = (env!("CARGO_PKG_VERSION"), question);
     let mut text = format!("trial {version}  era {era}  profile {profile}  seeds from {seed}{remark}\n");
     if !ground.is_drawn() {
-        let cluster = ground.cluster.iter().map(|own| format!("cluster of {}", own.file));
+        let cluster = ground.cluster.iter().map(|own| format!("cluster from {}", own.file));
         let set = ground.set.iter().map(|(name, value)| format!("{name}={value}"));
         text += &format!("{}\n", cluster.chain(set).collect::<Vec<_>>().join("  "));
     }
     text
 }
 
-/// The one line of a failing trial, to be copied.
+/// Formats the replay line of a failing trial, with its cause or its violated properties as a comment.
 pub fn failing(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure.as_ref()?;
     let line = replay_line(outcome, failure);
@@ -36,7 +36,7 @@ pub fn failing(outcome: &Outcome) -> Option<String> {
     })
 }
 
-/// A failing trial for programs.
+/// Describes a failing trial as JSON.
 pub fn failing_json(outcome: &Outcome) -> Option<Value> {
     let failure = outcome.failure.as_ref()?;
     let explained = failure.attribution.iter().flat_map(|attribution| &attribution.0);
@@ -56,7 +56,7 @@ pub fn failing_json(outcome: &Outcome) -> Option<Value> {
     }))
 }
 
-/// A cause for programs.
+/// Describes the cause of a failure as JSON.
 fn cause_json(cause: &Cause) -> Value {
     match cause {
         Cause::Rule(change) => {
@@ -69,17 +69,17 @@ fn cause_json(cause: &Cause) -> Value {
     }
 }
 
-/// So many trials, in words.
+/// Formats a number of trials, such as "1 trial" or "2,000 trials".
 pub fn trials(count: u64) -> String {
     if count == 1 { "1 trial".to_owned() } else { format!("{} trials", number(count)) }
 }
 
-/// So many records, in words.
+/// Formats a number of records, such as "1 record" or "2,000 records".
 fn records(count: u64) -> String {
     if count == 1 { "1 record".to_owned() } else { format!("{} records", number(count)) }
 }
 
-/// A number with its thousands apart.
+/// Formats a number with thousands separators.
 pub(crate) fn number(count: u64) -> String {
     let digits = count.to_string();
     let mut text = String::new();
@@ -92,7 +92,7 @@ pub(crate) fn number(count: u64) -> String {
     text
 }
 
-/// The summary of a search that took so many milliseconds.
+/// Formats the summary of a search that took `millis` milliseconds.
 pub fn summary(summary: &Summary, millis: u64) -> String {
     let per_second = |count: u64| number(count * 1000 / millis.max(1));
     let mut text = format!(
@@ -120,10 +120,10 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
     if summary.silent > 0 {
         let wanted = records(summary.records.0);
         text += &match summary.silent == summary.trials {
-            true => format!("\nNOTHING WAS WRITTEN in any trial: {wanted} failed or had no answer\n"),
+            true => format!("\nNOTHING WAS WRITTEN in any trial: {wanted} failed or got no response\n"),
             false => {
                 format!(
-                    "\nnothing was written in {}: every record failed or had no answer\n",
+                    "\nnothing was written in {}: every record failed or got no response\n",
                     trials(summary.silent)
                 )
             }
@@ -133,7 +133,7 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
     let declared: Vec<String> =
         declared.map(|(by, (lost, of))| format!("{} in {} by {by}", records(*lost), trials(*of))).collect();
     if !declared.is_empty() {
-        text += &paragraph("lost, as the settings allow it", &declared);
+        text += &paragraph("losses that the settings allow", &declared);
     }
     if summary.quorum.1 > 0 {
         let count = |count: u64, one: &str, many: &str| match count {
@@ -142,23 +142,23 @@ pub fn summary(summary: &Summary, millis: u64) -> String {
         };
         let died = count(summary.quorum.0, "once", "times");
         let elections = count(summary.quorum.1, "one election", "elections");
-        text += &format!("\ncontrollers died {died}, and the quorum had {elections}\n");
+        text += &format!("\ncontrollers went down {died}, and the quorum had {elections}\n");
     }
     let Count { begun, committed, aborted, struck } = summary.transactions;
     if begun > 0 {
         let [begun, committed, aborted, struck] = [begun, committed, aborted, struck].map(number);
         text += &format!(
-            "\n{begun} transactions, {committed} committed and {aborted} aborted; {struck} were open when a fault struck\n"
+            "\n{begun} transactions, {committed} committed and {aborted} aborted; {struck} were open during a fault\n"
         );
     }
     if summary.excused > 0 {
-        let why = "had to wait at the end: all of its ISR was down, or its topic was being deleted";
+        let why = "could not recover by the end: its whole ISR was down, or its topic was being deleted";
         text += &format!("\nin {} a partition {why}\n", trials(summary.excused));
     }
     text
 }
 
-/// What makes trials fail, and for how many that is not known.
+/// Formats the table of failure causes, and the number of failures whose cause is unknown.
 fn causes(summary: &Summary) -> String {
     let titles = ["because of", "", "fixed in", "trials", "first"];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
@@ -166,7 +166,9 @@ fn causes(summary: &Summary) -> String {
         let mended = match cause {
             Cause::Rule(change) => change.since.to_string(),
             Cause::Release(release) => release.to_string(),
-            Cause::Known(name) => Known::named(name).expect("it is listed").end.to_string(),
+            Cause::Known(name) => {
+                Known::named(name).expect("the name is in the list of known flaws").end.to_string()
+            }
         };
         let (trials, first) = (number(kind.trials), format!("seed {}", kind.first));
         rows.push(vec![cause.name().to_owned(), cause.source(), mended, trials, first]);
@@ -177,7 +179,10 @@ fn causes(summary: &Summary) -> String {
     }
     for cause in summary.causes.keys() {
         if let Cause::Known(name) = cause {
-            text += &format!("{name} is explained in {}\n", Known::named(name).expect("it is listed").link());
+            text += &format!(
+                "{name} is explained in {}\n",
+                Known::named(name).expect("the name is in the list of known flaws").link()
+            );
         }
     }
     text + &match summary.unattributed {
@@ -189,7 +194,7 @@ fn causes(summary: &Summary) -> String {
     }
 }
 
-/// Each kind of failure, with its shortest plan.
+/// Formats the table with the shortest plan for each kind of failure.
 fn shortest(summary: &Summary) -> String {
     let mut rows = vec![["shortest plan", "steps", "trials", "kind of failure"].map(str::to_owned).to_vec()];
     for ((properties, causes), plan) in &summary.shortest {
@@ -211,13 +216,13 @@ fn paragraph(title: &str, parts: &[String]) -> String {
     format!("\n{}\n", lines.join("\n"))
 }
 
-/// What was seen, and what never: for whoever works on profiles.
+/// Formats the coverage report: what occurred in the search and what never did. It is meant for tuning profiles.
 pub fn coverage(question: &Question, coverage: &Coverage) -> String {
     let decided: BTreeSet<&str> = coverage.decided.keys().map(|decided| decided.rule).collect();
     let rules = Rules::list().len();
     let silent = coverage.silent();
     let mut text = format!(
-        "\nseen: {} notes of {}, {} kinds of fault of {}, {} moves of partitions; {} rules of {rules} decided aloud\n",
+        "\nseen: {} of {} notes, {} of {} fault kinds, {} partition state changes, {} of {rules} rules cited in notes\n",
         coverage.notes.len(),
         coverage.notes.len() + silent.len(),
         coverage.faults.len(),
@@ -226,10 +231,10 @@ pub fn coverage(question: &Question, coverage: &Coverage) -> String {
         decided.len(),
     );
     let moves = coverage.moves.iter().map(|((from, to, new_leader), trials)| {
-        let leader = if *new_leader { " with another leader" } else { "" };
+        let leader = if *new_leader { " with a new leader" } else { "" };
         format!("{} → {}{leader} ({})", from.name(), to.name(), number(*trials))
     });
-    text += &paragraph("moves, and in how many trials", &moves.collect::<Vec<_>>());
+    text += &paragraph("partition state changes (number of trials)", &moves.collect::<Vec<_>>());
     let mut never: Vec<String> = silent.iter().map(|name| (*name).to_owned()).collect();
     never.extend(coverage.spared(question).iter().map(|name| (*name).to_owned()));
     for from in Standing::ALL {
@@ -245,7 +250,7 @@ pub fn coverage(question: &Question, coverage: &Coverage) -> String {
     text
 }
 
-/// The summary for programs.
+/// Describes the summary of a search as JSON.
 pub fn summary_json(question: &Question, summary: &Summary, millis: u64) -> Value {
     let kinds: Vec<Value> = summary
         .kinds

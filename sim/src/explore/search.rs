@@ -1,4 +1,4 @@
-//! Many trials: what they came to between them. Who runs them side by side, and how long, is the command's business.
+//! Summarizes the outcomes of many trials. The command decides how many trials run, and on how many threads.
 
 use super::coverage::Coverage;
 use super::trial::{Outcome, Question};
@@ -9,84 +9,85 @@ use crate::world::World;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// The seed of the first trial, unless somebody asks for another. Not 0, which is calm: without jitter.
+/// The default seed of the first trial. Seed 0 is not used, because it disables jitter.
 pub const FIRST_SEED: u64 = 1;
 
-/// What is known of one way to fail.
+/// Counts the trials that failed in one way.
 #[derive(Clone, Debug)]
 pub struct Kind {
-    /// How many trials failed so.
+    /// The number of trials that failed this way.
     pub trials: u64,
-    /// The seed of the first of them.
+    /// The lowest seed that failed this way.
     pub first: u64,
 }
 
-/// A kind of failure: the properties that break, by name, and why they do.
+/// A kind of failure: the names of the violated properties, and the causes.
 pub type Way = (Vec<&'static str>, Vec<Cause>);
 
-/// The shortest plan of those that fail in one way; of equally short ones that of the lowest seed.
+/// The shortest plan among the trials that fail in one way. The lowest seed wins a tie.
 #[derive(Clone, Debug)]
 pub struct Shortest {
-    /// How many trials failed so.
+    /// The number of trials that failed this way.
     pub trials: u64,
-    /// How many steps it has, those of triggers among them.
+    /// The number of steps in the plan, including those nested in `when` steps.
     pub steps: u64,
-    /// Its seed.
+    /// The seed of the plan.
     pub seed: u64,
-    /// The name of its file, once that is written.
+    /// The name of the plan's file, once it has been written.
     pub file: Option<String>,
 }
 
-/// What trials came to, so far. Nothing in it depends on their order.
+/// The combined outcome of a set of trials. It does not depend on the order of the trials.
 #[derive(Clone, Default, Debug)]
 pub struct Summary {
-    /// How many trials.
+    /// The number of trials.
     pub trials: u64,
-    /// How many of them fail.
+    /// The number of failing trials.
     pub failing: u64,
-    /// How many events.
+    /// The total number of simulation events.
     pub events: u64,
-    /// Over the hashes of all trials, each with its seed: the same on any machine.
+    /// A hash over the seed and hash of every trial. It is the same on every machine.
     pub hash: u64,
-    /// By property: a trial that violates several counts for each.
+    /// Failures per property. A trial that violates several properties counts for each.
     pub properties: BTreeMap<&'static str, Kind>,
-    /// By all properties that one trial fails by, in order.
+    /// Failures per list of violated properties, in the order of their first violation.
     pub kinds: BTreeMap<Vec<&'static str>, Kind>,
     /// The shortest plan of each kind of failure.
     pub shortest: BTreeMap<Way, Shortest>,
-    /// Declared losses: by what, how many records, in how many trials.
+    /// Declared losses per reason: the number of records and the number of trials.
     pub declared: BTreeMap<&'static str, (u64, u64)>,
-    /// How many records applications wanted to send, and how many were written.
+    /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
-    /// Trials in which applications wanted to send records, and not one was written.
+    /// The number of trials in which applications tried to send records but none was written.
     pub silent: u64,
-    /// Trials in which some partition had an excuse for not having come to rest.
+    /// The number of trials in which a partition had a valid reason not to have recovered by the end.
     pub excused: u64,
-    /// How often controllers of a quorum have died, and how many elections there were.
+    /// How often KRaft controllers went down, and the number of quorum elections.
     pub quorum: (u64, u64),
-    /// How many transactions there were.
+    /// The transaction counts of all trials.
     pub transactions: Count,
-    /// What makes trials fail: a trial that has several causes counts for each.
+    /// Failures per cause. A trial with several causes counts for each.
     pub causes: BTreeMap<Cause, Kind>,
-    /// Failing trials of which somebody has asked for the cause.
+    /// The number of failing trials for which a cause was searched.
     pub attributed: u64,
-    /// Failing trials whose cause is not known.
+    /// The number of failing trials whose cause is unknown.
     pub unattributed: u64,
-    /// Failing trials of which no other seed fails alike: their cause rests on one run.
+    /// The number of failing trials whose plan fails this way with no other seed, so that the cause is based on one
+    /// run.
     pub alone: u64,
-    /// What was seen.
+    /// The notes, rules, faults and partition state transitions that occurred.
     pub coverage: Coverage,
 }
 
 impl Summary {
-    /// Takes in a trial. Says how many failed in the same way before.
+    /// Adds a trial to the summary. Returns how many earlier trials violated the same properties.
     pub fn take(&mut self, outcome: &Outcome) -> u64 {
         let before = self.kinds.get(&outcome.fails_by).map_or(0, |kind| kind.trials);
         self.add(&Summary::of(outcome));
         before
     }
 
-    /// Of one trial.
+    /// Returns the summary of a single trial.
     fn of(outcome: &Outcome) -> Summary {
         let Outcome { seed, events, records, quorum, transactions, .. } = *outcome;
         let mut one = Summary {
@@ -116,14 +117,14 @@ impl Summary {
             one.unattributed = u64::from(!attribution.is_complete());
             one.alone = u64::from(attribution.0.iter().any(|explained| explained.alike == 0));
         }
-        // A failure of which a part is not explained must not hide among those that are.
+        // List a partly explained failure without causes, so that it is not grouped with fully explained failures.
         let causes = one.causes.keys().filter(|_| one.unattributed == 0).cloned().collect();
         let plan = Shortest { trials: 1, steps: length(&failure.scenario.steps), seed, file: None };
         one.shortest.insert((one.properties.keys().copied().collect(), causes), plan);
         one
     }
 
-    /// Takes in other trials.
+    /// Adds the trials of another summary to this one.
     pub fn add(&mut self, other: &Summary) {
         let both = |own: &mut (u64, u64), other: &(u64, u64)| *own = (own.0 + other.0, own.1 + other.1);
         let kinds = |own: &mut Kind, other: &Kind| {
@@ -168,12 +169,12 @@ fn length(steps: &[Step]) -> u64 {
     steps.iter().map(|step| 1 + within(step)).sum()
 }
 
-/// Two runs of one trial that are not the same.
+/// A determinism failure: two runs of the same trial differ.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mismatch {
-    /// The seed.
+    /// The seed of the trial.
     pub seed: u64,
-    /// What differs first.
+    /// A description of the first difference.
     pub what: String,
 }
 
@@ -183,11 +184,11 @@ impl fmt::Display for Mismatch {
     }
 }
 
-/// Runs a trial twice. Only if the two come to different ends are they run again, with the hash of every event kept, to
-/// find the first that differs.
+/// Runs a trial twice to check determinism. If the results differ, runs it twice more while recording the hash after
+/// every event, to find the first event that differs.
 ///
 /// # Errors
-/// If they are not the same.
+/// If the two runs differ.
 pub fn twice(question: &Question, seed: u64) -> Result<Outcome, Mismatch> {
     let (one, other) = (question.trial(seed), question.trial(seed));
     let same = (one.hash, one.events, &one.fails_by, &one.declared, &one.excuses)
@@ -209,14 +210,14 @@ pub fn twice(question: &Question, seed: u64) -> Result<Outcome, Mismatch> {
             format!("event {} differs: {} and {}", index + 1, of(&first), of(&second))
         }
         None => format!(
-            "hashes {:016x} and {:016x}, {} and {} events; two more runs were alike",
+            "hashes {:016x} and {:016x}, {} and {} events; two further runs were identical",
             one.hash, other.hash, one.events, other.events
         ),
     };
     Err(Mismatch { seed, what })
 }
 
-/// The moment and the hash after every event that the story is told of.
+/// Runs a trial and returns the time and the run hash after every observed event.
 fn trail(question: &Question, seed: u64) -> Vec<(u64, u64)> {
     let mut trail = Vec::new();
     question.trial_watched(

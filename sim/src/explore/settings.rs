@@ -1,7 +1,7 @@
-//! The cluster of a plan: everything about it is drawn, so that each run is another corner (swarm testing).
+//! Generates the cluster of a plan. Every run gets a different random configuration (swarm testing).
 //!
-//! Most settings keep their defaults in most runs. Time-outs are short, so that a run of some seconds sees what a cluster
-//! sees in a day; segments are small in some, so that they roll.
+//! Most settings keep their defaults in most runs. Timeouts are short, so that a run of a few seconds covers what a
+//! real cluster goes through in a day. Some runs have small segments, so that logs roll.
 
 use super::draw::{Draw, Draws, Purpose};
 use super::profile::Profile;
@@ -13,32 +13,32 @@ use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// What the rest of a plan must know of its cluster.
+/// The facts about a cluster that are needed to generate the rest of a plan.
 #[derive(Clone, Debug)]
 pub struct Shape {
-    /// How many brokers: `broker-0` and so on.
+    /// The number of brokers. They are named `broker-0`, `broker-1` and so on.
     pub brokers: u32,
     /// Every partition with its replicas, preferred leader first.
     pub partitions: Vec<(TopicPartition, Vec<i32>)>,
     /// The smallest `min.insync.replicas` of a topic.
     pub min_isr: u32,
-    /// Producers, each with its name and whether it waits for the whole ISR.
+    /// The producers, each with its name and whether it uses `acks=all`.
     pub producers: Vec<(String, bool)>,
-    /// Whether there is a second consumer, which begins at the end whenever it is told to.
+    /// Whether there is a second consumer, which repeatedly seeks to the end of a partition.
     pub second_consumer: bool,
-    /// The members of the consumer group, each with the topics that it wants; none in most profiles.
+    /// The members of the consumer group, each with its subscribed topics. Empty in most profiles.
     pub members: Vec<(String, Many<String>)>,
-    /// The producers that have transactions; none in most profiles.
+    /// The names of the transactional producers. Empty in most profiles.
     pub transactional: Vec<String>,
-    /// Whether some records have keys, and go where the producer chooses.
+    /// Whether some records have keys, so that the producer chooses their partition.
     pub has_keys: bool,
-    /// `zookeeper.session.timeout.ms`.
+    /// The broker session timeout: `zookeeper.session.timeout.ms`, or `broker.session.timeout.ms` with KRaft.
     pub session: Micros,
-    /// `replica.lag.time.max.ms`.
+    /// The brokers' `replica.lag.time.max.ms`.
     pub lag: Micros,
-    /// The longest that a broker waits for another one.
+    /// The larger of `replica.socket.timeout.ms` and `controller.socket.timeout.ms`.
     pub socket: Micros,
-    /// The brokers' `request.timeout.ms`, if it is another than the default.
+    /// The brokers' `request.timeout.ms`, if it is set explicitly.
     pub request: Option<Micros>,
 }
 
@@ -62,10 +62,10 @@ pub(super) fn millis(number: u64) -> Micros {
 }
 
 pub(super) fn set(table: &mut Table<Setting>, name: &str, value: impl ToString) {
-    table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is drawn once");
+    table.add(name.to_owned(), Setting(value.to_string())).expect("each setting is generated only once");
 }
 
-/// Draws a cluster.
+/// Generates a cluster and its [`Shape`].
 pub fn cluster(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     let (mut cluster, shape) = drawn(draws, era, profile);
     quorum::adapt_cluster(&mut cluster, era, profile);
@@ -77,7 +77,7 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     let brokers = draw.weighed(0, &[(2u32, 2), (3, 6), (4, 2), (5, 1)]);
     let (mut settings, mut shape) = broker_settings(draws.about(Purpose::BrokerSettings, 0), brokers);
     let mut topics = Table::default();
-    // Members may want one topic and not the other.
+    // The `groups` profile has two topics more often, so that members can have different subscriptions.
     let second = if profile == Profile::Groups { 4 } else { 1 };
     for (index, name) in ["t", "u"].into_iter().take(draw.weighed(1, &[(1, 4), (2, second)])).enumerate() {
         let (spec, min_isr) = topic(draws, profile, index as u32, brokers);
@@ -85,7 +85,7 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
             shape.partitions.push((TopicPartition::new(name, number as i32), replicas.clone()));
         }
         shape.min_isr = shape.min_isr.min(min_isr);
-        topics.add(name.to_owned(), spec).expect("topics have names of their own");
+        topics.add(name.to_owned(), spec).expect("topic names are unique");
     }
     let unclean = draw.one_in(2, 5);
     set(&mut settings, "unclean.leader.election.enable", unclean);
@@ -122,8 +122,8 @@ fn drawn(draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
     (cluster, shape)
 }
 
-/// Whoever finds nothing to fetch waits longer than by default. These runs are long, and most of what happens in them would be
-/// fetches of nothing.
+/// Raises the fetch wait times of followers and consumers. These runs are long, and most of their events would
+/// otherwise be empty fetches.
 fn wait_longer(cluster: &mut Cluster) {
     set(&mut cluster.settings, "replica.fetch.wait.max.ms", 1_000);
     let consumers = cluster.clients.0.iter_mut().filter(|(name, _)| name.starts_with("consumer-"));
@@ -144,7 +144,7 @@ fn broker_settings(draw: Draw, brokers: u32) -> (Table<Setting>, Shape) {
     let socket = draw.of(4, &[1_500, 2_000, 5_000, 10_000]);
     set(&mut settings, "replica.socket.timeout.ms", socket);
     set(&mut settings, "controller.socket.timeout.ms", socket);
-    // What a controller has asked, it asks again on another connection after so long.
+    // After this timeout, the controller resends a request on a new connection.
     let request = draw.weighed(10, &[(None, 2), (Some(1_500), 2), (Some(4_000), 1)]);
     if let Some(request) = request {
         set(&mut settings, "request.timeout.ms", request);
@@ -202,7 +202,7 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
         assignment.push(order[..factor as usize].to_vec());
     }
     let mut settings = Table::default();
-    // Where all machines but one must survive, power cannot fail.
+    // With `min.insync.replicas=1` the fault budget allows no power loss, so profiles with power loss use it less.
     let alone = if profile.has_power_failures() { 1 } else { 3 };
     let min_isr = draw.weighed(2, &[(1u32, alone), (2, 4), (3, 1)]).min(factor as u32);
     if min_isr > 1 {
@@ -218,8 +218,8 @@ fn topic(draws: &Draws, profile: Profile, index: u32, brokers: u32) -> (TopicSpe
     (spec, min_isr)
 }
 
-/// How old a consumer's metadata become: with five minutes, the default, one that reads from a leader which knows nothing of
-/// its successor would outlast every run.
+/// The `metadata.max.age.ms` of consumers. With the default of five minutes, a consumer that fetches from a stale
+/// leader would not find the new leader before the run ends.
 pub const METADATA_AGE: Micros = Micros::from_millis(10_000);
 
 fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> {
@@ -232,7 +232,7 @@ fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> 
         let mut settings = Table::default();
         set(&mut settings, "acks", acks);
         set(&mut settings, "request.timeout.ms", draw.of(0, &[1_000, 2_000, 3_000]));
-        // From 2.1 on a producer tries for two minutes: that, too, would outlast every run.
+        // From 2.1 a producer retries for two minutes by default, which would outlast the run.
         if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
             set(&mut settings, "delivery.timeout.ms", draw.of(3, &[4_000, 8_000, 12_000]));
         }
@@ -244,23 +244,23 @@ fn clients_of(draws: &Draws, era: &Era, shape: &mut Shape) -> Table<ClientSpec> 
         let name = format!("producer-{}", index + 1);
         shape.producers.push((name.clone(), acks == "all"));
         let spec = ClientSpec { settings, ..ClientSpec::default() };
-        clients.add(name, spec).expect("clients have names of their own");
+        clients.add(name, spec).expect("client names are unique");
     }
-    // A consumer that waits for five minutes, as those before 2.0 do, would outlast every run.
+    // Before 2.0 a consumer's default request timeout is five minutes, which would outlast the run.
     let mut settings = Table::default();
     set(&mut settings, "request.timeout.ms", 11_000);
-    // Nobody tells it that the broker it reads from leads no more, if that one does not know: it finds out by looking.
+    // A stale leader returns no error, so the consumer finds the new leader only by refreshing its metadata.
     set(&mut settings, "metadata.max.age.ms", METADATA_AGE.0 / 1000);
     let all = shape.partitions.iter().map(|(partition, _)| Partition(*partition)).collect();
     let start = crate::scenario::step::StartWord(kafka::command::StartAt::Earliest);
     let spec = ClientSpec { assign: Some(Many(all)), from: Some(start), settings, ..ClientSpec::default() };
-    clients.add("consumer-1".to_owned(), spec.clone()).expect("it is the first consumer");
+    clients.add("consumer-1".to_owned(), spec.clone()).expect("consumer-1 is added only once");
     shape.second_consumer = draw.one_in(5, 2);
     if shape.second_consumer {
-        // Another one asks where the log ends.
+        // The second consumer looks up the latest offset.
         let start = crate::scenario::step::StartWord(kafka::command::StartAt::Latest);
         let spec = ClientSpec { from: Some(start), ..spec };
-        clients.add(CONSUMER.to_owned(), spec).expect("it is the second");
+        clients.add(CONSUMER.to_owned(), spec).expect("the second consumer is added only once");
     }
     clients
 }

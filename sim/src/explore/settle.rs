@@ -1,10 +1,10 @@
-//! The end of a plan: safety has been watched all along, now liveness is.
+//! The final phase of a plan. Safety properties are checked throughout the run, and liveness is checked here.
 //!
-//! Faults stop: what is held is let go, links heal, whoever stands still goes on, disks work, processors and links are
-//! fast again. A healthy core of brokers is chosen and started; whoever is down outside of it stays down. Then
-//! the cluster has its time: sessions end, followers are thrown out and come back, producers give up or are answered.
-//! At the end the properties of liveness ([`LIVENESS`]) say whether it has come to rest; what stands in the way and is
-//! nobody's fault is an excuse, computed from the state ([`crate::checkers::excuse`]).
+//! All faults are healed: held messages are released, links are restored, paused processes resume, disks work, and CPUs
+//! and links return to normal speed. A set of brokers is chosen and restarted, and any other broker that is down stays
+//! down. The cluster then gets time for sessions to expire, for followers to leave and rejoin the ISR, and for
+//! producers to get responses or give up. Finally the liveness properties ([`LIVENESS`]) check that it has recovered. A
+//! partition that cannot recover for a valid reason is exempt ([`crate::checkers::excuse`]).
 
 use super::draw::{Draws, Purpose};
 use super::settings::{METADATA_AGE, Shape, broker};
@@ -13,7 +13,7 @@ use crate::scenario::step::{DiskStep, Fault, Link, SlowCpu, SlowLink, Step};
 use crate::scenario::words::{Many, Role, Span};
 use kafka::time::Micros;
 
-/// What is judged at the end of every plan.
+/// The liveness properties that are checked at the end of every plan.
 pub const LIVENESS: [&str; 6] = [
     "isr-refills",
     "high-watermark-arrives",
@@ -23,20 +23,20 @@ pub const LIVENESS: [&str; 6] = [
     "consumers-arrive",
 ];
 
-/// What is judged at the end of a plan of this cluster.
+/// Returns the liveness properties that are checked at the end of a plan for this cluster.
 pub fn liveness(shape: &Shape) -> Vec<String> {
     let of_groups = groups::LIVENESS.iter().filter(|_| !shape.members.is_empty());
     let of_transactions = transactions::LIVENESS.iter().filter(|_| !shape.transactional.is_empty());
     LIVENESS.iter().chain(of_groups).chain(of_transactions).map(|name| (*name).to_owned()).collect()
 }
 
-/// Links are no longer slow.
+/// Returns a step that restores links to normal speed.
 pub(super) fn quick(from: Many<Role>, to: Many<Role>) -> Step {
     let fast = Some(Span(Micros(1000)));
     Step::SlowLink(SlowLink { from, to, latency: fast, jitter: fast, bandwidth: None, one_way: false })
 }
 
-/// The steps that end a plan whose faults were `steps`.
+/// Returns the final steps of a plan, which heal the faults in `steps` and wait for the cluster to recover.
 pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     let has = |is: fn(&Step) -> bool| any(steps, is);
     let mut last = Vec::new();
@@ -66,7 +66,7 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
         last.push(Step::Resume(node.clone()));
     }
     last.push(Step::Resume(Role::Node("consumer-1".to_owned())));
-    // Who comes back too soon finds its znode of the life before, and ends: he is started again when that has gone.
+    // A broker that restarts while its previous znode still exists exits. Restart it again after the session timeout.
     for wait in [Some(shape.session.0 + 1_000_000), None] {
         for id in core(draws, shape) {
             last.push(Step::Restart(Role::Node(broker(id))));
@@ -80,13 +80,13 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     last
 }
 
-/// Whether there is such a step, also among those of triggers.
+/// Returns whether any of the steps, including those nested in `when` steps, matches `is`.
 pub(super) fn any(steps: &[Step], is: fn(&Step) -> bool) -> bool {
     let within = |step: &Step| matches!(step, Step::When(when) if any(&when.steps, is));
     steps.iter().any(|step| is(step) || within(step))
 }
 
-/// The brokers that run in the end: all of them in half of the runs, else all but one.
+/// Chooses the brokers that are restarted at the end: all of them in half of the runs, otherwise all but one.
 fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
     let draw = draws.about(Purpose::Core, 0);
     let gone =
@@ -94,12 +94,12 @@ fn core(draws: &Draws, shape: &Shape) -> Vec<u32> {
     (0..shape.brokers).filter(|id| Some(*id) != gone).collect()
 }
 
-/// What a controller waits for the answer to a request that got lost on a connection that stands: the default of
-/// the brokers' `request.timeout.ms`; no plan sets a longer one.
+/// How long a controller waits for the response to a request that was lost on an open connection. This is the default
+/// of the brokers' `request.timeout.ms`, and no plan sets a longer one.
 const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
 
-/// How long the cluster has: whoever waits for somebody waits at most so long, a few times over. `lost`: whether messages
-/// may have got lost.
+/// Returns how long the cluster gets to recover: a multiple of its longest timeout, plus a margin. `lost` says whether
+/// messages may have been dropped.
 fn patience(shape: &Shape, lost: bool) -> Micros {
     let longest = shape.session.max(shape.lag).max(shape.socket).max(METADATA_AGE);
     let missed = if lost { REQUEST_TIMEOUT } else { Micros::ZERO };

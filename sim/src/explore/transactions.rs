@@ -1,15 +1,15 @@
-//! Transactions of a plan: who has them, what applications do with them, and what befalls them.
+//! Transactions in a plan: the transactional producers, their workload, and their faults.
 //!
-//! An application begins, sends to one to three partitions, sometimes commits offsets of a group, and commits or aborts; after a
-//! commit it aborts as well, which matters only if the commit threw. Often two producers have one `transactional.id`: the second one
-//! takes it over while the first is at work, or stands still. One consumer reads committed records, another one all.
+//! An application begins a transaction, sends to one to three partitions, sometimes sends group offsets, and commits or
+//! aborts. It also calls abort after a commit, which matters only if the commit threw. Often two producers share one
+//! `transactional.id`, and the second takes it over while the first is running or paused. One consumer uses
+//! `read_committed` and another `read_uncommitted`.
 //!
-//! Coordinators go and move, decisions and records are late or lost, producers die. In the end nobody has a transaction open, and none
-//! may hold readers back ([`LIVENESS`]).
+//! Coordinators fail and move, transaction requests and records are delayed or lost, and producers are killed. At the
+//! end no transaction is open, and none may hold back the last stable offset ([`LIVENESS`]).
 //!
-//! One plan in eight of the profiles `clients` and `everything` has one such application beside its other producers.
-//!
-//! Members of a group that commit with transactions stand in `transforms.rs`.
+//! One plan in eight of the profiles `clients` and `everything` has one transactional application in addition to its
+//! other producers. Group members that commit offsets in transactions are generated in `transforms.rs`.
 //!
 //! Left out: changes of `transaction.version`.
 
@@ -28,27 +28,27 @@ use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
-/// What is judged at the end of a plan with transactions, besides.
+/// The additional property that is checked at the end of a plan with transactions.
 pub const LIVENESS: [&str; 1] = ["stable-offset-arrives"];
 
-/// The longest that a transaction may last.
+/// The largest `transaction.timeout.ms` of a producer.
 const LONGEST: u64 = 20_000;
 
-/// How long transactions have in the end: until the last one has timed out, and its markers were sent once more.
+/// The extra time at the end of a plan: enough for the last transaction to time out and its markers to be resent.
 pub const PATIENCE: Micros = Micros::from_millis(LONGEST as i64 + 45_000);
 
 /// The group whose offsets are committed with transactions.
 const GROUP: &str = "w";
 
-/// An application has at most so many transactions in a plan.
+/// The maximum number of transactions per application in a plan.
 const MOST: u32 = 14;
 
-/// The only partition in which coordinators keep transactional ids.
+/// The only partition of `__transaction_state`. Its leader is the transaction coordinator.
 fn home() -> TopicPartition {
     TopicPartition::new(TRANSACTION_STATE_TOPIC, 0)
 }
 
-/// Gives a cluster producers with transactions, in the place of its others, and the topics that their coordinators need.
+/// Replaces the producers of a cluster with transactional ones, and adds the topics that their coordinators need.
 pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     if !has_transactions(era) {
         return;
@@ -57,14 +57,14 @@ pub fn add(draws: &Draws, era: &Era, cluster: &mut Cluster, shape: &mut Shape) {
     shape.producers.clear();
     let draw = draws.about(Purpose::Transactions, 0);
     let second = if draw.one_in(9, 2) { "a" } else { "b" };
-    // The last one has none, and writes at any time.
+    // The last producer is not transactional, and can write at any time.
     let ids =
         [Some("a"), Some(second)].into_iter().chain(draw.one_in(10, 3).then_some(Some("c"))).chain([None]);
     add_coordinators(draws, 1, cluster, shape);
     add_clients(draws, era, ids, cluster, shape);
 }
 
-/// Gives some plans of other profiles one more producer, with transactions. Says whether this is one of them.
+/// Adds a transactional producer to some plans of other profiles. Returns whether it added one.
 pub(super) fn mix_in(
     draws: &Draws,
     era: &Era,
@@ -76,14 +76,14 @@ pub(super) fn mix_in(
         && has_transactions(era)
         && draws.about(Purpose::Transactions, 0).one_in(11, 8);
     if is_one {
-        // Machines may lose their disks there.
+        // Use three replicas, because machines may lose data in these profiles.
         add_coordinators(draws, 3, cluster, shape);
         add_clients(draws, era, [Some("a")].into_iter(), cluster, shape);
     }
     is_one
 }
 
-/// The topics of coordinators, with so many replicas at least.
+/// Adds `__transaction_state` and `__consumer_offsets`, with `least` replicas or more if there are enough brokers.
 fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &Shape) {
     let draw = draws.about(Purpose::Transactions, 0);
     let brokers: Vec<i32> = (0..shape.brokers as i32).collect();
@@ -103,7 +103,7 @@ fn add_coordinators(draws: &Draws, least: usize, cluster: &mut Cluster, shape: &
     set(&mut cluster.settings, interval, draw.of(8, &[1_000, 3_000]));
 }
 
-/// Producers with these ids, and a reader for each isolation level.
+/// Adds producers with these transactional ids, and one consumer for each isolation level.
 fn add_clients(
     draws: &Draws,
     era: &Era,
@@ -132,27 +132,27 @@ fn add_clients(
         shape.producers.push((name.clone(), true));
         shape.transactional.extend(id.map(|_| name.clone()));
         let spec = ClientSpec { settings, ..ClientSpec::default() };
-        cluster.clients.add(name, spec).expect("producers have names of their own");
+        cluster.clients.add(name, spec).expect("producer names are unique");
     }
     let first = cluster.clients.0.iter_mut().find(|(name, _)| name == "consumer-1");
-    let (_, committed) = first.expect("every plan has it");
+    let (_, committed) = first.expect("every plan has consumer-1");
     let all = committed.clone();
     set(&mut committed.settings, "isolation.level", "read_committed");
-    cluster.clients.add("consumer-3".to_owned(), all).expect("it is the only one of this name");
+    cluster.clients.add("consumer-3".to_owned(), all).expect("consumer-3 is added only once");
 }
 
-/// What applications do while faults happen.
+/// Generates the transactions that applications run during the fault window.
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
     let mut planned = Vec::new();
     for (index, name) in shape.transactional.iter().enumerate() {
         let by = || Many(vec![name.clone()]);
         let draw = draws.about(Purpose::Transactions, 10 + index as u32);
-        // Whoever has the id of the first takes it over some time later.
+        // Other producers start later. One that shares the first producer's transactional id fences that producer.
         let latest = if index == 0 { 200 } else { window.0 / 1000 * 2 / 3 };
         let mut now = millis(draw.up_to(0, latest));
         planned.push((now, Step::Init(by())));
         if index == 0 && draw.one_in(1, 2) {
-            // Its application is started anew, and takes the id back if another one has it.
+            // The first producer restarts, and takes its transactional id back if another producer has taken it over.
             let (at, node) =
                 (millis(draw.between(2, window.0 / 3000, window.0 / 1000)), Role::Node(name.clone()));
             planned.extend([Step::Kill(node.clone()), Step::Restart(node)].map(|step| (at, step)));
@@ -180,7 +180,7 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
                 let sent = SendOffsets { by: name.clone(), of: None, group: Some(GROUP.to_owned()), offsets };
                 planned.push((now, Step::SendOffsets(sent)));
             }
-            // Some think longer than they may.
+            // Some transactions stay open longer than their timeout.
             now = now + millis(draw.weighed(10, &[(2, 6), (100, 4), (1_500, 3), (12_000, 1)]));
             if !draw.one_in(11, 3) {
                 planned.push((now, Step::Commit(by())));
@@ -205,7 +205,7 @@ fn produce(by: &str, partition: TopicPartition, values: Vec<String>) -> Produce 
     }
 }
 
-/// What is said about transactions, and how often it is late.
+/// The APIs used by transactions, each with its weight for being delayed or dropped.
 const SAID: [(&str, u32); 7] = [
     ("Produce", 5),
     ("WriteTxnMarkers", 5),
@@ -217,7 +217,7 @@ const SAID: [(&str, u32); 7] = [
 ];
 
 impl Drawing<'_> {
-    /// Draws what befalls a transaction, its producer or its coordinator.
+    /// Generates a fault of a transaction's messages, its producer or its coordinator.
     pub(super) fn befall_transaction(&mut self, kind: FaultKind) {
         let draw = self.draw;
         match kind {
@@ -239,7 +239,7 @@ impl Drawing<'_> {
             }
             FaultKind::LateInTransaction => {
                 let messages = self.messages(Some(draw.weighed(4, &SAID)), None, None, draw.one_in(5, 3));
-                let name = messages.name.clone().expect("what is held has a name");
+                let name = messages.name.clone().expect("`messages` always sets a name");
                 let count = draw.weighed(6, &[(Some(1), 4), (Some(2), 3), (None, 1)]);
                 let messages = Messages { count, ..messages };
                 match draw.up_to(7, 4) {
@@ -257,12 +257,12 @@ impl Drawing<'_> {
                 self.now(Step::Pause(producer.clone()));
                 self.later(self.away(5), Step::Resume(producer));
             }
-            other => unreachable!("{other:?} befalls no transaction"),
+            other => unreachable!("{other:?} is not a transaction fault"),
         }
     }
 }
 
-/// The steps by which nobody has a transaction open any more.
+/// Returns the steps that resume all transactional producers and abort their open transactions.
 pub fn settle(shape: &Shape) -> Vec<Step> {
     let all = || shape.transactional.iter();
     let resume = all().map(|name| Step::Resume(Role::Node(name.clone())));

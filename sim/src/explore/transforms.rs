@@ -1,10 +1,10 @@
-//! An application of a plan that consumes, transforms and produces, in two instances of one group.
+//! Generates a consume-transform-produce application with two instances in one consumer group.
 //!
-//! Each instance has a `transactional.id` of its own, so only its group can fence it (KIP-447). Records come to a topic of their own,
-//! and results go to the first partition of the plan. An instance stands still or dies just after a record has come, for longer than
-//! its session or not. Brokers, coordinators and messages have the faults of the plan.
+//! Each instance has its own `transactional.id`, so only its group can fence it (KIP-447). Input records go to a
+//! dedicated topic, and results go to the first partition of the plan. An instance may be paused or killed just after a
+//! record arrives, for less or more than its session timeout. The other faults of the plan also apply.
 //!
-//! One plan in four of the profile `transactions` has it.
+//! One plan in four of the profile `transactions` has this application.
 
 use super::draw::{Draws, Purpose};
 use super::profile::has_transactions;
@@ -18,19 +18,19 @@ use kafka::era::Era;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// The topic that is read.
+/// The input topic of the application.
 const INPUT: &str = "in";
 
 /// Consumer and producer of each instance.
 pub(super) const INSTANCES: [(&str, &str); 2] = [("consumer-8", "producer-8"), ("consumer-9", "producer-9")];
 
-/// The shortest session that brokers allow.
+/// The smallest `session.timeout.ms` that brokers allow by default.
 const SESSION: u64 = 6_000;
 
-/// So many records are to be worked on.
+/// The number of input records.
 const RECORDS: u32 = 8;
 
-/// Gives some plans such an application. Returns what it does and what befalls it: nothing, if this plan has none.
+/// Adds the transform application to one plan in four. Returns its steps and faults, or nothing for other plans.
 pub(super) fn add_to_some(
     draws: &Draws,
     era: &Era,
@@ -42,7 +42,7 @@ pub(super) fn add_to_some(
     if has_one { add(draws, era, cluster, shape, window) } else { Vec::new() }
 }
 
-/// Gives a plan such an application. Returns its steps and its faults.
+/// Adds the transform application to a plan. Returns its steps and faults.
 pub(super) fn add(
     draws: &Draws,
     era: &Era,
@@ -100,13 +100,13 @@ fn add_clients((consumer, producer): (&str, &str), timeout: u64, era: &Era, clus
     set(&mut writes, "transactional.id", producer.replace("producer", "x"));
     set(&mut writes, "transaction.timeout.ms", timeout);
     set(&mut writes, "request.timeout.ms", 5_000);
-    // Two minutes would outlast the run.
+    // The default delivery timeout of two minutes would outlast the run.
     if default_of(ConfigKind::Producer, era, "delivery.timeout.ms").is_some() {
         set(&mut writes, "delivery.timeout.ms", 12_000);
     }
     for (name, settings) in [(consumer, reads), (producer, writes)] {
         let spec = ClientSpec { settings, ..ClientSpec::default() };
-        cluster.clients.add(name.to_owned(), spec).expect("no plan has so many clients");
+        cluster.clients.add(name.to_owned(), spec).expect("no plan already has a client with this name");
     }
 }
 

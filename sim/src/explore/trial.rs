@@ -1,8 +1,8 @@
-//! One trial: a plan is drawn, run, and judged.
+//! One trial: a plan is generated, run and checked.
 //!
-//! It fails if a property is violated, if an acknowledged record is lost and nothing that the operator declared allows
-//! it, or if it never ends. A loss that was declared (`acks=1`, an unclean election, page caches lost beyond the contract) is
-//! counted, and so is every excuse for a partition that has not come to rest.
+//! A trial fails if a property is violated, if an acknowledged record is lost and no declared risk allows it, or if the
+//! run never ends. Declared losses (`acks=1`, an unclean election, more lost page caches than Kafka guarantees to
+//! survive) are only counted. So are partitions that have a valid reason not to have recovered by the end.
 
 pub use crate::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
@@ -29,68 +29,68 @@ use kafka::era::Era;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// A trial that has spent its events may only be busy: it is run once more with so many before it counts as one that never ends,
-/// and is judged by how it ended.
+/// The larger budget for a second attempt. A trial that exhausts its event budget may just be busy, so it is rerun with
+/// this budget before it counts as never ending. The second run determines its outcome.
 const PATIENCE: Budget = Budget { events: 4_000_000, ..BUDGET };
 
-/// What is explored.
+/// The parameters of a search: what plans are generated from, and which properties are checked.
 #[derive(Clone, Debug)]
 pub struct Question {
-    /// The release, with the rules that are decided otherwise.
+    /// The Kafka release, with the rule overrides applied.
     pub era: Era,
-    /// Those rules.
+    /// The rule overrides.
     pub rules: Vec<Override>,
-    /// Which faults there are.
+    /// The fault profile.
     pub profile: Profile,
-    /// Only these properties count; all, if empty.
+    /// The properties whose violation fails a trial. Empty means all properties.
     pub properties: Vec<String>,
-    /// What plans stand on: nothing, if all is drawn.
+    /// The user's cluster and settings, if any.
     pub ground: Ground,
-    /// Whether seeds shift phases, too: plans of before they did are drawn alike but for that.
+    /// Whether the seed also shifts timer phases. Replay lines of older versions name plans with fixed phases.
     pub phases: Phases,
 }
 
-/// What one trial came to.
+/// The result of one trial.
 #[derive(Clone, Debug)]
 pub struct Outcome {
-    /// Its seed.
+    /// The seed of the trial.
     pub seed: u64,
     /// The hash over every event.
     pub hash: u64,
-    /// How many events.
+    /// The number of simulation events.
     pub events: u64,
-    /// What it fails by, in the order of the first violations; empty if it does not.
+    /// The violated properties, in the order of their first violation. Empty if the trial passed.
     pub fails_by: Vec<&'static str>,
-    /// Declared losses: by what, how many records.
+    /// The number of lost records per declared reason.
     pub declared: BTreeMap<&'static str, u64>,
-    /// How many records applications wanted to send, and how many were written.
+    /// The number of records that applications tried to send, and the number that were written.
     pub records: (u64, u64),
-    /// Partitions that have not come to rest, with good reason.
+    /// The valid reasons why partitions had not recovered by the end.
     pub excuses: Vec<Excuse>,
-    /// How often controllers of the quorum have died, and how many elections it has had; nothing where ZooKeeper is.
+    /// How often KRaft controllers went down, and the number of quorum elections. Both are zero with ZooKeeper.
     pub quorum: (u64, u64),
-    /// How many transactions it had.
+    /// The transaction counts of the trial.
     pub transactions: Count,
-    /// What it has seen.
+    /// The notes, rules, faults and partition state transitions that occurred in the trial.
     pub coverage: Coverage,
-    /// Of a failing trial: all there is to know.
+    /// The details of the failure, if the trial failed.
     pub failure: Option<Box<Failure>>,
 }
 
-/// A failing trial.
+/// The details of a failing trial.
 #[derive(Clone, Debug)]
 pub struct Failure {
-    /// The line by which it is drawn again.
+    /// The replay line that generates the trial again.
     pub line: Line,
-    /// The realised plan, with its verdict: a scenario that runs to the same hash.
+    /// The executed plan with its verdict: a scenario that runs to the same hash.
     pub scenario: Scenario,
-    /// Every violation.
+    /// All property violations of the run.
     pub violations: Vec<Violation>,
-    /// What makes it fail, once somebody has asked.
+    /// The causes of the failure, if they have been searched for.
     pub attribution: Option<Attribution>,
 }
 
-/// Runs a plan to its end, if it has one. `begins` is called before each run: there is a second one if the first was cut short.
+/// Runs a plan, and reruns it with a larger budget if it runs out of events. `begins` is called before each run.
 pub fn realise_to_its_end(
     ready: &Ready,
     seed: u64,
@@ -116,10 +116,10 @@ fn realise_patiently(
     realise(ready, &ready.eras[0], seed, false, last, Some(onlooker))
 }
 
-/// Checks the names of what trials are asked to fail by.
+/// Checks the property names given to a search.
 ///
 /// # Errors
-/// The first that is unknown.
+/// If a name is unknown. The error reports the first one.
 pub fn check_properties(names: &[String]) -> Result<(), Problem> {
     let known = || PROPERTIES.iter().map(|info| info.name).chain([NEVER_ENDS, UNDECLARED_LOSS]);
     match names.iter().find(|name| !known().any(|known| known == name.as_str())) {
@@ -129,12 +129,12 @@ pub fn check_properties(names: &[String]) -> Result<(), Problem> {
 }
 
 impl Outcome {
-    /// Whether it fails.
+    /// Returns whether the trial failed.
     pub fn fails(&self) -> bool {
         !self.fails_by.is_empty()
     }
 
-    /// Whether it fails by nothing but known flaws that no release with ZooKeeper mends, if somebody has asked.
+    /// Returns whether the causes were searched for and are all known flaws that no ZooKeeper-based release fixes.
     pub fn is_only_known(&self) -> bool {
         let attribution = self.failure.as_ref().and_then(|failure| failure.attribution.as_ref());
         attribution.is_some_and(Attribution::is_only_known)
@@ -142,10 +142,10 @@ impl Outcome {
 }
 
 impl Question {
-    /// Reads what is asked for.
+    /// Parses the parameters of a search.
     ///
     /// # Errors
-    /// The first name that is unknown.
+    /// If a release, rule, profile or property is unknown, or the release does not support the profile.
     pub fn read(
         era: &str,
         rules: &[Override],
@@ -161,16 +161,16 @@ impl Question {
         Ok(Question { era, rules, profile, properties, ground: Ground::default(), phases: Phases::Drawn })
     }
 
-    /// The same on a cluster or with settings that are given.
+    /// Returns this search based on the user's cluster or settings.
     ///
     /// # Errors
-    /// If no plan can stand on that.
+    /// If no valid plan can be generated from that cluster and those settings.
     pub fn on(self, ground: Ground) -> Result<Question, Problem> {
         ground.check(&self.era, self.profile)?;
         Ok(Question { ground, ..self })
     }
 
-    /// The kinds of fault that plans may have.
+    /// Returns the fault kinds that the plans of this search may contain.
     pub fn kinds(&self) -> Vec<FaultKind> {
         let own = self.ground.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
         let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || self.profile == Profile::Quorum);
@@ -178,7 +178,7 @@ impl Question {
         self.profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind).collect()
     }
 
-    /// Draws the plan of a seed, ready to run.
+    /// Generates the plan of a seed, ready to run.
     pub fn plan(&self, seed: u64) -> (Drawn, Ready) {
         self.plan_as(Generation::NEWEST, seed)
     }
@@ -188,10 +188,13 @@ impl Question {
         drawn.scenario.phases = self.phases;
         let name = format!("{} {} {seed}", self.era, self.profile);
         let ready = Ready::of(drawn.scenario.clone(), &name);
-        (drawn, ready.unwrap_or_else(|problem| panic!("a plan is a valid scenario: {problem}")))
+        (
+            drawn,
+            ready.unwrap_or_else(|problem| panic!("a generated plan must be a valid scenario: {problem}")),
+        )
     }
 
-    /// The line of a seed.
+    /// Returns the replay line of a seed.
     pub fn line(&self, seed: u64, drawn: &Drawn) -> Line {
         Line {
             era: self.era.release,
@@ -206,7 +209,7 @@ impl Question {
         }
     }
 
-    /// The words by which a seed is asked for, before its plan is drawn.
+    /// Returns the replay line of a seed without the version and plan hash, so that no plan has to be generated.
     pub fn line_in_short(&self, seed: u64) -> String {
         let mut line = format!("trial replay era={} profile={} seed={seed}", self.era.release, self.profile);
         self.rules.iter().for_each(|(rule, value)| line += &format!(" rule={rule}={value}"));
@@ -218,12 +221,12 @@ impl Question {
         self.trial_watched(seed, None)
     }
 
-    /// Runs the trial of a seed, and if it fails finds out what makes it fail.
+    /// Runs the trial of a seed and, if it fails, searches for the causes.
     pub fn attributed_trial(&self, seed: u64) -> Outcome {
         self.explained(seed, |case, fails_by, judge| Some(causes(case, fails_by, judge)))
     }
 
-    /// The same, but only as far as it takes to say whether there is more to it than known flaws that no release mends.
+    /// Like [`Question::attributed_trial`], but skips the search for causes if later rule changes fix the failure.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
         self.explained(seed, unless_mended)
     }
@@ -235,14 +238,14 @@ impl Question {
     ) -> Outcome {
         let mut outcome = self.trial(seed);
         if let Some(failure) = &mut outcome.failure {
-            // The plan as it was drawn: otherwise decided it may need the steps that were passed over here.
+            // Use the plan as generated: with different rules it may need steps that were skipped in this run.
             let case = Case::of(&self.plan(seed).0.scenario, &self.era, seed);
             failure.attribution = why(&case, &outcome.fails_by, &|result| self.fails_by(result));
         }
         outcome
     }
 
-    /// Runs the trial of a seed while somebody looks on, who must not end it.
+    /// Runs the trial of a seed with an optional observer, which must not stop the run.
     pub fn trial_watched(&self, seed: u64, mut other: Option<Onlooker<'_>>) -> Outcome {
         let (drawn, ready) = self.plan(seed);
         let moves = RefCell::new(Moves::default());
@@ -290,7 +293,7 @@ impl Question {
         }
     }
 
-    /// What a run fails by, as far as anybody asks.
+    /// Returns the properties that a run violates, limited to those that this search checks.
     pub fn fails_by(&self, result: &RunResult) -> Vec<&'static str> {
         let mut names: Vec<&'static str> = Vec::new();
         for violation in &result.violations {
@@ -328,7 +331,7 @@ mod tests {
         assert_eq!(
             run([1000, BUDGET.events]),
             (whole.0, false, 2),
-            "the same as if it had never been cut short"
+            "the rerun has the same result as an uninterrupted run"
         );
         let (_, is_endless, runs) = run([1000, 2000]);
         assert!(is_endless && runs == 2);

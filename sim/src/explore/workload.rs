@@ -1,4 +1,4 @@
-//! What applications do: a stream of named records to every partition, and single ones just before something happens.
+//! Generates the workload: a stream of named records to every partition, and single records close to the faults.
 
 use super::draw::{Draws, Purpose};
 use super::settings::{CONSUMER, Shape};
@@ -8,16 +8,16 @@ use kafka::command::StartAt;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// A step at a moment of the plan.
+/// A step and the time at which it runs.
 pub type Planned = (Micros, Step);
 
-/// A partition has at most so many records of its stream.
+/// The maximum number of records in the stream to one partition.
 const MOST_RECORDS: u64 = 40;
 
-/// A record, or several, of one of the producers to one of the partitions.
+/// Returns a `produce` step without values, from producer number `which` to partition number `to`.
 pub fn produce(shape: &Shape, which: usize, to: usize) -> Produce {
     let (partition, _) = &shape.partitions[to];
-    // One in three of those that may have keys has one, and its producer chooses the partition.
+    // If the plan has keys, one step in three gets a key, and the producer then chooses the partition.
     let key = (shape.has_keys && (which + to).is_multiple_of(3)).then(|| format!("k{}", which % 4));
     let to = if key.is_some() { TopicPartition::any_of(partition.topic.name()) } else { *partition };
     Produce {
@@ -33,7 +33,7 @@ pub fn produce(shape: &Shape, which: usize, to: usize) -> Produce {
     }
 }
 
-/// One of the producers that write at any time: those with transactions do not.
+/// Returns the name of a producer, preferring non-transactional producers, which can write at any time.
 fn writer(shape: &Shape, which: usize) -> String {
     let names = shape.producers.iter().map(|(name, _)| name);
     let writers: Vec<&String> = names.clone().filter(|name| !shape.transactional.contains(name)).collect();
@@ -41,10 +41,10 @@ fn writer(shape: &Shape, which: usize) -> String {
     writers[which % writers.len()].clone()
 }
 
-/// Draws what is sent in the window of faults, with single records near `moments`.
+/// Generates the records sent during the fault window, including single records near `moments`.
 pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]) -> Vec<Planned> {
     let mut planned = Vec::new();
-    // Much of what can go wrong with elections goes wrong only where little is written.
+    // Many election bugs appear only when few records are written.
     let most = draws.about(Purpose::Workload, 900).weighed(0, &[(MOST_RECORDS, 3), (5, 1), (2, 1), (1, 1)]);
     for to in 0..shape.partitions.len() {
         let draw = draws.about(Purpose::Workload, to as u32);
@@ -55,7 +55,7 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]
         let by = draw.up_to(1, 7) as usize;
         let begins = draw.up_to(2, 300) * 1000;
         if draw.one_in(3, 4) {
-            // A batch of several to begin with.
+            // Start with a batch of several records.
             let values = Some(batch(&format!("{letter}0")));
             planned.push((Micros(begins), Step::Produce(Produce { values, ..produce(shape, by, to) })));
         }
@@ -83,12 +83,12 @@ pub fn workload(draws: &Draws, shape: &Shape, window: Micros, moments: &[Micros]
     planned
 }
 
-/// The values of a batch of several records.
+/// Returns the values of a batch of three records.
 pub fn batch(value: &str) -> Vec<String> {
     ["", "+", "++"].map(|more| format!("{value}{more}")).to_vec()
 }
 
-/// The second consumer asks again and again where a partition ends.
+/// Generates steps in which the second consumer repeatedly seeks to the end of a partition.
 fn ends(draws: &Draws, shape: &Shape, window: Micros) -> Vec<Planned> {
     if !shape.second_consumer {
         return Vec::new();

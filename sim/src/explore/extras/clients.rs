@@ -41,7 +41,7 @@ pub(super) fn vary_settings(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Optio
             _ => ConfigKind::Consumer,
         };
         for (place, (name, values)) in SETTINGS.into_iter().enumerate() {
-            // Each client reads the draw from another place on, so that clients differ.
+            // Each client starts at a different place of the draw, so that clients get different settings.
             let choice = draw.up_to((place + index) % SETTINGS.len(), 3 * values.len() as u64 - 1) as usize;
             let is_free = has_an_effect(kind, name)
                 && default_of(kind, plan.era, name).is_some()
@@ -81,8 +81,8 @@ pub(super) fn fetch_from_followers(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -
     Some(())
 }
 
-/// A producer with a steady workload is closed or killed. After its restart the application sends again what has no
-/// answer.
+/// A producer with a steady workload is closed or killed. After its restart, the application resends the records that
+/// were not acknowledged.
 pub(super) fn close_and_resend(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     let mut names: Vec<String> = plan.shape.producers.iter().map(|(name, _)| name.clone()).collect();
     names.retain(|name| !plan.shape.transactional.contains(name));

@@ -21,7 +21,7 @@ impl Plan<'_> {
     }
 }
 
-/// Members work on records in threads. They commit after the work: auto-commit would commit records that are not done.
+/// Members process records in worker threads and commit afterwards. Auto-commit would commit unprocessed records.
 pub(super) fn use_threads(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     plan.member(draw)?;
     for (name, _) in plan.shape.members.clone() {
@@ -48,7 +48,7 @@ pub(super) fn replace_static_member(plan: &mut Plan<'_>, _: &Draws, draw: Draw) 
     replace(&mut spec.settings, INSTANCE, "replaced");
     let mut spec = ClientSpec { subscribe: None, ..spec.clone() };
     spec.settings.0.retain(|(name, _)| name != "client.id");
-    plan.cluster.clients.add(NEW.to_owned(), spec).expect("no plan has so many members");
+    plan.cluster.clients.add(NEW.to_owned(), spec).expect("no plan already has a client with this name");
     let at = plan.moment(draw);
     match draw.up_to(5, 2) {
         0 => plan.at(at, Step::Kill(Role::Node(old.clone()))),
@@ -124,8 +124,11 @@ pub(super) fn use_own_assignor(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Op
     spec.settings.0.retain(|(name, _)| !replaced.contains(&name.as_str()));
     replace(&mut spec.settings, "group.id", "h");
     for name in NAMES {
-        plan.cluster.clients.add(name.to_owned(), spec.clone()).expect("no plan has so many members");
-        // An application at which `poll` has thrown subscribes again, like the members of the first group.
+        plan.cluster
+            .clients
+            .add(name.to_owned(), spec.clone())
+            .expect("no plan already has a client with this name");
+        // An application whose `poll` has thrown subscribes again, like the members of the first group.
         let by = Many(vec![name.to_owned()]);
         plan.settle.push(Step::Subscribe(Subscribe { by, to: Some(topics.clone()), pattern: None }));
     }

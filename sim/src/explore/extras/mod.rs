@@ -57,24 +57,24 @@ const EXTRAS: [Extra; 22] = [
     clients::start_near_last_sequence,
 ];
 
-/// How long a trigger of an extra waits for its condition.
+/// How long a `when` step added by an extra waits for its condition.
 const WAIT: Micros = Micros::from_millis(3_000);
 
-/// A plan whose faults and workload have been drawn.
+/// A plan whose faults and workload have been generated, and to which extras can be added.
 pub(super) struct Plan<'a> {
     pub era: &'a Era,
     pub profile: Profile,
     pub cluster: Cluster,
     pub shape: Shape,
-    /// The time in which faults begin.
+    /// The length of the period in which faults start.
     pub window: Micros,
-    /// The moments around which faults happen.
+    /// The times around which faults are concentrated.
     pub moments: Vec<Micros>,
-    /// The steps so far.
+    /// The steps generated so far, with their times.
     pub planned: Vec<Planned>,
-    /// The cluster does not begin to settle before this time.
+    /// The earliest time at which the plan starts to heal its faults.
     pub ends_at: Micros,
-    /// Steps that the extras need when the cluster settles.
+    /// Steps that the extras need to run when the faults are healed.
     pub settle: Vec<Step>,
 }
 
@@ -94,7 +94,7 @@ impl Plan<'_> {
         }
     }
 
-    /// A time for an extra to begin: mostly close to the other faults. Uses places 0 to 2 of the draw.
+    /// Chooses the start time of an extra, usually close to the other faults. Uses places 0 to 2 of the draw.
     fn moment(&self, draw: Draw) -> Micros {
         match draw.in_ten(0, 7) {
             true => {
@@ -109,7 +109,7 @@ impl Plan<'_> {
         self.planned.iter().map(|(at, _)| *at).fold(self.ends_at, Micros::max)
     }
 
-    /// Whether the plan has such a step, by itself or in a trigger.
+    /// Returns whether any step of the plan, including those nested in `when` steps, matches `is`.
     fn has_step(&self, is: fn(&Step) -> bool) -> bool {
         self.planned.iter().any(|(_, step)| any_step(std::slice::from_ref(step), is))
     }
@@ -162,7 +162,7 @@ fn when(condition: Condition, after: Micros, steps: Vec<Step>) -> Step {
     Step::When(When { condition, within: Some(Span(WAIT)), after, steps })
 }
 
-/// The longest time from a step until its triggers, and theirs, have fired.
+/// Returns the longest time that a `when` step and the `when` steps nested in it can take to fire.
 fn longest_wait(step: &Step) -> Micros {
     let Step::When(when) = step else { return Micros::ZERO };
     let own =
@@ -178,7 +178,7 @@ fn broker_role(id: i32) -> Role {
     Role::Node(broker(id as u32))
 }
 
-/// Sets a setting, and replaces the value that it had.
+/// Sets a setting, replacing any existing value.
 fn replace(settings: &mut Table<Setting>, name: &str, value: impl ToString) {
     settings.0.retain(|(known, _)| known != name);
     settings.0.push((name.to_owned(), Setting(value.to_string())));

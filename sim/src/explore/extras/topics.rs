@@ -73,8 +73,8 @@ pub(super) fn cancel_reassignment(plan: &mut Plan<'_>, _: &Draws, draw: Draw) ->
     Some(())
 }
 
-/// One replica is down until it has left the ISR, and comes back when all others are killed. An operator has it
-/// elected.
+/// One replica is down until it has left the ISR, and restarts when all other replicas are killed. An operator then
+/// triggers an unclean leader election.
 pub(super) fn elect_unclean(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(plan.has_api(ApiKey::ElectLeaders, 1))?;
     let (of, replicas) = plan.partition(draw, 3);

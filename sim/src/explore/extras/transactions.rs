@@ -36,8 +36,8 @@ pub(super) fn slow_transform(plan: &mut Plan<'_>, draws: &Draws, draw: Draw) -> 
 pub(super) fn use_tools(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Option<()> {
     require(!plan.shape.transactional.is_empty() && plan.has_api(ApiKey::ListTransactions, 0))?;
     let (of, _) = plan.partition(draw, 3);
-    // Every plan with transactions has the transactional id `a`. A plan does not fail if the list differs from this
-    // one.
+    // Every plan with transactions has the transactional id `a`. The plan does not fail if ListTransactions returns a
+    // different result.
     let tools = [
         Step::ListTransactions(Table(vec![("a".to_owned(), TransactionStateWord::Ongoing)])),
         Step::DescribeTransaction("a".to_owned()),
@@ -60,7 +60,7 @@ pub(super) fn abort_abandoned(plan: &mut Plan<'_>, _: &Draws, draw: Draw) -> Opt
     let mut spec = ClientSpec::default();
     set(&mut spec.settings, "transactional.id", TOPIC);
     set(&mut spec.settings, "transaction.timeout.ms", draw.of(4, &[3_000, 20_000]));
-    plan.cluster.clients.add(PRODUCER.to_owned(), spec).expect("no plan has so many producers");
+    plan.cluster.clients.add(PRODUCER.to_owned(), spec).expect("no plan already has a client with this name");
 
     let (of, by) = (TopicPartition::new(TOPIC, 0), Many(vec![PRODUCER.to_owned()]));
     let write = Produce { by: Some(PRODUCER.to_owned()), ..plan.records(of, TOPIC) };

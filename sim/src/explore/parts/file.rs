@@ -1,6 +1,6 @@
-//! The file of a part that has finished: JSON, for the same Trial that wrote it.
+//! The result file of a finished part of a search. It is JSON, readable only by the build of Trial that wrote it.
 //!
-//! Its name does not end in `.json`, so that `trial run FOLDER` takes the plans beside it and nothing else.
+//! The file name does not end in `.json`, so that `trial run FOLDER` runs only the failing plans in the same folder.
 
 use super::place::{MOST_PARTS, Part};
 use super::search::{BUILD, Search};
@@ -27,36 +27,36 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-/// How the names of such files begin and end.
+/// The prefix and the suffix of result file names.
 pub(super) const NAMED: (&str, &str) = ("part-", ".result");
 
-/// The format number of these files. A file without a number has format 1.
+/// The format number of result files. A file without a number has format 1.
 const FORMAT: u64 = 1;
 
-/// A part that has finished.
+/// The result of a finished part of a search.
 #[derive(Clone, Debug)]
 pub struct Finished {
-    /// What it is a part of.
+    /// The search that this part belongs to.
     pub search: Search,
-    /// Which part it is, from 1.
+    /// The number of the part, starting at 1.
     pub number: u64,
-    /// How long it took.
+    /// How long the part ran, in milliseconds.
     pub millis: u64,
-    /// What its trials came to.
+    /// The summary of the part's trials.
     pub summary: Summary,
 }
 
-/// Where the file of a part stands.
+/// Returns the path of a part's result file.
 pub(super) fn path_of(folder: &Path, Part { number, of }: Part) -> PathBuf {
     let (width, (begin, end)) = (of.to_string().len(), NAMED);
     folder.join(format!("{begin}{number:0width$}-of-{of}{end}"))
 }
 
 impl Finished {
-    /// Writes its file into a folder.
+    /// Writes the result file into a folder.
     ///
     /// # Errors
-    /// If it cannot be written.
+    /// If the file cannot be written.
     pub fn write(&self, folder: &Path) -> Result<(), Problem> {
         let Finished { search, number, millis, summary } = self;
         let content =
@@ -69,10 +69,10 @@ impl Finished {
         )
     }
 
-    /// Reads a file.
+    /// Reads a result file.
     ///
     /// # Errors
-    /// If it cannot be read, is not as it was written, or another Trial wrote it.
+    /// If the file cannot be read, is corrupt, or was written by a different build of Trial.
     pub fn read(path: &Path) -> Result<Finished, Problem> {
         let name = path.display();
         let damaged =
@@ -85,14 +85,14 @@ impl Finished {
             return Err(Problem::new(format!(
                 "{name} has format {format}, and trial {BUILD} reads format {FORMAT}"
             ))
-            .help("sum up the parts with the version that wrote them"));
+            .help("add up the parts with the version that wrote them"));
         }
         let build = file["trial"].as_str().ok_or_else(damaged)?;
         if build != BUILD {
             return Err(Problem::new(format!(
                 "{name} was written by trial {build}, and this is trial {BUILD}"
             ))
-            .help("one version must run all parts of a search, and sum them up"));
+            .help("use the same version to run all parts of a search and to add them up"));
         }
         let content = Some(&file["content"]).filter(|content| file["checksum"] == checksum(content));
         content.and_then(Finished::load).ok_or_else(damaged)
@@ -110,25 +110,26 @@ impl Finished {
     }
 }
 
-/// Of what a value says, however its text is laid out.
+/// Returns a checksum of a JSON value that does not depend on whitespace or key order.
 fn checksum(content: &Value) -> String {
     let mut sorted = content.clone();
     sorted.sort_all_objects();
     format!("{:016x}", xxhash_rust::xxh3::xxh3_64(sorted.to_string().as_bytes()))
 }
 
-/// What stands in a summary. Serde cannot derive this: names are `&'static str`, and keys of maps are not all text.
+/// JSON conversion for the types in a summary. Serde cannot derive it, because names are `&'static str` and some map
+/// keys are not strings.
 trait Stored: Sized {
     fn store(&self) -> Value;
     fn load(value: &Value) -> Option<Self>;
 }
 
-/// As serde has them.
+/// Implements `Stored` by delegating to serde.
 macro_rules! plain {
     ($($type:ty),*) => {$(
         impl Stored for $type {
             fn store(&self) -> Value {
-                self.serialize(serde_json::value::Serializer).expect("it is plain data")
+                self.serialize(serde_json::value::Serializer).expect("plain data always serializes")
             }
 
             fn load(value: &Value) -> Option<Self> {
@@ -138,7 +139,7 @@ macro_rules! plain {
     )*};
 }
 
-/// Field by field. A field that is missing here does not compile.
+/// Implements `Stored` field by field. Omitting a field is a compile error.
 macro_rules! fields {
     ($($type:ident { $($field:ident),* })*) => {$(
         impl Stored for $type {

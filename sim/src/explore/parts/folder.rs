@@ -1,4 +1,4 @@
-//! The folder into which all parts of a search write, and what they add up to.
+//! Adds up the result files that the parts of a search write into one folder.
 
 use super::file::{Finished, NAMED, path_of};
 use super::place::Part;
@@ -8,18 +8,18 @@ use crate::scenario::problem::Problem;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The parts of a folder, added up.
+/// The combined result of the parts in a folder.
 #[derive(Clone, Debug)]
 pub struct Sum {
-    /// What they are parts of.
+    /// The search that the parts belong to.
     pub search: Search,
-    /// What their trials came to.
+    /// The summary of the trials of all finished parts.
     pub summary: Summary,
-    /// How long they took, one after the other.
+    /// The total running time of all parts, in milliseconds.
     pub millis: u64,
-    /// How long the slowest took.
+    /// The running time of the slowest part, in milliseconds.
     pub longest_millis: u64,
-    /// The parts that have not finished.
+    /// The numbers of the parts that have not finished.
     pub missing: BTreeSet<u64>,
 }
 
@@ -27,12 +27,12 @@ impl Sum {
     /// Adds up the parts in a folder. A copy of a file is not counted again.
     ///
     /// # Errors
-    /// If there is none, if one cannot be read, or if they are not all of one search.
+    /// If the folder has no result file, a file cannot be read, or the files belong to different searches.
     pub fn of(folder: &Path) -> Result<Sum, Problem> {
         let files = files_in(folder)?;
         let first = files.first().ok_or_else(|| {
-            Problem::new(format!("{} has no part of a search that has finished", folder.display()))
-                .help("`trial explore --part K/N --found DIRECTORY` writes them")
+            Problem::new(format!("{} contains no finished part of a search", folder.display()))
+                .help("`trial explore --part K/N --found DIRECTORY` writes the result of a part")
         })?;
         let search = Finished::read(first)?.search;
         let missing = (1..=search.parts).collect();
@@ -48,7 +48,7 @@ impl Sum {
         Ok(sum)
     }
 
-    /// The parts that are missing, as schedulers take them: `3,7-9`.
+    /// Formats the missing part numbers as job schedulers accept them: `3,7-9`.
     pub fn missing_in_words(&self) -> String {
         let missing: Vec<u64> = self.missing.iter().copied().collect();
         let ranges = missing.chunk_by(|one, next| one + 1 == *next).map(|range| match range {
@@ -59,7 +59,7 @@ impl Sum {
     }
 }
 
-/// Whether a part that is about to begin has finished before.
+/// Returns whether the folder already has a result for this part.
 ///
 /// # Errors
 /// If the folder belongs to another search.
@@ -67,20 +67,20 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
     let files = files_in(folder)?;
     let path = path_of(folder, part);
     let own = files.iter().find(|file| **file == path);
-    // One stands for all, since there may be thousands. The sum looks at each.
+    // Check only one file, since there may be thousands. `Sum::of` checks all of them.
     if let Some(known) = own.or(files.first()) {
         part_of(search, "this part", known)?;
     }
     Ok(own.is_some())
 }
 
-/// Reads a file that must belong to the search of `whom`.
+/// Reads a result file and checks that it belongs to `search`. `whom` names that search in the error message.
 fn part_of(search: &Search, whom: &str, path: &Path) -> Result<Finished, Problem> {
     let part = Finished::read(path)?;
     let Some((own, other)) = search.difference(&part.search) else { return Ok(part) };
     let name = path.display();
-    Err(Problem::new(format!("{name} is of another search: it has {other}, and {whom} has {own}"))
-        .help("each search needs a directory of its own: `--found DIRECTORY`"))
+    Err(Problem::new(format!("{name} belongs to another search: it has {other}, but {whom} has {own}"))
+        .help("give each search its own directory with `--found DIRECTORY`"))
 }
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Problem> {

@@ -1,11 +1,11 @@
-//! A search cut into parts that need not know of each other.
+//! Splits a search into independent parts.
 //!
-//! 1. Of n parts, part k runs every n-th seed, from the k-th on ([`Part`]). So parts have equal shares, and a search that is
-//!    limited by time can be cut, too.
-//! 2. A part that has finished writes one file, whole or not at all ([`Finished`]). It says what was asked, by which Trial
-//!    ([`Search`]), and what came of it. A part that dies leaves no such file.
-//! 3. [`Sum`] adds up the files of a folder. Nothing in a summary depends on the order of trials, so the sum of all parts is the
-//!    summary of the uncut search.
+//! 1. Part k of n runs every n-th seed, starting with the k-th ([`Part`]). Parts therefore get equal shares, and a
+//!    search with a time limit can be split too.
+//! 2. A finished part atomically writes one result file ([`Finished`]) with the search parameters ([`Search`]), the
+//!    build of Trial and the summary. A part that is killed leaves no result file.
+//! 3. [`Sum`] adds up the result files in a folder. A summary does not depend on the order of trials, so the sum of all
+//!    parts equals the summary of the unsplit search.
 
 mod file;
 mod folder;

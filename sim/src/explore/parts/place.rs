@@ -1,24 +1,24 @@
-//! Which part of a search a process runs: as it is told, or as the scheduler that started it has numbered it.
+//! Determines which part of a search a process runs, from the command line or from a job scheduler's variables.
 
 use std::fmt;
 
-/// A search is cut into so many parts at most.
+/// The maximum number of parts of a search.
 pub(super) const MOST_PARTS: u64 = 100_000;
 
 /// One of the parts of a search.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Part {
-    /// Which one, from 1.
+    /// The number of this part, starting at 1.
     pub number: u64,
-    /// How many there are.
+    /// The total number of parts.
     pub of: u64,
 }
 
-/// A program that starts many jobs, and tells each one its index.
+/// A job scheduler that passes each job its index in an environment variable.
 struct Scheduler {
     name: &'static str,
     variable: &'static str,
-    /// The part that has this index, of so many.
+    /// Maps a job index to a part number, given the total number of parts.
     number: fn(index: u64, of: u64) -> u64,
 }
 
@@ -28,7 +28,7 @@ const SCHEDULERS: [Scheduler; 3] = [
         variable: "JOB_COMPLETION_INDEX",
         number: |index, _| index.saturating_add(1),
     },
-    // An array may begin at 0 or at 1. Its bounds say nothing: a task that is submitted again is an array of its own.
+    // A Slurm array may start at 0 or 1. Its bounds cannot be used, because a resubmitted task is a new array.
     Scheduler {
         name: "a Slurm array",
         variable: "SLURM_ARRAY_TASK_ID",
@@ -38,50 +38,55 @@ const SCHEDULERS: [Scheduler; 3] = [
 ];
 
 impl Part {
-    /// A search that is not cut.
+    /// The single part of a search that is not split.
     pub const WHOLE: Part = Part { number: 1, of: 1 };
 
-    /// Reads `3/100`, or `auto/100`, for which it asks `environment` for the variables of schedulers.
+    /// Parses `3/100` or `auto/100`. For `auto`, the part number comes from a scheduler variable in `environment`.
     ///
     /// # Errors
-    /// What would be right.
+    /// If the text or the scheduler variable is invalid. The message says what was expected.
     pub fn read(text: &str, environment: &dyn Fn(&str) -> Option<String>) -> Result<Part, String> {
         let (number, of) = text.split_once('/').ok_or("expected K/N, as in 3/100, or auto/N")?;
         let of = of.trim().parse().ok().filter(|of| (1..=MOST_PARTS).contains(of));
-        let of = of.ok_or_else(|| format!("expected 1 to {MOST_PARTS} parts behind the slash"))?;
+        let of =
+            of.ok_or_else(|| format!("expected a number of parts from 1 to {MOST_PARTS} after the slash"))?;
         let part = |number| (1..=of).contains(&number).then_some(Part { number, of });
         if number.trim() != "auto" {
             let part = number.trim().parse().ok().and_then(part);
-            return part.ok_or_else(|| format!("expected a part from 1 to {of}, or auto, before the slash"));
+            return part
+                .ok_or_else(|| format!("expected a part number from 1 to {of}, or auto, before the slash"));
         }
         let set = |scheduler: &'static Scheduler| Some((scheduler, environment(scheduler.variable)?));
         match &SCHEDULERS.iter().filter_map(set).collect::<Vec<_>>()[..] {
             [] => {
                 let all = SCHEDULERS.map(|one| format!("{} of {}", one.variable, one.name));
                 Err(format!(
-                    "none of these variables is set: {}; name the part, as in 1/{of}",
+                    "none of these variables is set: {}; give the part number explicitly, as in 1/{of}",
                     all.join(", ")
                 ))
             }
             [(Scheduler { variable, number, .. }, index)] => {
                 let part = index.trim().parse().ok().and_then(|index| part(number(index, of)));
                 part.ok_or_else(|| {
-                    format!("{variable} is {index:?}, which is none of {of} parts; start {of} jobs")
+                    format!(
+                        "{variable} is {index:?}, which is not a valid index for {of} parts; start \
+                         exactly {of} jobs"
+                    )
                 })
             }
             [(one, _), (other, _), ..] => Err(format!(
-                "both {} and {} are set; name the part, as in 1/{of}",
+                "both {} and {} are set; give the part number explicitly, as in 1/{of}",
                 one.variable, other.variable
             )),
         }
     }
 
-    /// How many of the trials of the whole search are its own.
+    /// Returns how many trials this part runs if the whole search has `trials` trials.
     pub fn share_of(self, trials: u64) -> u64 {
         trials.saturating_sub(self.number - 1).div_ceil(self.of)
     }
 
-    /// Which trial of the whole search its own trial of this index is. Both count from 0.
+    /// Maps the index of a trial within this part to its index in the whole search. Both start at 0.
     pub fn in_whole(self, index: u64) -> u64 {
         index * self.of + (self.number - 1)
     }
@@ -115,13 +120,13 @@ mod tests {
             ("auto/10", "JOB_COMPLETION_INDEX=0", Ok(1)),
             ("auto/10", "SLURM_ARRAY_TASK_ID=4", Ok(4)),
             ("auto/10", "SLURM_ARRAY_TASK_ID=0", Ok(10)),
-            ("auto/10", "JOB_COMPLETION_INDEX=10", Err("none of 10 parts")),
-            ("auto/10", "PARALLEL_SEQ=x", Err("none of 10 parts")),
+            ("auto/10", "JOB_COMPLETION_INDEX=10", Err("not a valid index for 10 parts")),
+            ("auto/10", "PARALLEL_SEQ=x", Err("not a valid index for 10 parts")),
             ("auto/10", "PARALLEL_SEQ=1 SLURM_ARRAY_TASK_ID=1", Err("both")),
             ("auto/10", "", Err("none of these variables")),
             ("0/10", "", Err("from 1 to 10")),
             ("11/10", "", Err("from 1 to 10")),
-            ("1/0", "", Err("behind the slash")),
+            ("1/0", "", Err("after the slash")),
             ("3", "", Err("K/N")),
         ] {
             let environment = |name: &str| {

@@ -1,4 +1,4 @@
-//! What all parts of one search have in common. Parts that differ in any of it cannot be added up.
+//! The parameters that all parts of a search share. Parts that differ in any of them cannot be added up.
 
 use crate::explore::ground::{Ground, Own};
 use crate::explore::trial::Question;
@@ -8,29 +8,29 @@ use serde_json::Value;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// This Trial. Many states of the code have one version, so the hash of the sources belongs to it (`build.rs`).
+/// Identifies this build of Trial: the version, plus a hash of the sources (`build.rs`), since builds share a version.
 pub(super) const BUILD: &str = concat!(env!("CARGO_PKG_VERSION"), "+", env!("TRIAL_SOURCES"));
 
-/// A search, as it was asked for.
+/// The parameters of a search.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Search {
     era: String,
     profile: String,
     rules: Vec<(String, String)>,
     properties: Vec<String>,
-    /// The name of the file, which may differ from machine to machine, and the cluster in it.
+    /// The name of the `--cluster` file, which may differ between machines, and the cluster defined in it.
     cluster: Option<(String, Value)>,
     set: Vec<(String, String)>,
     /// The seed of the first trial.
     pub seed: u64,
     trials: Option<u64>,
     during: Option<Duration>,
-    /// Into how many parts it is cut.
+    /// The number of parts that the search is split into.
     pub parts: u64,
 }
 
 impl Search {
-    /// A search from a seed on: of so many trials in all, or for so long in each part.
+    /// Creates a search that starts at `seed`. `trials` limits the whole search, and `during` limits each part.
     pub fn of(
         question: &Question,
         seed: u64,
@@ -38,8 +38,9 @@ impl Search {
         during: Option<Duration>,
         parts: u64,
     ) -> Search {
-        let cluster =
-            |own: &Own| (own.file.clone(), serde_json::to_value(&own.cluster).expect("a cluster is JSON"));
+        let cluster = |own: &Own| {
+            (own.file.clone(), serde_json::to_value(&own.cluster).expect("a cluster serializes to JSON"))
+        };
         Search {
             era: question.era.release.to_string(),
             profile: question.profile.name().to_owned(),
@@ -54,20 +55,21 @@ impl Search {
         }
     }
 
-    /// What its trials ask.
+    /// Returns the parameters of the trials of this search.
     ///
     /// # Errors
-    /// If it names what this Trial does not know.
+    /// If the search names a release, rule, profile or property that this build does not know.
     pub fn question(&self) -> Result<Question, Problem> {
         let own = |(file, cluster)| serde_json::from_value(cluster).map(|cluster| Own { file, cluster });
         let cluster = self.cluster.clone().map(own).transpose();
-        let cluster = cluster
-            .map_err(|error| Problem::new(format!("the cluster of the parts cannot be read: {error}")))?;
+        let cluster = cluster.map_err(|error| {
+            Problem::new(format!("cannot read the cluster stored in the part files: {error}"))
+        })?;
         let question = Question::read(&self.era, &self.rules, &self.profile, &self.properties)?;
         Ok(Question { ground: Ground { cluster, set: self.set.clone() }, ..question })
     }
 
-    /// The first term in which another search differs: as this one has it, and as the other has it.
+    /// Returns the first option in which two searches differ: its value in this search and its value in `other`.
     pub(super) fn difference(&self, other: &Search) -> Option<(String, String)> {
         self.terms().into_iter().zip(other.terms()).find(|(own, other)| own != other)
     }
@@ -80,7 +82,7 @@ impl Search {
         let Search { era, profile, rules, properties, cluster, set, seed, trials, during, parts } = self;
         let pair = |(name, value): &(String, String)| format!("{name}={value}");
         let hashed = |(_, cluster): &(String, Value)| {
-            format!("of hash {:016x}", xxh3_64(cluster.to_string().as_bytes()))
+            format!("with hash {:016x}", xxh3_64(cluster.to_string().as_bytes()))
         };
         [
             flag("era", [era]),
