@@ -536,7 +536,7 @@ fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, cop
             format!("the only remaining copy, on {node}, fails its CRC check")
         }
         Some(drop) => {
-            format!("{} dropped it at {} ms by {}", nodes.name(drop.node), drop.at.millis(), drop.why)
+            format!("{} dropped it at {} ms due to {}", nodes.name(drop.node), drop.at.millis(), drop.why)
         }
         None if copies.is_empty() => "no copy is left".to_owned(),
         None => "the current leader never had it".to_owned(),

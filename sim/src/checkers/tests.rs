@@ -1,8 +1,8 @@
-//! Each checker: something it must catch, and something like it that it must not.
+//! Unit tests of the checkers: for each, a violation that it must report and a similar case that it must accept.
 //!
-//! Worlds small enough to read: replicas are written down as logs (`"a0 b0 c1"`: values at leader epochs, offsets by
-//! position), and one change at a time is shown to one checker. Checkers against running clusters, with planted faults
-//! and with their full recomputation, are in `sim/tests/suite/checkers.rs`.
+//! The clusters are small and hand-made. A replica's log is written as text (`"a0 b0 c1"`: each word is a value and its
+//! leader epoch, and its position is the offset), and the checkers get one change at a time. Tests against running
+//! clusters, with planted faults and the full recomputation, are in `sim/tests/suite/checkers.rs`.
 
 mod clients;
 mod losses;
@@ -29,7 +29,7 @@ use kafka::log::records;
 use kafka::time::Timestamp;
 use kafka::zookeeper::ZooKeeper;
 
-/// A log in words: `"a0 b0"` is two batches of one record each, `a` and `b`, both of epoch 0.
+/// Parses a log: `"a0 b0"` is two batches of one record each, `a` and `b`, both in epoch 0.
 fn log(text: &str) -> Vec<BatchInfo> {
     let batch = |(offset, cell): (usize, &str)| {
         let (value, epoch) = cell.split_at(1);
@@ -48,7 +48,7 @@ fn log(text: &str) -> Vec<BatchInfo> {
     text.split_whitespace().enumerate().map(batch).collect()
 }
 
-/// A small world: brokers 1, 2, 3 on nodes 1, 2, 3; a producer on node 4, a consumer on node 5.
+/// A hand-made cluster: brokers 1, 2 and 3 on nodes 1, 2 and 3, a producer on node 4, and a consumer on node 5.
 struct Small {
     nodes: Nodes,
     history: History,
@@ -66,7 +66,8 @@ fn partition() -> TopicPartition {
 }
 
 impl Small {
-    /// Brokers with these logs; the first leads epoch `epoch` with all of them in the ISR; all high watermarks at `at`.
+    /// Creates brokers with these logs. Broker 1 leads in `epoch`, all are in the ISR, and every high watermark is
+    /// `at`.
     fn new(logs: [&str; 3], epoch: i32, at: i64) -> Small {
         let slot = |name: &str| NodeSlot {
             name: name.into(),
@@ -135,7 +136,7 @@ impl Small {
         self
     }
 
-    /// Shows a change of broker `id` to every checker of replicas.
+    /// Passes a change of broker `id` to the replica checkers. Returns the violated properties.
     fn change(&mut self, id: u16, tweak: impl FnOnce(&mut Change)) -> Vec<&'static str> {
         let index = usize::from(id) - 1;
         let kept = self.ghost().replicas[index].batches.len();
@@ -176,7 +177,7 @@ impl Small {
         self.found()
     }
 
-    /// Tells the checkers of clients something.
+    /// Passes a delivery to the client checkers. Returns the violated properties.
     fn deliver(&mut self, node: u16, delivery: &Delivery) -> Vec<&'static str> {
         let Small { nodes, history, ledger, force, findings, ends, refused, gaps, resets } = self;
         let node = NodeId(node);
@@ -198,7 +199,7 @@ impl Small {
         self.found()
     }
 
-    /// Ends the run.
+    /// Runs the end-of-run checks. Returns the violated properties.
     fn end(&mut self) -> Vec<&'static str> {
         let Small { nodes, history, ledger, force, findings, .. } = self;
         findings.clear();
@@ -212,7 +213,7 @@ impl Small {
     fn found(&self) -> Vec<&'static str> {
         let mut found: Vec<&'static str> = Vec::new();
         for finding in &self.findings {
-            assert!(!finding.report.is_empty(), "a finding says what was promised");
+            assert!(!finding.report.is_empty(), "every finding has a report");
             if !found.contains(&finding.property) {
                 found.push(finding.property);
             }
@@ -261,7 +262,7 @@ fn polled(from: i64, text: &str, high_watermark: i64) -> Delivery {
 }
 
 #[test]
-fn a_healthy_partition_breaks_nothing() {
+fn a_healthy_partition_violates_nothing() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2).commit("a0 b0");
     for id in 1..=3 {
         assert_eq!(
@@ -276,16 +277,16 @@ fn leader_and_candidate_completeness() {
     // A member of the ISR lacks b, which was committed.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 1, 1).commit("a0 b0");
     assert_eq!(small.change(3, |change| change.cut = true), ["candidate-completeness"]);
-    // So does the leader.
+    // The leader lacks the committed record b.
     let mut small = Small::new(["a0", "a0 b0", "a0 b0"], 1, 1).commit("a0 b0");
     assert_eq!(
         small.change(1, |change| change.role_changed = true),
         ["candidate-completeness", "leader-completeness"]
     );
-    // Told once: the ghost follows the leader.
+    // The loss is reported once, because the committed log then follows the leader.
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 
-    // Outside the ISR, or not running: no candidate. In an older epoch: not the current leader.
+    // A replica outside the ISR is not a candidate, and a leader of an older epoch is not the current leader.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 1, 2).commit("a0 b0");
     small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
@@ -298,22 +299,22 @@ fn leader_and_candidate_completeness() {
 
 #[test]
 fn log_matching_and_prefix_per_epoch() {
-    // Both high watermarks are above offset 1, where b and c stand.
+    // Both high watermarks are above offset 1, where one replica has b and the other has c.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     assert!(small.change(1, |change| change.cut = true).contains(&"log-matching"));
-    // The same below one high watermark only: nobody can be told both.
+    // If the difference is below only one high watermark, no consumer can read both records.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 1, 2);
     small.ghost().replicas[1].high_watermark = Offset(1);
     small.ghost().replicas[0].isr.clear();
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
-    // After an unclean election a replica outside the ISR may still have to be cut.
+    // After an unclean election, a replica outside the ISR may still have to truncate its log.
     let mut small = Small::new(["a0 b1", "a0 c0", "a0 b1"], 1, 2);
     small.ghost().unclean = Some(LeaderEpoch(1));
     small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(3)];
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
 
-    // Nor is one to blame that comes back with what power has taken from the others.
+    // A replica outside the ISR may also return with records that the others lost in a power loss.
     let mut small = Small::new(["a0 b1", "a0 c0", "a0 b1"], 1, 2).commit("a0");
     let lost = small.ghost().committed.iter().last().expect("a committed batch").clone();
     small.ghost().lost.push((lost, Some(Declared::PowerLoss)));
@@ -321,7 +322,7 @@ fn log_matching_and_prefix_per_epoch() {
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(3)];
     assert_eq!(small.change(1, |change| change.cut = true), [""; 0]);
 
-    // What was deleted by order a follower may have had otherwise.
+    // Replicas may differ at offsets that an operator has deleted.
     for (deleted, expected) in [(0, true), (1, false)] {
         let mut small = Small::new(["a1 b1", "c0 b1", "a1"], 1, 2);
         small.ghost().deleted = Offset(deleted);
@@ -329,11 +330,11 @@ fn log_matching_and_prefix_per_epoch() {
         assert_eq!(found.contains(&"log-matching"), expected, "deleted below {deleted}");
     }
 
-    // The same offset and epoch after different predecessors.
+    // Two replicas have the same offset and epoch, but different preceding batches.
     let mut small = Small::new(["a0 b0 d2", "a0 c1 d2", "a0"], 2, 0);
     assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
     assert_eq!(small.change(2, |change| change.kept = 0), ["prefix-per-epoch"]);
-    // What power has taken is given away anew, if that was declared; the machine may be whole again.
+    // An offset may be reused after an allowed power loss, even if the machine has since recovered.
     for (minimum, machines, expected) in [(1, 1, vec![]), (2, 1, vec!["prefix-per-epoch"]), (2, 2, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().min_insync_replicas = minimum;
@@ -342,20 +343,20 @@ fn log_matching_and_prefix_per_epoch() {
             batch,
             node: NodeId(node),
             at: Time::ZERO,
-            why: "a loss of power".into(),
+            why: "a power loss".into(),
             by_loss: true,
         }));
         assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
         assert_eq!(small.change(2, |change| change.kept = 0), expected, "{minimum} {machines}");
     }
-    // So it is by a replica that was deleted, and led the same epoch once more because the order came late.
+    // An offset may also be reused by a deleted replica that a delayed request made leader of the same epoch again.
     for (deleted_in, expected) in [(-1, vec!["prefix-per-epoch"]), (3, vec![])] {
         let mut small = Small::new(["a0 b0", "a0 c0", "a0"], 0, 0);
         small.ghost().has_left.push((NodeId(1), LeaderEpoch(deleted_in)));
         assert_eq!(small.change(1, |change| change.kept = 0), [""; 0]);
         assert_eq!(small.change(2, |change| change.kept = 0), expected, "in epoch {deleted_in}");
     }
-    // Different epochs may differ.
+    // Batches at the same offset may differ if their epochs differ.
     let mut small = Small::new(["a0 b0", "a0 c1", "a0"], 2, 0);
     small.change(1, |change| change.kept = 0);
     assert_eq!(small.change(2, |change| change.kept = 0), [""; 0]);
@@ -369,7 +370,7 @@ fn weak_isr() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
     small.ghost().replicas[0].isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), [""; 0]);
-    // Who leaves is not waited for, nor who has left, though the leader does not know yet; whoever stays is.
+    // A replica that is leaving or has left is not compared, even if the leader does not know yet. One that stays is.
     for (leaving, assigned, expected) in [
         (vec![3], vec![1, 2, 3], vec![]),
         (vec![], vec![1, 2], vec![]),
@@ -383,7 +384,8 @@ fn weak_isr() {
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected);
     }
-    // Nor who was deleted when it had left, and is there again: a leader of that time does not know. Later ones do.
+    // A replica that was deleted and created again is not compared with a leader of that time, but is with later
+    // leaders.
     for (epoch, expected) in [(0, vec![]), (-1, vec!["weak-isr"])] {
         let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
         small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
@@ -392,14 +394,14 @@ fn weak_isr() {
         let found = small.change(1, |change| change.high_watermark_before = Some(Offset(1)));
         assert_eq!(found, expected, "{epoch}");
     }
-    // A mechanism that is not in force is not looked at.
+    // A property that is not enabled is not checked.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0"], 0, 2);
     small.force = PROPERTIES.iter().map(|info| info.name != "weak-isr").collect();
     assert_eq!(small.change(1, |change| change.high_watermark_before = Some(Offset(1))), [""; 0]);
 }
 
 #[test]
-fn the_high_watermark_of_one_leadership() {
+fn the_high_watermark_within_one_leader_epoch() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 1);
     assert_eq!(
         small.change(1, |change| change.high_watermark_before = Some(Offset(2))),
@@ -408,11 +410,11 @@ fn the_high_watermark_of_one_leadership() {
     assert_eq!(
         small.change(2, |change| change.high_watermark_before = Some(Offset(2))),
         [""; 0],
-        "a follower may"
+        "a follower's high watermark may decrease"
     );
     let back =
         |change: &mut Change| (change.high_watermark_before, change.role_changed) = (Some(Offset(2)), true);
-    assert_eq!(small.change(1, back), [""; 0], "a new leader may");
+    assert_eq!(small.change(1, back), [""; 0], "a new leader may start with a lower high watermark");
 
     small.ghost().min_insync_replicas = 2;
     small.ghost().replicas[0].isr = vec![BrokerId(1)];
@@ -438,14 +440,15 @@ fn one_leader_per_epoch() {
 
 #[test]
 fn acked_durable() {
-    // Told of a record that no high watermark has passed.
+    // The producer receives an acknowledgement for a record that no high watermark has passed.
     let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 1).commit("a0");
     small.send(0, "a");
     small.send(1, "b");
     assert_eq!(small.deliver(4, &acked(0, 0)), [""; 0]);
     assert_eq!(small.deliver(4, &acked(1, 1)), ["acked-durable"]);
 
-    // Told late, by a leader that an unclean election had deposed, and which has cut it since; without that election not.
+    // A late acknowledgement from a leader that has since truncated the record is allowed only after an unclean
+    // election.
     for (unclean, expected) in [(Some(LeaderEpoch(1)), vec![]), (None, vec!["acked-durable"])] {
         let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0");
         small.send(1, "b");
@@ -455,7 +458,7 @@ fn acked_durable() {
         assert_eq!(small.deliver(4, &acked(1, 1)), expected, "{unclean:?}");
     }
 
-    // The last copy goes; and one copy of three.
+    // Dropping one copy of three is allowed. Dropping the last copy is a violation.
     let batch = log("a0 b0")[1];
     let drop = Drop {
         batch,
@@ -477,13 +480,13 @@ fn acked_durable() {
 }
 
 #[test]
-fn what_readers_are_given() {
+fn properties_of_reads() {
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2).commit("a0 b0");
     assert_eq!(small.deliver(5, &polled(0, "a0 b0", 2)), [""; 0]);
     assert_eq!(small.deliver(5, &polled(0, "a0 b0", 1)), ["read-below-high-watermark"]);
     assert_eq!(small.deliver(5, &polled(1, "a0 c1", 2)), ["offset-unique"]);
 
-    // Two producers are told of one place: that cannot be, unless the second is told late, of what has been cut there since.
+    // Two sends may be acknowledged at one offset only if the second response is late and its record was truncated.
     for cut in [false, true] {
         let mut small = Small::new(["a0 c0", "a0 c0", "a0 c0"], 0, 2).commit("a0 c0");
         small.send(1, "c");
@@ -498,7 +501,7 @@ fn what_readers_are_given() {
         assert_eq!(found.contains(&"offset-unique"), !cut, "{found:?}");
     }
 
-    // b was read; now the current leader lacks it.
+    // A consumer has read b, and now the current leader lacks it.
     let mut small = Small::new(["a0", "a0 b0", "a0 b0"], 1, 1).commit("a0 b0");
     small.deliver(5, &polled(0, "a0 b0", 2));
     assert!(small.change(1, |change| change.role_changed = true).contains(&"consistent-read"));
@@ -550,15 +553,15 @@ fn spec_with_producer() -> WorldSpec {
 
 #[test]
 fn at_the_end_the_isr_is_full_and_the_high_watermark_has_arrived() {
-    // Both high watermarks stand at 2, where every log ends.
+    // Every high watermark is 2, which is the end of every log.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2);
     assert_eq!(small.end(), [""; 0]);
-    // One that runs is outside; one that does not run cannot be inside.
+    // A running replica outside the ISR is a violation. A stopped replica outside the ISR is not.
     small.ghost().state.as_mut().expect("a state").isr = vec![BrokerId(1), BrokerId(2)];
     assert_eq!(small.end(), ["isr-refills"]);
     small.ghost().replicas[2].alive = false;
     assert_eq!(small.end(), [""; 0]);
-    // The whole ISR has more than the leader says is committed, until one of them lacks it, or is not there to ask.
+    // The whole ISR is ahead of the high watermark. That is a violation unless a member lacks the records or is down.
     small.ghost().replicas[0].high_watermark = Offset(1);
     assert_eq!(small.end(), ["high-watermark-arrives"]);
     small.ghost().replicas[1].end = Offset(1);
@@ -583,7 +586,7 @@ fn every_property_is_listed_once_and_says_what_it_claims() {
 
 #[test]
 fn exactly_once_append() {
-    // The same batch at two offsets; and two batches that only look alike in what an application wrote.
+    // The same batch at two offsets is a violation. Three different batches are not.
     let mut small = Small::new(["a0 b0 a0", "a0 b0 a0", "a0 b0 a0"], 0, 3).commit("a0 b0 a0");
     small.ledger.once_for_all = true;
     assert_eq!(small.change(1, |change| change.committed_from = 2), ["exactly-once-append"]);
@@ -594,7 +597,7 @@ fn exactly_once_append() {
 
 #[test]
 fn logs_are_compared_as_if_batch_by_batch() {
-    // Against every batch with every other: logs with gaps, cut short, and with another batch somewhere.
+    // Compare with a naive pairwise comparison, on logs with gaps, truncations and replaced batches.
     let batch = |number: i64, crc: u32| BatchInfo {
         base_offset: Offset(number * 2),
         last_offset: Offset(number * 2 + 1),

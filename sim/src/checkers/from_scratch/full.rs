@@ -1,19 +1,20 @@
-//! Every checker once more, from scratch: for tests.
+//! A recomputation of every property from scratch, which tests compare with the incremental checkers.
 //!
-//! 1. After each change what [`super::history`] remembers of the replicas is compared with the replicas: a change that
-//!    nobody marked, or a log taken over wrongly, shows here.
-//! 2. Every claim about states is decided again, from the whole logs of all running replicas, by other code than the
-//!    checkers' where they are incremental. What is broken now must have been found; what was found in this event must
-//!    be broken now.
-//! 3. Claims about steps (a high watermark that goes back, two leaders in one epoch) are decided from a copy of what each
-//!    replica was before.
-//!    Restarts, orders, ISRs and appends stand in `full_mechanisms`, the quorum of controllers in `full_quorum`.
-//! 4. At the end claims about what clients were told are decided from all that they were told (`full_clients`).
+//! 1. After each change, the replica state in [`super::history`] is compared with the real replicas. This finds changes
+//!    that were not reported, and logs that were copied incorrectly.
+//! 2. Every property of states is evaluated again from the whole logs of all running replicas, by separate code where
+//!    the checker is incremental. Every current violation must have been reported, and every violation reported in this
+//!    event must be visible now.
+//! 3. Properties of transitions (a high watermark that decreases, two leaders in one epoch) are evaluated against a
+//!    copy of each replica's previous state. `full_mechanisms` covers restarts, controller requests, ISRs and appends,
+//!    and `full_quorum` covers the metadata quorum.
+//! 4. At the end of the run, the client properties are evaluated from all results that clients received
+//!    (`full_clients`).
 //!
-//! Shared with the checkers: what excuses a loss, and which batches were committed before a violation; that all which a
-//! leader's high watermark has passed is among them is checked. When a topic is deleted, and which deliveries come from a deleted
-//! topic, is shared too. `prefix-per-epoch` remembers batches that are in no log
-//! any more, so that it may find more than a look at the logs.
+//! The recomputation shares some logic with the checkers: which losses are allowed, when a topic is deleted, which
+//! deliveries come from a deleted topic, and the committed log. It does verify that the committed log has every batch
+//! that a leader's high watermark has passed. `prefix-per-epoch` remembers batches that have left all logs, so it may
+//! find more than the recomputation.
 
 use super::full_clients::Told;
 use super::full_mechanisms::Mechanisms;
@@ -31,22 +32,23 @@ use kafka::ids::{LeaderEpoch, NodeId, Offset, TopicId, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Between two looks at all partitions, the unmarked ones too, there are so many events.
+/// The number of events between two comparisons of all partitions, including the unchanged ones.
 const ALL_EVERY: u64 = 32;
 
-/// What is broken: which property, at which offset.
+/// A set of violations, each a property name and an offset.
 type Broken = BTreeSet<(&'static str, Offset)>;
 
-/// What is remembered for the next comparison.
+/// The state that the recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
     looks: u64,
     before: BTreeMap<(TopicPartition, NodeId), Before>,
-    /// By the topic's id, too: without ZooKeeper a name can be another topic's before the replicas of the old one are gone.
+    /// The leader that appended in each epoch. Keyed by topic id too, because in KRaft mode a new topic can reuse a
+    /// name before the old replicas are gone.
     appenders: BTreeMap<(TopicPartition, Option<TopicId>, LeaderEpoch), NodeId>,
-    /// Partitions in which losses were excused when the last event was over.
+    /// The partitions in which a loss was allowed at the end of the last event.
     excused: BTreeSet<TopicPartition>,
-    /// Partitions in which losses were ever excused.
+    /// The partitions in which a loss was allowed at any time.
     ever_excused: BTreeSet<TopicPartition>,
     told: Told,
     states: States,
@@ -54,7 +56,7 @@ pub struct Full {
     quorum: Quorum,
 }
 
-/// A replica as it was after the last event that changed it.
+/// A replica's state after the last event that changed it.
 #[derive(Copy, Clone)]
 struct Before {
     topic: Option<TopicId>,
@@ -68,7 +70,8 @@ struct Before {
 }
 
 impl Full {
-    /// Panics if the checkers and a full look at the marked partitions disagree. `fresh`: what was found in this event.
+    /// Panics if the checkers and the recomputation disagree on the changed partitions. `fresh` has this event's
+    /// findings.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -113,7 +116,7 @@ impl Full {
         }
     }
 
-    /// Panics if the checkers of clients and a look at all that clients were told disagree.
+    /// Panics if the client checkers disagree with a recomputation from all results that clients received.
     pub(in crate::checkers) fn finish(&self, checks: &Checks) {
         self.told.compare(checks, &self.ever_excused);
     }
@@ -127,26 +130,26 @@ impl Full {
         fresh: &[Finding],
         nodes: &Nodes,
     ) {
-        let ghost = checks.history.get(partition).expect("it was looked at");
+        let ghost = checks.history.get(partition).expect("the partition is known");
         let of_losses = [candidate_completeness::INFO.name, weak_isr::INFO.name];
         for (property, offset) in broken {
             assert!(
                 !checks.in_force(property)
                     || excused && of_losses.contains(property)
                     || checks.found.contains(&(*property, partition, *offset)),
-                "{property} is broken for {partition} at offset {offset}, {:?}, and no checker has said so{}",
+                "{property} is violated for {partition} at offset {offset}, {:?}, but no checker reported it{}",
                 nodes.now,
                 describe(ghost)
             );
         }
-        // These remember: what they find may be in no log any more, or have been told in full by another offset.
+        // These checkers keep history, so a finding may have left all logs, or be recomputed at a different offset.
         let looser = [epoch_monotone::INFO.name, log_matching::INFO.name, weak_isr::INFO.name];
         let lost = |offset| leader_lost(ghost, offset);
         for finding in fresh.iter().filter(|finding| finding.partition == partition) {
             let is_shown = match finding.property {
                 name if looser.contains(&name) => broken.iter().any(|(property, _)| *property == name),
                 name if STATES.contains(&name) => broken.contains(&(name, finding.offset)),
-                // What the current leader lacks is no longer committed once it has been told.
+                // A batch that the current leader lacks leaves the committed log once the loss is reported.
                 name if name == candidate_completeness::INFO.name => {
                     broken.contains(&(name, finding.offset)) || lost(finding.offset)
                 }
@@ -154,11 +157,14 @@ impl Full {
                 _ => true,
             };
             let (now, ghost) = (nodes.now, describe(ghost));
-            assert!(is_shown, "at {now:?} a look at all logs does not show it: {finding:?}{ghost}");
+            assert!(
+                is_shown,
+                "at {now:?} the recomputation from all logs does not confirm {finding:?}{ghost}"
+            );
         }
     }
 
-    /// What a replica did, from what it was before.
+    /// Checks each replica's transition from its previous state.
     fn steps(&mut self, ghost: &Ghost, nodes: &Nodes, broken: &mut Broken) {
         for (node, broker) in nodes.brokers() {
             let Some(view) = nodes.replica(broker, ghost.partition) else { continue };
@@ -174,7 +180,7 @@ impl Full {
                 batches: batches.len(),
             };
             let before = self.before.insert((ghost.partition, node), now);
-            // A log gets its id when the metadata log has told it.
+            // A log has no topic id until its broker has read the id from the metadata log.
             let is_it = |before: &Before| before.topic == now.topic || before.topic.is_none();
             let Some(before) = before.filter(is_it) else { continue };
             let same =
@@ -206,7 +212,7 @@ impl Full {
     }
 }
 
-/// Properties of which exactly what is found is broken, at that offset.
+/// The properties for which the recomputation must confirm every finding at exactly the same offset.
 const STATES: [&str; 6] = [
     bounds::INFO.name,
     quorum_superset::INFO.name,
@@ -216,7 +222,7 @@ const STATES: [&str; 6] = [
     one_leader_per_epoch::INFO.name,
 ];
 
-/// A partition, for messages.
+/// Describes a partition and its replicas for a panic message.
 fn describe(ghost: &Ghost) -> String {
     let mut text = format!(
         "\n  {} committed, {} lost, lossy {:?}, excused by {:?}, state {:?}",
@@ -229,13 +235,13 @@ fn describe(ghost: &Ghost) -> String {
     for seen in &ghost.replicas {
         let Seen { node, alive, life, role, leader_epoch, high_watermark, end, isr, complete, .. } = seen;
         text += &format!(
-            "\n  {node} alive {alive} life {life} {role:?} epoch {leader_epoch} high watermark {high_watermark} end {end} ISR {isr:?} complete {complete}"
+            "\n  {node} alive {alive} incarnation {life} {role:?} epoch {leader_epoch} high watermark {high_watermark} end {end} ISR {isr:?} complete {complete}"
         );
     }
     text
 }
 
-/// Panics unless what is remembered is what is.
+/// Panics unless the observed state of a partition equals the real state of the cluster.
 fn mirror(ghost: &Ghost, nodes: &Nodes) {
     let partition = ghost.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
@@ -250,12 +256,16 @@ fn mirror(ghost: &Ghost, nodes: &Nodes) {
         let (seen, broker) = (ghost.replica(node), nodes.broker(node));
         let name = nodes.name(node);
         if let Some(seen) = seen {
-            assert_eq!(seen.alive, nodes.slot(node).status != Status::Down, "{partition} on {name} lives");
+            assert_eq!(
+                seen.alive,
+                nodes.slot(node).status != Status::Down,
+                "whether the broker of {partition} on {name} is running"
+            );
         }
         let Some(view) = broker.and_then(|broker| nodes.replica(broker, partition)) else { continue };
         let Some(seen) = seen else {
-            // Without ZooKeeper a topic is gone before its replicas are: this one is still of the old topic.
-            assert!(ghost.is_made_anew, "nobody has marked {partition} on {name}");
+            // In KRaft mode a topic is gone before its replicas are, so this replica must belong to the deleted topic.
+            assert!(ghost.is_made_anew, "{partition} on {name} was never marked as changed");
             continue;
         };
         let is = (
@@ -266,13 +276,13 @@ fn mirror(ghost: &Ghost, nodes: &Nodes) {
             view.log.end_offset(),
         );
         let was = (seen.role, seen.leader_epoch, seen.high_watermark, seen.start, seen.end);
-        assert_eq!(is, was, "{partition} on {name} has changed and nobody has marked it");
+        assert_eq!(is, was, "{partition} on {name} has changed, but was not marked as changed");
         assert_eq!(view.isr, seen.isr, "ISR of {partition} on {name}");
         assert!(view.log.batches().iter().eq(seen.batches.iter()), "the log of {partition} on {name}");
     }
 }
 
-/// A look at everything at this moment, after no event.
+/// Returns a checker context for the current time that belongs to no event.
 pub(in crate::checkers) fn looking<'a>(
     checks: &'a Checks,
     nodes: &'a Nodes,
@@ -282,7 +292,7 @@ pub(in crate::checkers) fn looking<'a>(
     Context { at: nodes.now, event, nodes, ledger: &checks.ledger, force: &checks.force, findings }
 }
 
-/// What a look at all logs of one partition finds broken at this moment. Nothing is excused.
+/// Adds the violations that the current logs of one partition show to `broken`.
 fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
     let mut findings = Vec::new();
     let context = looking(checks, nodes, &mut findings);
@@ -302,9 +312,10 @@ fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken
             broken.insert((candidate_completeness::INFO.name, missing.base_offset));
         }
         if ghost.current_leader() == Some(index) {
-            // Whatever it lacked has left the ghost by now, and was told unless it was declared.
+            // Any batch that the leader lacked has left the committed log, and was reported unless its loss was
+            // allowed.
             let missing = lacks(ghost, seen).next();
-            assert_eq!(missing, None, "{}: the leader lacks what the ghost has", ghost.partition);
+            assert_eq!(missing, None, "{}: the leader lacks a batch of the committed log", ghost.partition);
             passed_is_committed(ghost, seen);
         }
         for &other in alive.iter().filter(|other| **other != index) {
@@ -316,7 +327,7 @@ fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken
     }
 }
 
-/// The committed batches that a replica lacks.
+/// Returns the committed batches that a replica lacks.
 fn lacks<'a>(ghost: &'a Ghost, seen: &'a Seen) -> impl Iterator<Item = BatchInfo> + 'a {
     let mut log = seen.batches.iter().peekable();
     let lacked = move |old: &&BatchInfo| {
@@ -326,16 +337,21 @@ fn lacks<'a>(ghost: &'a Ghost, seen: &'a Seen) -> impl Iterator<Item = BatchInfo
     ghost.committed.iter().map(|old| &old.batch).filter(lacked).copied()
 }
 
-/// Panics if a leader's high watermark has passed what the ghost does not have.
+/// Panics if a leader's high watermark has passed a batch that is not in the committed log.
 fn passed_is_committed(ghost: &Ghost, leader: &Seen) {
     let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
     for batch in leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
-        assert_eq!(committed.peek(), Some(batch), "{}: passed and not committed", ghost.partition);
+        assert_eq!(
+            committed.peek(),
+            Some(batch),
+            "{}: a batch below the high watermark is not in the committed log",
+            ghost.partition
+        );
     }
 }
 
-/// Whether the current leader has lost a committed batch at this offset.
+/// Returns whether the current leader lacks a committed batch at this offset whose loss was not allowed.
 fn leader_lost(ghost: &Ghost, offset: Offset) -> bool {
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
@@ -364,7 +380,7 @@ fn pair(ghost: &Ghost, one: usize, two: usize, broken: &mut Broken) {
     }
 }
 
-/// Pairs of batches of two logs that share an offset below `limit`.
+/// Returns the pairs of batches from two logs that share an offset below `limit`.
 fn overlapping<'a>(
     one: &'a Log,
     two: &'a Log,
@@ -377,8 +393,8 @@ fn overlapping<'a>(
     })
 }
 
-/// The first offset at which two logs have a batch of the same epoch and are not the same up to there; but for those given
-/// anew, and what was deleted before.
+/// Returns the first offset at which two logs have the same epoch but different prefixes. Ignores offsets that were
+/// reused after an allowed loss, and predecessors that were deleted.
 fn first_other_prefix(left: &Seen, right: &Seen, ghost: &Ghost) -> Option<Offset> {
     let mut there = 0;
     for here in 0..left.batches.len() {

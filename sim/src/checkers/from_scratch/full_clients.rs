@@ -1,7 +1,8 @@
-//! The checkers of clients once more, from all that clients were ever told: for tests.
+//! A recomputation of the client properties from all results that clients received, for tests.
 //!
-//! What a checker found while it happened must be what a look at everything finds at the end. Where a loss was declared
-//! the checkers were free not to count it, at the time and with what was known: there they may have found less, not more.
+//! The checkers' findings during the run must equal the recomputation at the end. In a partition with an allowed loss,
+//! the checkers may have excused a violation based on what they knew then, so they may find fewer violations, but not
+//! more.
 
 use super::history::{Ghost, Seen};
 use super::ledger::{Outcome, Send};
@@ -20,29 +21,29 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::messages::produce::Acks;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where a consumer stands, the base offset and CRC of what it was given last, and whether a leader has not had that since.
+/// A consumer's position, the base offset and CRC of its last batch, and whether some leader has lacked that batch
+/// since.
 type Stand = (Offset, (Offset, u32), bool);
 
-/// All that clients were told.
+/// All results that clients have received, and the violations found in them.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Told {
     deliveries: Vec<(NodeId, Delivery)>,
-    /// What each consumer was given since it was last told where it is, and where it began and stands.
+    /// The reads of each consumer in each partition since its last seek, assignment or reset.
     given: BTreeMap<(NodeId, TopicPartition), Given>,
-    /// Where a committed record was skipped.
+    /// The offsets at which a consumer skipped a committed record.
     gaps: BTreeSet<(TopicPartition, Offset)>,
-    /// Where a record was given that had certainly not been written.
+    /// The offsets at which a consumer read a record whose send had definitely failed.
     refused: BTreeSet<(TopicPartition, Offset)>,
-    /// Where a record was given as a committed one that nobody has committed.
+    /// The offsets at which a `read_committed` consumer read a record that was not committed.
     uncommitted: BTreeSet<(TopicPartition, Offset)>,
-    /// Where a consumer stands that was given something, what it was given last, and whether a leader has not had that
-    /// since.
+    /// The position and last batch of every consumer that has received records.
     stands: BTreeMap<(NodeId, TopicPartition), Stand>,
-    /// Who began beyond every start.
+    /// The initial positions that were above every replica's log start offset.
     begun_late: BTreeSet<(TopicPartition, Offset)>,
-    /// Who was sent away from where, and not because of a leader.
+    /// The positions that were reset although they were valid on every leader.
     sent_away: BTreeSet<(TopicPartition, Offset)>,
-    /// What was found in topics that are deleted now: their logs cannot be looked at again.
+    /// The findings in topics that have since been deleted, whose logs cannot be checked again.
     of_deleted_topics: BTreeSet<(&'static str, TopicPartition, Offset)>,
 }
 
@@ -51,17 +52,17 @@ struct Given {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
-    /// What it has passed over: from, and up to.
+    /// The half-open offset ranges that the position moved over without returning records.
     passed: Vec<(Offset, Offset)>,
     /// Whether the position comes from a deleted topic.
     is_of_deleted_topic: bool,
 }
 
-/// What was given to readers, batch by batch: who, where, first and last offset, CRC.
+/// Every batch that consumers have read: its partition, first offset, last offset and CRC.
 type Reads = Vec<(TopicPartition, Offset, Offset, u32)>;
 
 impl Told {
-    /// What clients were told of a deleted topic is not compared with a new topic.
+    /// Forgets the results from a deleted partition, so that they are not compared with a new topic.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition, checks: &Checks) {
         self.deliveries.retain(|(_, delivery)| partition_of(delivery) != Some(partition));
         self.stands.retain(|(_, of), _| *of != partition);
@@ -142,7 +143,8 @@ impl Told {
         self.stands.retain(|(by, _), _| *by != node);
     }
 
-    /// Whether a consumer begins beyond the start of every log, and not at the end that it was told last.
+    /// Records an initial position that is above every log start offset and is not the last end offset that was
+    /// received.
     fn begins(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::PositionReset { partition, from: None, to } = delivery else { return };
         let told = self.deliveries.iter().rev().find_map(|(to, delivery)| match delivery {
@@ -175,7 +177,7 @@ impl Told {
         }
     }
 
-    /// Whether each leader, or who has led, holds what each consumer was given last: after every event.
+    /// Checks whether every current or former leader has each consumer's last batch. Called after every event.
     pub(in crate::checkers) fn look_at_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
         for ((_, partition), (position, last, left)) in self.stands.iter_mut().filter(|(_, of)| !of.2) {
             let Some(ghost) = checks.history.get(*partition) else { continue };
@@ -192,7 +194,7 @@ impl Told {
         }
     }
 
-    /// Which committed records a consumer has now passed without having been given them.
+    /// Records the committed records that a consumer has skipped in this poll.
     fn look_for_gaps(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, position, batches, .. } = delivery else { return };
         let Some(ghost) = checks.history.get(*partition) else { return };
@@ -216,7 +218,7 @@ impl Told {
                 .iter()
                 .any(|batch| batch.header.base_offset <= offset && offset <= batch.header.last_offset())
         };
-        // Behind the last that it is given there may be what it passes over.
+        // The position may have moved over markers and aborted records after the last returned batch.
         let end = batches.last().map_or(*from, |batch| batch.header.next_offset()).min(*position);
         given.passed.push((end.max(*from), *position));
         let holes = (from.0..end.0).map(Offset).find(|offset| !covered(*offset));
@@ -249,7 +251,7 @@ impl Told {
         self.gaps.extend(skipped.map(|batch| (*partition, batch.base_offset)));
     }
 
-    /// Whether somebody who reads committed records is given one that nobody has committed.
+    /// Records the uncommitted records that `read_committed` consumers have received in this event.
     pub(in crate::checkers) fn look_for_uncommitted(
         &mut self,
         observed: &Observed<'_>,
@@ -278,7 +280,7 @@ impl Told {
         }
     }
 
-    /// Whether a consumer is given what a producer was told, for certain, is not written.
+    /// Records the batches in a poll that contain a record whose send had definitely failed.
     fn look_for_refused(&mut self, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
         let failed = self.deliveries.iter().filter_map(|(_, delivery)| match delivery {
@@ -298,11 +300,12 @@ impl Told {
         }
     }
 
-    /// Panics if the checkers and this look disagree. `excused`: where a loss was excused at some time.
+    /// Panics if the checkers and the recomputation disagree. `excused` has the partitions that ever had an allowed
+    /// loss.
     pub(in crate::checkers) fn compare(&self, checks: &Checks, excused: &BTreeSet<TopicPartition>) {
         let reads = self.reads();
         for partition in checks.history.partitions() {
-            let ghost = checks.history.get(partition).expect("it is listed");
+            let ghost = checks.history.get(partition).expect("the partition is listed");
             let lossless = ghost.unclean.is_none() && ghost.lost.is_empty() && !excused.contains(&partition);
             let agree = |property: &'static str, mut again: BTreeSet<Offset>, exactly: bool| {
                 let is_current =
@@ -317,7 +320,10 @@ impl Told {
                     .collect();
                 let as_it_should = if exactly { found == again } else { found.is_subset(&again) };
                 let as_it_should = as_it_should || !checks.in_force(property);
-                assert!(as_it_should, "{property} of {partition}: found {found:?}, looked again {again:?}");
+                assert!(
+                    as_it_should,
+                    "{property} of {partition}: the checker found {found:?}, the recomputation {again:?}"
+                );
                 found.is_empty()
             };
             agree(read_below_high_watermark::INFO.name, self.above_high_watermark(partition), true);
@@ -330,7 +336,7 @@ impl Told {
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
             agree(start_is_told::INFO.name, of_this(&self.begun_late), true);
             agree(reset_for_cause::INFO.name, of_this(&self.sent_away), true);
-            // Those without a name are known by their batch alone, and not looked for here.
+            // The recomputation ignores unnamed records, which only the checker identifies, by their batch.
             let told =
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
             assert!(
@@ -338,11 +344,11 @@ impl Told {
                 "{} of {partition}",
                 committed_read::INFO.name
             );
-            // The end of the run may have shown more: in the logs, not read.
+            // At the end of the run the checker may find more: records that are in a log but were never read.
             let told =
                 |offset: &Offset| checks.found.contains(&(definite_error::INFO.name, partition, *offset));
             assert!(of_this(&self.refused).iter().all(told), "{} of {partition}", definite_error::INFO.name);
-            // With acks=1 more is lost than what was committed: order is judged where all stand in one log.
+            // With acks=1 acknowledged records can be lost, so order is compared only if one log has all of them.
             let holds_all = |seen: &Seen| {
                 let holds = |batch: BatchInfo| seen.batches.iter().any(|other| *other == batch);
                 acked(ghost, checks).all(|(_, batch)| batch.is_some_and(holds))
@@ -350,7 +356,7 @@ impl Told {
             let all_stand = lossless && ghost.replicas.iter().any(holds_all);
             let again = self.out_of_order(partition, checks);
             let found = agree(producer_order::INFO.name, again.clone(), false);
-            // A neighbour is enough for the checker: it need not name everybody who stands on the wrong side of another.
+            // The checker compares only adjacent sends, so it need not report every send that is out of order.
             assert!(!all_stand || found == again.is_empty(), "producer-order of {partition}: {again:?}");
             acked_and_gone(ghost, checks);
         }
@@ -396,7 +402,7 @@ impl Told {
         broken
     }
 
-    /// Every send that, when it was acknowledged, stood on the wrong side of one acknowledged before.
+    /// Returns the offset of every send that was out of order with respect to a send that was acknowledged earlier.
     fn out_of_order(&self, of: TopicPartition, checks: &Checks) -> BTreeSet<Offset> {
         let mut acked = Vec::new();
         let mut broken = BTreeSet::new();
@@ -419,7 +425,7 @@ impl Told {
     }
 }
 
-/// Offsets at which a batch was read that overlaps another one read before.
+/// Returns the offsets at which a batch was read that overlaps a different batch that was read earlier.
 fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
     let mut seen: BTreeMap<Offset, (Offset, u32)> = BTreeMap::new();
     let mut broken = BTreeSet::new();
@@ -440,7 +446,7 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
     broken
 }
 
-/// Offsets at which a batch was read that was committed and lost, and nobody had declared it.
+/// Returns the offsets of the committed batches that were read and then lost, although the loss was not allowed.
 fn read_and_lost(reads: &Reads, ghost: &Ghost) -> BTreeSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
@@ -451,7 +457,7 @@ fn read_and_lost(reads: &Reads, ghost: &Ghost) -> BTreeSet<Offset> {
     undeclared.filter(|(old, _)| was_read(&old.batch)).map(|(old, _)| old.batch.base_offset).collect()
 }
 
-/// Sends to this partition that were acknowledged, and what they became.
+/// Returns the acknowledged sends to this partition, each with its batch.
 fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Send, Option<BatchInfo>)> {
     let partition = ghost.partition;
     let acked = move |send: &&Send| {
@@ -460,13 +466,13 @@ fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Sen
     checks.ledger.sends().filter(acked).map(|send| (send, send.last_batch()))
 }
 
-/// Whether a batch, or another attempt to write it, is in any log.
+/// Returns whether a batch, or a duplicate of it, is in any replica's log or below its log start offset.
 fn stands(ghost: &Ghost, batch: BatchInfo) -> bool {
     let holds = |seen: &Seen| seen.batches.iter().any(|other| other.crc == batch.crc);
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
 
-/// Panics if a batch that was acknowledged with `acks=all` is in no log, was not declared lost, and nobody has said so.
+/// Panics if a batch acknowledged with `acks=all` is in no log, its loss was not allowed, and no checker reported it.
 fn acked_and_gone(ghost: &Ghost, checks: &Checks) {
     for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };
@@ -475,7 +481,7 @@ fn acked_and_gone(ghost: &Ghost, checks: &Checks) {
         let key = (acked_durable::INFO.name, ghost.partition, batch.base_offset);
         assert!(
             stands(ghost, batch) || is_declared || checks.found.contains(&key),
-            "{} ({} offset {}) was acknowledged and is gone, and no checker has said so",
+            "{} ({} offset {}) was acknowledged and is gone, but no checker reported it",
             send.name(),
             ghost.partition,
             batch.base_offset

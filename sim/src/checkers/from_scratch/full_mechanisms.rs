@@ -1,5 +1,5 @@
-//! The checkers of single steps (a restart, an order, an ISR, an append) once more, from a copy of every replica as it was
-//! when it last changed: for tests.
+//! A recomputation of the properties of single transitions (a restart, a controller request, an ISR change, an append)
+//! from a copy of every replica's previous state, for tests.
 
 use super::full::looking;
 use super::history::Deletion;
@@ -14,17 +14,17 @@ use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is remembered from event to event.
+/// The state that the recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Mechanisms {
     held: BTreeMap<(TopicPartition, NodeId), Held>,
-    /// Life and number of the last order of each broker.
+    /// For each broker, its incarnation and the number of controller requests that it has applied.
     orders: BTreeMap<NodeId, (u32, u64)>,
-    /// The last epoch in which a broker was not assigned, or on the way out.
+    /// The last leader epoch in which each broker was unassigned or being removed.
     out: BTreeMap<(TopicPartition, BrokerId), LeaderEpoch>,
 }
 
-/// A replica as it was.
+/// A replica's state after its last change.
 #[derive(Clone)]
 struct Held {
     life: u32,
@@ -35,21 +35,21 @@ struct Held {
     batches: Vec<BatchInfo>,
     maximal_isr: Vec<BrokerId>,
     lost_power: bool,
-    /// When its log reached which end, as leader of this epoch.
+    /// The times at which the replica's log grew while it led this epoch, each with the new log end offset.
     grown: Vec<(Time, Offset)>,
 }
 
-/// What is broken: which property, of which partition, at which offset if that says something.
+/// A set of violations: the property name, and the partition and offset where those are meaningful.
 type Broken = BTreeSet<(&'static str, Option<TopicPartition>, Option<Offset>)>;
 
 impl Mechanisms {
-    /// The replicas of a new topic are not compared with the replicas of a deleted one.
+    /// Forgets a deleted partition, so that its replicas are not compared with those of a new topic.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         self.held.retain(|(of, _), _| *of != partition);
         self.out.retain(|(of, _), _| *of != partition);
     }
 
-    /// Panics if the checkers and this look disagree. `fresh`: what was found in this event.
+    /// Panics if the checkers and the recomputation disagree. `fresh` has this event's findings.
     pub(in crate::checkers) fn compare(
         &mut self,
         checks: &Checks,
@@ -68,7 +68,7 @@ impl Mechanisms {
             let Some(broker) = nodes.broker(node) else { continue };
             match nodes.replica(broker, partition) {
                 Some(view) => self.replica((partition, node), &view, checks, nodes, &mut broken),
-                // What is left of a deleted topic, where another one has its name.
+                // The replica belongs to a deleted topic whose name a new topic has taken.
                 None if broker.replica(partition).is_some() => {
                     self.held.remove(&(partition, node));
                 }
@@ -165,7 +165,7 @@ impl Mechanisms {
         self.held.insert(key, now);
     }
 
-    /// Batches that stand in the log more often than they were sent, wherever they stand.
+    /// Finds batches that are in the log more often than they were sent, however far apart the copies are.
     fn twice(
         &self,
         partition: TopicPartition,
@@ -182,7 +182,7 @@ impl Mechanisms {
         let mut nothing = Vec::new();
         let context = looking(checks, nodes, &mut nothing);
         for copies in bytes.into_values().filter(|copies| copies.len() > 1) {
-            let last = *copies.last().expect("there are some");
+            let last = *copies.last().expect("there are several copies");
             let log = copies.into_iter().collect();
             if appended_once::problem(&last, &log, ghost, &context).is_some() {
                 broken.insert((appended_once::INFO.name, Some(partition), None));
@@ -216,7 +216,7 @@ impl Mechanisms {
             });
             assert!(
                 told,
-                "{property} is broken for {partition:?} at {offset:?}, {:?}: nobody says so",
+                "{property} is violated for {partition:?} at {offset:?}, {:?}, but no checker reported it",
                 nodes.now
             );
         }
@@ -238,11 +238,15 @@ impl Mechanisms {
                 name if name == isr_shrinks::INFO.name => self.somebody_lags(finding.partition, nodes),
                 _ => true,
             };
-            assert!(is_shown, "at {:?} a look at all replicas does not show it: {finding:?}", nodes.now);
+            assert!(
+                is_shown,
+                "at {:?} the recomputation from all replicas does not confirm {finding:?}",
+                nodes.now
+            );
         }
     }
 
-    /// Whether some member of a leader's ISR has lacked for too long what its leader had.
+    /// Returns whether some member of a leader's ISR has lagged for longer than allowed.
     fn somebody_lags(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
         nodes.brokers().any(|(node, broker)| {
             let (Some(view), Some((looked, most))) =

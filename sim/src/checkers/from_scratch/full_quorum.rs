@@ -1,6 +1,6 @@
-//! The checkers of a quorum of controllers once more, from the whole logs of all its members: for tests.
+//! A recomputation of the metadata quorum's properties from the whole logs of all controllers, for tests.
 //!
-//! Shared with the checkers: what excuses a loss.
+//! The decision whether a loss is allowed is shared with the checkers.
 
 use super::{
     Checks, Finding, committed_metadata, one_quorum_leader, quorum_high_watermark, quorum_seen, unfenced_isr,
@@ -10,19 +10,19 @@ use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::metadata::image::MetadataImage;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is remembered from event to event.
+/// The state that the recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Quorum {
     leaders: BTreeMap<LeaderEpoch, BTreeSet<NodeId>>,
-    /// What was committed: each batch by its first offset, with its epoch and checksum.
+    /// The leader epoch and CRC of each committed batch, by base offset.
     committed: BTreeMap<Offset, (LeaderEpoch, u32)>,
-    /// The epoch of who has committed last, and how far.
+    /// The epoch and high watermark of the latest leader that has committed records.
     newest: (LeaderEpoch, Offset),
     strange: BTreeSet<(TopicPartition, BrokerId)>,
 }
 
 impl Quorum {
-    /// Panics if the checkers and a look at all controllers disagree. `fresh`: what was found in this event.
+    /// Panics if the checkers and the recomputation from all controllers disagree. `fresh` has this event's findings.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         if nodes.has_zookeeper() {
             return;
@@ -79,13 +79,13 @@ impl Quorum {
         self.committed.extend(held.into_iter().filter(|(offset, _)| *offset < high_watermark));
     }
 
-    /// Fenced members of ISRs, by whichever controller has read most.
+    /// Returns the fenced ISR members, according to the controller that has read the most committed metadata.
     fn fenced_members(&self, nodes: &Nodes) -> BTreeSet<(TopicPartition, BrokerId)> {
         let known = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
         let Some(newest) = known.map(|(controller, _)| controller).max_by_key(|it| it.committed_to()) else {
             return self.strange.clone();
         };
-        // All controllers may just have started: what was agreed on before still is.
+        // If all controllers have just restarted, none has read all committed metadata yet, so keep the last result.
         let agreed = nodes.agreed.as_ref().expect("there is a quorum");
         if newest.committed_to() < agreed.committed_to() {
             return self.strange.clone();

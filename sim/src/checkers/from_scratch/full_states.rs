@@ -1,4 +1,5 @@
-//! The checkers of ZooKeeper's partition states once more, from a copy of every state as it was before: for tests.
+//! A recomputation of the properties of the controller's partition states from a copy of the previous states, for
+//! tests.
 
 use super::{Checks, Finding, eligible_isr, isr_subset, one_active_controller};
 use crate::world::nodes::Nodes;
@@ -6,29 +7,30 @@ use kafka::ids::{BrokerId, TopicPartition};
 use kafka::zookeeper::znode::{PartitionState, ZnodeData, topic_path};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Every state as it was after the last event.
+/// The state of every partition after the last event.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct States {
     before: BTreeMap<TopicPartition, PartitionState>,
-    /// The replicas that a reassignment adds, or had added before it was cancelled and that are still in the ISR.
+    /// The replicas that a reassignment adds, and those that a cancelled one added and that are still in the ISR.
     added: BTreeMap<TopicPartition, Vec<BrokerId>>,
 }
 
 impl States {
-    /// The state of a new topic is not compared with the state of a deleted one.
+    /// Forgets a deleted partition, so that its state is not compared with that of a new topic.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         self.before.remove(&partition);
     }
 
-    /// Panics if the checkers and a look at all states disagree. `fresh`: what was found in this event.
+    /// Panics if the checkers and the recomputation from all partition states disagree. `fresh` has this event's
+    /// findings.
     pub(in crate::checkers) fn compare(&mut self, checks: &Checks, nodes: &Nodes, fresh: &[Finding]) {
         let agreed = nodes.control_plane();
         let mut broken = BTreeSet::new();
         for partition in agreed.partitions() {
-            let (now, _) = agreed.partition_state(partition).expect("it is listed");
+            let (now, _) = agreed.partition_state(partition).expect("the partition is listed");
             if is_strange(partition, now, self.added.entry(partition).or_default(), nodes) {
                 let told = checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
-                assert!(told || !checks.in_force(SUBSET), "{SUBSET} is broken for {partition}: {now:?}");
+                assert!(told || !checks.in_force(SUBSET), "{SUBSET} is violated for {partition}: {now:?}");
                 broken.insert((SUBSET, partition));
             }
             let before = self.before.insert(partition, now.clone());
@@ -54,9 +56,13 @@ impl States {
             let found = fresh.iter().filter(|finding| finding.property == property);
             let found: BTreeSet<_> = found.map(|finding| (property, finding.partition)).collect();
             let again: BTreeSet<_> = broken.iter().copied().filter(|(name, _)| *name == property).collect();
-            // What goes on being broken is told when it begins.
+            // A lasting violation of `isr-subset` is reported only when it starts.
             let agree = if property == SUBSET { found.is_subset(&again) } else { found == again };
-            assert!(agree, "{property} at {:?}: found {found:?}, looked again {again:?}", nodes.now);
+            assert!(
+                agree,
+                "{property} at {:?}: the checker found {found:?}, the recomputation {again:?}",
+                nodes.now
+            );
         }
     }
 }
@@ -65,7 +71,7 @@ const ONE: &str = one_active_controller::INFO.name;
 const ELIGIBLE: &str = eligible_isr::INFO.name;
 const SUBSET: &str = isr_subset::INFO.name;
 
-/// Whether the ISR holds somebody who is not assigned, or lacks the leader. Updates `added` from the assignment.
+/// Returns whether the ISR contains an unassigned broker or lacks the leader. Updates `added` from the assignment.
 fn is_strange(
     partition: TopicPartition,
     state: &PartitionState,

@@ -1,4 +1,4 @@
-//! Every claim once more, computed from scratch by other code: tests compare it with what the checkers remember.
+//! A second implementation of the properties that recomputes them from scratch. Tests compare it with the checkers.
 
 pub mod full;
 pub(in crate::checkers) mod full_clients;

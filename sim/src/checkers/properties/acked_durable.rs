@@ -106,7 +106,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);
         context.find(&INFO, ghost, batch.base_offset, || {
             let acked = format!("{name} ({place}), acked at {} ms with acks=all", at.millis());
-            vec![format!("{acked}: {who} has dropped its last copy by {why}.")]
+            vec![format!("{acked}: {who} has dropped its last copy due to {why}.")]
         });
     }
 }

@@ -67,7 +67,7 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
         for one in named {
             let dropped = |drop: &&Drop| drop.batch == one.batch && drop.node == seen.node;
             let drop = ghost.drops.iter().rev().find(dropped);
-            let fate = drop.map(|drop| format!("at {} ms by {}", drop.at.millis(), drop.why));
+            let fate = drop.map(|drop| format!("at {} ms due to {}", drop.at.millis(), drop.why));
             let record = context.ledger.name(ghost.partition, &one.batch);
             match fates.iter_mut().find(|(known, _)| *known == fate) {
                 Some((_, records)) => records.push(record),

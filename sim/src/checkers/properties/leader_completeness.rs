@@ -46,7 +46,7 @@ fn check(ghost: &mut Ghost, context: &mut Context<'_>) -> Vec<Committed> {
         let promise = context.ledger.promise(ghost, lost, context.nodes);
         let how =
             match ghost.drops.iter().rev().find(|drop| drop.batch == lost.batch && drop.node == seen.node) {
-                Some(drop) => format!("it dropped the record at {} ms by {}", drop.at.millis(), drop.why),
+                Some(drop) => format!("it dropped the record at {} ms due to {}", drop.at.millis(), drop.why),
                 None => "it never had the record".to_owned(),
             };
         let line = format!("{promise}: {name} leads epoch {} without it; {how}.", seen.leader_epoch);

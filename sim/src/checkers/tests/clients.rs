@@ -1,4 +1,4 @@
-//! Checkers of what consumers are not given, and of what they must not be.
+//! Tests of the checkers for records that consumers skip, and for records that they must not receive.
 
 use super::*;
 use kafka::command::ClientError;
@@ -6,13 +6,13 @@ use kafka::error::KafkaError;
 use kafka::log::batch::RecordBatch as Batch;
 
 #[test]
-fn a_consumer_that_jumps_has_skipped_unless_it_was_told() {
+fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
     let logs = ["a0 b0 c0 d0"; 3];
     let small = || Small::new(logs, 0, 4).commit("a0 b0 c0 d0");
     let mut jumps = small();
     assert_eq!(jumps.deliver(5, &polled(0, "a0", 4)), [""; 0]);
     assert_eq!(jumps.deliver(5, &polled(2, "a0 b0 c0", 4)), ["no-silent-gap"]);
-    assert_eq!(jumps.deliver(5, &polled(3, "a0 b0 c0 d0", 4)), [""; 0], "told once");
+    assert_eq!(jumps.deliver(5, &polled(3, "the gap is reported once", 4)), [""; 0], "told once");
 
     let mut hole = small();
     let Delivery::Polled { partition, from, position, mut batches, broker, high_watermark } =
@@ -26,7 +26,11 @@ fn a_consumer_that_jumps_has_skipped_unless_it_was_told() {
 
     let mut other = small();
     other.deliver(5, &polled(0, "a0", 4));
-    assert_eq!(other.deliver(4, &polled(2, "a0 b0 c0", 4)), [""; 0], "another consumer, which begins there");
+    assert_eq!(
+        other.deliver(4, &polled(2, "a0 b0 c0", 4)),
+        [""; 0],
+        "a different consumer starts at that offset"
+    );
 
     let reset = Delivery::PositionReset { partition, from: Some(Offset(1)), to: Offset(2) };
     let mut told = small();
@@ -39,12 +43,12 @@ fn a_consumer_that_jumps_has_skipped_unless_it_was_told() {
     assert_eq!(seeks.deliver(5, &polled(2, "a0 b0 c0", 4)), [""; 0]);
     let mut back = small();
     back.deliver(5, &polled(0, "a0 b0", 4));
-    assert_eq!(back.deliver(5, &polled(1, "a0 b0 c0", 4)), [""; 0], "twice is not never");
+    assert_eq!(back.deliver(5, &polled(1, "a0 b0 c0", 4)), [""; 0], "reading a record twice is not a gap");
 }
 
 #[test]
-fn a_history_that_changes_under_a_consumer_is_skipped_where_it_has_been() {
-    // It has read a b c; then b and c were lost, and x, y, z committed in their place and behind.
+fn records_rewritten_below_the_position_are_a_gap() {
+    // The consumer has read a, b and c. Then b and c were lost, and x, y and z were committed from offset 1 on.
     let rewritten = || {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         assert_eq!(small.deliver(5, &polled(0, "a0 b0 c0", 3)), [""; 0]);
@@ -55,14 +59,14 @@ fn a_history_that_changes_under_a_consumer_is_skipped_where_it_has_been() {
     };
     let mut small = rewritten();
     assert_eq!(small.deliver(5, &polled(3, "a0 x1 y1 z1", 4)), ["no-silent-gap"]);
-    assert_eq!(small.findings[0].offset, Offset(1), "from the first on");
-    // It still reads from the deposed leader, and does not know better.
+    assert_eq!(small.findings[0].offset, Offset(1), "the gap starts at the first replaced record");
+    // The consumer still reads from the deposed leader, so it has not skipped anything yet.
     let mut small = rewritten();
     assert_eq!(small.deliver(5, &polled(3, "a0 b0 c0 d0", 4)), [""; 0]);
-    // It has gone back to where the logs part.
+    // The consumer has moved back to the offset at which the logs diverge.
     let mut small = rewritten();
     assert_eq!(small.deliver(5, &polled(1, "a0 x1 y1 z1", 4)), [""; 0]);
-    // Nothing was lost, but it was given what a deposed leader alone had committed.
+    // Nothing was lost, but the consumer read records that only a deposed leader had committed.
     let mut small = rewritten();
     (small.ghost().rewrites, small.ghost().rewritten_from) = (0, Offset(i64::MAX));
     assert_eq!(small.deliver(5, &polled(3, "a0 x1 y1 z1", 4)), ["no-silent-gap"]);
@@ -88,12 +92,12 @@ fn given(value: &'static str) -> (Batch, Delivery) {
 }
 
 #[test]
-fn what_was_certainly_not_written_is_given_to_nobody() {
+fn a_definitely_failed_record_must_not_be_read() {
     for (certain, sends, read, broken) in [
         (true, 1, "m", true),
         (false, 1, "m", false),
         (true, 1, "n", false),
-        // The application has sent it again: it is the second one that is read.
+        // The application has sent the record again, and the consumer reads the second send.
         (true, 2, "m", false),
     ] {
         let mut small = Small::new(["a0", "a0", "a0"], 0, 1).commit("a0");
@@ -105,7 +109,7 @@ fn what_was_certainly_not_written_is_given_to_nobody() {
 }
 
 #[test]
-fn what_was_certainly_not_written_is_not_in_the_leaders_log_at_the_end() {
+fn a_definitely_failed_record_must_not_be_committed_at_the_end() {
     for (certain, high_watermark, broken) in [(true, 1, true), (true, 0, false), (false, 1, false)] {
         let mut small = Small::new(["", "", ""], 0, high_watermark);
         small.send(1, "m");
@@ -123,7 +127,7 @@ fn what_was_certainly_not_written_is_not_in_the_leaders_log_at_the_end() {
 }
 
 #[test]
-fn who_fails_before_a_partition_is_chosen_has_waited_for_the_topic() {
+fn the_wait_of_a_send_without_a_partition_counts_for_its_topic() {
     let mut small = Small::new([""; 3], 0, 0);
     small.send(1, "m1");
     let (send, partition) = (SendId(1), TopicPartition::any_of("orders"));

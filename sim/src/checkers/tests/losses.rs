@@ -1,10 +1,10 @@
-//! What is lost, and what is not: by order, by declaration, by power.
+//! Tests of which missing records count as lost: deleted records, allowed losses and power losses.
 
 use super::*;
 
 #[test]
-fn what_an_operator_has_deleted_is_not_lost() {
-    // The leader's log starts at 2, or 1; only what is below 1 was ordered to go.
+fn records_that_an_operator_has_deleted_are_not_lost() {
+    // The leader's log starts at 1 or 2, and the operator has deleted only the records below 1.
     for (start, found) in [(1, vec![]), (2, vec!["candidate-completeness", "leader-completeness"])] {
         let mut small = Small::new(["a0 b0 c0", "a0 b0 c0", "a0 b0 c0"], 0, 3).commit("a0 b0 c0");
         small.send(1, "a");
@@ -18,19 +18,19 @@ fn what_an_operator_has_deleted_is_not_lost() {
         let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
         assert_eq!(audit.records[0].fate, Fate::Deleted(Offset(1)), "starts at {start}");
     }
-    // A crash takes the leader's log start back, and a follower cuts what was deleted: nobody is owed that.
+    // A crash lowers the leader's log start offset again. A follower may still lack the deleted record.
     let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
     small.ghost().replicas[1].batches.drop_front(1);
     small.ghost().ordered = Offset(1);
     small.ghost().deleted = Offset(1);
     assert_eq!(small.change(2, |change| change.cut = true), [""; 0]);
-    // Nobody has ordered anything: a follower whose log starts at 1 has lost its beginning.
+    // Without a deletion request, a follower whose log starts at 1 has lost its first record.
     let mut small = Small::new(["a0 b0", "a0 b0", "a0 b0"], 0, 2).commit("a0 b0");
     let follower = &mut small.ghost().replicas[2];
     follower.start = Offset(1);
     follower.batches.drop_front(1);
     assert_eq!(small.change(3, |change| change.cut = true), ["weak-isr", "candidate-completeness"]);
-    // And of a consumer: below the start it is not owed anything, above it is.
+    // A consumer may skip deleted records, but no others.
     for (ordered, found) in [(1, vec![]), (0, vec!["no-silent-gap"])] {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
         small.deliver(5, &polled(0, "", 3));
@@ -42,8 +42,8 @@ fn what_an_operator_has_deleted_is_not_lost() {
 }
 
 #[test]
-fn a_topic_that_was_deleted_by_order_is_not_lost_and_its_name_is_free() {
-    let how = "broker-3 dropped it at 9 ms by deletion of the replica".to_owned();
+fn a_deleted_topic_is_not_lost_and_its_name_can_be_reused() {
+    let how = "broker-3 dropped it at 9 ms due to the deletion of the replica".to_owned();
     for (ordered, fate) in [(true, Fate::TopicDeleted), (false, Fate::Lost { declared: None, how })] {
         let mut small = Small::new(["a0"; 3], 0, 1).commit("a0");
         small.send(1, "a");
@@ -55,28 +55,32 @@ fn a_topic_that_was_deleted_by_order_is_not_lost_and_its_name_is_free() {
             let audit = Audit::new(&small.history, &small.ledger, &small.nodes, &|_, _| Vec::new());
             audit.records[0].fate.clone()
         };
-        assert_eq!(of_a(&small), Fate::Kept, "an order alone deletes nothing");
+        assert_eq!(of_a(&small), Fate::Kept, "the request alone deletes nothing");
         (1..=3).for_each(|node| small.ghost().forget(NodeId(node), Time(9000)));
         assert_eq!(of_a(&small), fate);
-        // This ZooKeeper knows no partition.
+        // The test's ZooKeeper is empty, so the partition counts as gone from it.
         let gone = small.history.end_deleted(&small.nodes);
         assert_eq!(gone, if ordered { vec![partition()] } else { vec![] });
         gone.into_iter().for_each(|partition| small.ledger.topic_is_deleted(partition));
         assert_eq!(of_a(&small), fate, "ordered {ordered}");
-        assert_eq!(small.ghost().committed.len(), usize::from(!ordered), "another topic owes nothing");
+        assert_eq!(
+            small.ghost().committed.len(),
+            usize::from(!ordered),
+            "a new topic starts with an empty committed log"
+        );
     }
 }
 
 #[test]
-fn a_declared_loss_is_no_violation() {
+fn an_allowed_loss_is_not_a_violation() {
     let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
     small.ghost().lossy.insert(NodeId(1));
     assert_eq!(small.change(1, |change| change.role_changed = true), [""; 0]);
 }
 
 #[test]
-fn a_lost_page_cache_is_judged_by_the_promise_of_its_time() {
-    // Committed under one setting of min.insync.replicas and lost under another, with one page cache.
+fn a_power_loss_is_judged_by_the_min_isr_at_commit_time() {
+    // A record is committed under one min.insync.replicas, and lost with one machine's page cache under another.
     for (then, now, broken) in [(1, 1, false), (2, 2, true), (1, 2, false), (2, 1, true)] {
         let small = || {
             let mut small = Small::new(["a0", "a0", "a0"], 1, 1).commit("a0 b0");
@@ -92,7 +96,7 @@ fn a_lost_page_cache_is_judged_by_the_promise_of_its_time() {
         assert_eq!(found.contains(&"leader-completeness"), broken, "{then}, then {now}: {found:?}");
         let found = small().change(3, |change| change.cut = true);
         assert_eq!(found.contains(&"candidate-completeness"), broken, "{then}, then {now}: {found:?}");
-        // What was read at that offset is another record now.
+        // A later read returns a different record at the lost record's offset.
         let mut small = small();
         small.deliver(5, &polled(0, "a0 b0", 2));
         let found = small.deliver(5, &polled(1, "a0 c1", 2));
@@ -101,15 +105,15 @@ fn a_lost_page_cache_is_judged_by_the_promise_of_its_time() {
 }
 
 #[test]
-fn what_power_took_is_declared_though_nobody_has_led_since() {
-    // `b` was on one machine, which lost it: promised to one, that is declared; promised to two, it is not.
+fn a_power_loss_is_allowed_even_before_a_new_leader_is_elected() {
+    // `b` was on one machine, which lost it. That is allowed with min.insync.replicas=1, but not with 2.
     for (minimum, expected) in [(1, Some("power-loss")), (2, None)] {
         let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 2);
         small.ghost().min_insync_replicas = minimum;
         small.send(1, "b");
         small.deliver(4, &acked(1, 1));
         let batch = log("a0 b0")[1];
-        let why = "a loss of power".into();
+        let why = "a power loss".into();
         small.ghost().drops.push(Drop { batch, node: NodeId(1), at: Time(5), why, by_loss: true });
         small.ghost().replicas[0].batches = log("a0").into_iter().collect();
         small.ghost().replicas.iter_mut().for_each(|seen| seen.role = Role::Idle);
@@ -122,13 +126,13 @@ fn what_power_took_is_declared_though_nobody_has_led_since() {
 fn lost() -> Fate {
     Fate::Lost {
         declared: None,
-        how: "broker-3 dropped it at 0 ms by rule truncation to-high-watermark".into(),
+        how: "broker-3 dropped it at 0 ms due to rule truncation to-high-watermark".into(),
     }
 }
 
 #[test]
-fn what_nobody_was_told_of_is_looked_for() {
-    // `m` got no answer, `n` failed; the leader's log holds `m` only.
+fn the_audit_searches_the_logs_for_unacknowledged_records() {
+    // Neither `m` nor `n` was acknowledged. The leader's log has only `m`.
     let mut small = Small::new(["a0 b0", "a0", "a0"], 0, 1);
     small.send(1, "m");
     small.send(2, "n");
@@ -144,7 +148,7 @@ fn what_nobody_was_told_of_is_looked_for() {
 
 #[test]
 fn a_duplicate_is_the_same_record_at_another_offset() {
-    // `b` was written twice; told of offset 1, which is gone on all; the other attempt stands at offset 2, or nowhere.
+    // `b` was acknowledged at offset 1, which every replica has dropped. A retry is at offset 2, or in no log.
     for (log_now, fate) in [("a0 c1 b1", Fate::Duplicate(Offset(2))), ("a0 c1", lost())] {
         let mut small = Small::new(["a0 b0"; 3], 0, 2).commit("a0 b0");
         small.send(1, "b");

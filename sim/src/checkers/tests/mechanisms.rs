@@ -1,4 +1,4 @@
-//! Checkers of single steps: a restart, an order, a reset.
+//! Tests of the checkers of single transitions: a restart, a controller request, a position reset.
 
 use super::*;
 use crate::checkers::history::Deletion;
@@ -6,13 +6,13 @@ use kafka::broker::control::CarriedOut;
 use kafka::ids::BrokerEpoch;
 
 #[test]
-fn a_restart_keeps_what_is_safe() {
+fn a_restart_keeps_the_records_that_are_safely_on_disk() {
     let dropped = &log("a0 b0 c0 d0")[1..];
     let first = |safe, start| {
         let lost = restart_keeps::first_lost(dropped, Offset(safe), Offset(start));
         lost.map_or(-1, |batch| batch.base_offset.0)
     };
-    // Up to where it was safe, where the log starts now; what is missing first.
+    // Each case has the end of the safe records, the new log start offset, and the first lost offset.
     for (safe, start, lost) in [(4, 0, 1), (2, 0, 1), (1, 0, -1), (4, 2, 2), (4, 4, -1)] {
         assert_eq!(first(safe, start), lost, "{safe} {start}");
     }
@@ -27,7 +27,7 @@ fn a_restart_keeps_what_is_safe() {
 }
 
 #[test]
-fn an_order_is_for_the_life_that_it_names() {
+fn a_controller_request_for_an_older_broker_epoch_is_a_violation() {
     for (meant_for, broken) in [(None, false), (Some(6), true), (Some(7), false), (Some(8), false)] {
         let meant_for = meant_for.map(BrokerEpoch);
         let order = CarriedOut { count: 1, meant_for, in_life: Some(BrokerEpoch(7)) };
@@ -36,8 +36,8 @@ fn an_order_is_for_the_life_that_it_names() {
 }
 
 #[test]
-fn who_was_assigned_anew_is_not_deleted_by_an_older_order() {
-    // The replica's epoch; the last in which it was not assigned.
+fn a_reassigned_replica_must_not_be_deleted_by_a_stale_request() {
+    // Each case has the replica's leader epoch, and the last epoch in which the replica was unassigned.
     for (own, out, untimely) in
         [(3, Some(4), false), (4, Some(4), false), (5, Some(4), true), (0, None, true), (-1, None, false)]
     {
@@ -54,7 +54,7 @@ fn who_was_assigned_anew_is_not_deleted_by_an_older_order() {
 }
 
 #[test]
-fn who_is_out_is_remembered_by_the_last_epoch() {
+fn the_last_epoch_in_which_a_broker_was_unassigned_is_recorded() {
     let mut small = Small::new(["a0"; 3], 5, 1);
     let ghost = small.ghost();
     let all = || (1..=4).map(BrokerId);
@@ -70,7 +70,7 @@ fn who_is_out_is_remembered_by_the_last_epoch() {
 }
 
 #[test]
-fn a_consumer_is_reset_for_a_cause() {
+fn a_valid_position_must_not_be_reset() {
     let away = |from| Delivery::PositionReset { partition: partition(), from: Some(from), to: Offset(0) };
     let small = || {
         let mut small = Small::new(["a0 b0 c0 d0"; 3], 0, 4).commit("a0 b0 c0 d0");
@@ -80,11 +80,16 @@ fn a_consumer_is_reset_for_a_cause() {
     assert_eq!(small().deliver(5, &away(Offset(3))), ["reset-for-cause"]);
     let out_of_range = Delivery::OffsetOutOfRange { partition: partition(), position: Offset(3) };
     assert_eq!(small().deliver(5, &out_of_range), ["reset-for-cause"]);
-    assert_eq!(small().deliver(5, &away(Offset(1))), [""; 0], "it has gone elsewhere meanwhile");
+    assert_eq!(
+        small().deliver(5, &away(Offset(1))),
+        [""; 0],
+        "the consumer has moved to a different position"
+    );
     let first = Delivery::PositionReset { partition: partition(), from: None, to: Offset(0) };
-    assert_eq!(small().deliver(5, &first), [""; 0], "it had no position");
+    assert_eq!(small().deliver(5, &first), [""; 0], "the consumer had no position");
 
-    // A leader since then that has less, another history, or has deleted what was read.
+    // A reset is justified by a leader that has a shorter log, different records, or has deleted the batch that was
+    // read.
     for (log_of_2, start) in [("a0 b0", 0), ("a0 b0 x1 y1", 0), ("a0 b0 c0 d0", 3)] {
         let mut small = small();
         let seen = &mut small.ghost().replicas[1];
@@ -99,7 +104,7 @@ fn a_consumer_is_reset_for_a_cause() {
 }
 
 #[test]
-fn a_log_starts_where_somebody_has_ordered() {
+fn the_log_start_offset_must_not_exceed_the_requested_deletion() {
     let starts = |at: i64, ordered: i64| {
         let mut small = Small::new(["a0 b0 c0"; 3], 0, 3);
         let ghost = small.ghost();
@@ -108,21 +113,21 @@ fn a_log_starts_where_somebody_has_ordered() {
     };
     assert_eq!(starts(2, 1).change(2, |change| change.start_rose = true), ["start-as-ordered"]);
     assert_eq!(starts(2, 2).change(2, |change| change.start_rose = true), [""; 0]);
-    assert_eq!(starts(2, 1).change(2, |_| {}), [""; 0], "told when it rose");
+    assert_eq!(starts(2, 1).change(2, |_| {}), [""; 0], "reported only when the log start offset rises");
     let mut lossy = starts(2, 1);
     lossy.ghost().lossy.insert(NodeId(3));
     assert_eq!(lossy.change(2, |change| change.start_rose = true), [""; 0]);
-    let mut anew = starts(2, 1);
-    anew.ghost().is_made_anew = true;
+    let mut recreated = starts(2, 1);
+    recreated.ghost().is_made_anew = true;
     assert_eq!(
-        anew.change(2, |change| change.start_rose = true),
+        recreated.change(2, |change| change.start_rose = true),
         ["start-as-ordered"],
         "in a recreated topic too"
     );
 }
 
 #[test]
-fn a_consumer_begins_at_a_start_or_at_the_end_that_it_was_told() {
+fn a_consumer_starts_at_a_log_start_offset_or_at_the_end_offset_it_received() {
     let begins = |to| Delivery::PositionReset { partition: partition(), from: None, to: Offset(to) };
     let small = || Small::new(["a0 b0 c0"; 3], 0, 3).commit("a0 b0 c0");
     assert_eq!(small().deliver(5, &begins(0)), [""; 0]);
@@ -134,7 +139,11 @@ fn a_consumer_begins_at_a_start_or_at_the_end_that_it_was_told() {
     let (partition, offset, broker) = (partition(), Offset(3), BrokerId(1));
     at_end.deliver(5, &Delivery::EndOffset { partition, offset, broker });
     assert_eq!(at_end.deliver(5, &begins(3)), [""; 0]);
-    assert_eq!(at_end.deliver(4, &begins(3)), ["start-is-told"], "another was told");
+    assert_eq!(
+        at_end.deliver(4, &begins(3)),
+        ["start-is-told"],
+        "a different client received that end offset"
+    );
 }
 
 #[test]

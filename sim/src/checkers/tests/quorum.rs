@@ -1,21 +1,21 @@
-//! Checkers of a quorum of controllers.
+//! Tests of the checkers of the metadata quorum.
 
 use super::*;
 use crate::checkers::quorum_seen::{Leading, QuorumSeen};
 
-/// What is seen of a quorum whose controllers stand on nodes 1, 2 and 3.
+/// The observed state of a quorum whose controllers are on nodes 1, 2 and 3.
 struct Quorum {
     small: Small,
     seen: QuorumSeen,
 }
 
 impl Quorum {
-    /// Nothing was seen yet.
+    /// Creates a quorum that has had no leader yet.
     fn new() -> Quorum {
         Quorum { small: Small::new(["", "", ""], 0, 0), seen: QuorumSeen::default() }
     }
 
-    /// A controller leads in this epoch with this log, of which it knows so much to be committed.
+    /// Observes a leader with this epoch, log and high watermark (`committed`). Returns the violated properties.
     fn leads(
         &mut self,
         node: u16,
@@ -58,12 +58,12 @@ fn one_quorum_leader() {
 fn committed_metadata() {
     let mut quorum = Quorum::new();
     assert_eq!(quorum.leads(1, 1, true, "a1 b1 c1", Some(2)), [""; 0]);
-    // The third was never committed.
+    // The third record, c, was never committed, so the new leader may lack it.
     assert_eq!(quorum.leads(2, 2, true, "a1 b1 d2", None), [""; 0]);
     assert_eq!(quorum.leads(3, 3, true, "a1 e3", None), ["committed-metadata"]);
-    // It is told once: from now on the new log counts.
+    // The loss is reported once, because the committed log then follows the new leader.
     assert_eq!(quorum.leads(1, 4, true, "a1 e3 f4", None), [""; 0]);
-    // What is written in the place of another one is not the same.
+    // A different record at the offset of a committed record is a loss too.
     assert_eq!(quorum.leads(1, 4, false, "a1 e3 f4", Some(3)), [""; 0]);
     assert_eq!(quorum.leads(2, 5, true, "a1 g3 f4 h5", None), ["committed-metadata"]);
 }
@@ -72,7 +72,7 @@ fn committed_metadata() {
 fn quorum_high_watermark() {
     let mut quorum = Quorum::new();
     assert_eq!(quorum.leads(1, 1, true, "a1 b1 c1", Some(3)), [""; 0]);
-    // A new leader knows nothing, and then more.
+    // A new leader has no high watermark at first, and then a higher one.
     assert_eq!(quorum.leads(2, 2, true, "a1 b1 c1 d2", None), [""; 0]);
     assert_eq!(quorum.leads(2, 2, false, "a1 b1 c1 d2", Some(4)), [""; 0]);
     assert_eq!(quorum.leads(2, 2, false, "a1 b1 c1 d2", Some(3)), ["quorum-high-watermark"]);
@@ -82,11 +82,11 @@ fn quorum_high_watermark() {
 fn unfenced_isr() {
     let ids = |ids: &[i32]| -> Vec<BrokerId> { ids.iter().copied().map(BrokerId).collect() };
     for (situation, leader, isr, expected) in [
-        ("nobody is fenced", 1, vec![1, 2], vec![]),
-        ("a follower is", 1, vec![1, 3], vec![3]),
-        ("the leader is, and alone", 3, vec![3], vec![3]),
-        ("the last member is, and nobody leads", -1, vec![3], vec![]),
-        ("one of two is, and nobody leads", -1, vec![1, 3], vec![3]),
+        ("no broker is fenced", 1, vec![1, 2], vec![]),
+        ("a follower is fenced", 1, vec![1, 3], vec![3]),
+        ("the leader is fenced and is the only member", 3, vec![3], vec![3]),
+        ("the last member is fenced and there is no leader", -1, vec![3], vec![]),
+        ("one of two members is fenced and there is no leader", -1, vec![1, 3], vec![3]),
     ] {
         let found =
             unfenced_isr::fenced_members(BrokerId(leader), &ids(&isr), |member| member == BrokerId(3));

@@ -1,4 +1,4 @@
-//! Checkers of the partition states in ZooKeeper.
+//! Tests of the checkers of the controller's partition states.
 
 use super::*;
 use crate::checkers::history::StateChange;
@@ -20,7 +20,7 @@ impl Small {
     }
 }
 
-/// A change of the current controller, that of epoch 4.
+/// Returns a state change that the current controller, of epoch 4, has made.
 fn change() -> StateChange {
     StateChange {
         partition: partition(),
@@ -37,7 +37,7 @@ fn one_active_controller() {
     assert_eq!(small.state(&change()), [""; 0]);
     let deposed = StateChange { controller_epoch: ControllerEpoch(3), ..change() };
     assert_eq!(small.state(&deposed), ["one-active-controller"]);
-    // A leader that writes its ISR leaves the epoch of whoever elected it.
+    // A leader that writes its ISR keeps the epoch of the controller that elected it.
     assert_eq!(small.state(&StateChange { by_controller: false, ..deposed }), [""; 0]);
 }
 
@@ -46,10 +46,10 @@ fn isr_subset() {
     for (leader, isr, assigned, broken) in [
         (1, vec![1, 2, 3], vec![1, 2, 3], false),
         (1, vec![1, 2, 9], vec![1, 2, 3], true),
-        // A reassignment adds it, or removes it.
+        // A reassignment adds or removes broker 9.
         (1, vec![1, 2, 9], vec![1, 2, 3, 9], false),
         (2, vec![1, 3], vec![1, 2, 3], true),
-        // Nobody leads; and nobody is left.
+        // The partition has no leader. In the second case its ISR is empty too.
         (-1, vec![1, 3], vec![1, 2, 3], false),
         (-1, vec![], vec![1, 2, 3], false),
         // The topic is being deleted.

@@ -1,4 +1,4 @@
-//! Checkers of transactions: what was never committed, who has lost its id, a part that is lost.
+//! Tests of the transaction checkers: uncommitted records, fenced producers and partly lost transactions.
 
 use super::*;
 use crate::checkers::transactions::{Decided, End, Transactions, decided};
@@ -46,7 +46,7 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.send(2, "m2");
     assert_eq!((small.end_of(1), small.end_of(2)), (None, Some(End::Open)));
     small.asks(PRODUCER, TransactionCommand::Commit);
-    // It hands over the next one before it is told.
+    // The application starts the next transaction before the commit has returned.
     small.asks(PRODUCER, TransactionCommand::Begin);
     small.send(3, "m3");
     assert_eq!((small.end_of(2), small.end_of(3)), (Some(End::Committing), Some(End::Open)));
@@ -54,14 +54,14 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.is_told(PRODUCER, TransactionCall::Begin, true);
     small.calls(PRODUCER, TransactionCommand::Abort, true);
     assert_eq!((small.end_of(2), small.end_of(3)), (Some(End::Committed), Some(End::Aborted)));
-    // One that does not begin is none: what follows belongs to the one before.
+    // A `beginTransaction()` that throws starts no transaction, so the next send belongs to the previous one.
     small.calls(PRODUCER, TransactionCommand::Begin, true);
     small.calls(PRODUCER, TransactionCommand::Begin, false);
     small.send(4, "m4");
     small.calls(PRODUCER, TransactionCommand::Commit, false);
     assert_eq!(small.end_of(4), Some(End::Unknown));
     assert_eq!(small.ledger.transactions.count().begun, 3);
-    // Open is what its application can still end.
+    // A transaction counts as open only while its application can still end it.
     small.calls(PRODUCER, TransactionCommand::Begin, true);
     small.asks(PRODUCER, TransactionCommand::Abort);
     small.asks(PRODUCER, TransactionCommand::Begin);
@@ -71,13 +71,13 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
 }
 
 #[test]
-fn what_nobody_has_committed_is_not_read_as_committed() {
+fn an_uncommitted_record_must_not_be_read_as_committed() {
     for (last, works, broken) in [
         (None, true, true),
         (Some(TransactionCommand::Abort), true, true),
         (Some(TransactionCommand::Abort), false, true),
         (Some(TransactionCommand::Commit), true, false),
-        // Nobody knows.
+        // The commit threw, so the outcome is unknown.
         (Some(TransactionCommand::Commit), false, false),
     ] {
         let mut small = small();
@@ -94,21 +94,27 @@ fn what_nobody_has_committed_is_not_read_as_committed() {
 }
 
 #[test]
-fn who_has_lost_its_id_writes_nothing_more() {
+fn a_fenced_producer_must_not_write() {
     let mut small = small();
     small.calls(PRODUCER, TransactionCommand::Init, true);
     small.send(1, "a");
     small.calls(SUCCESSOR, TransactionCommand::Init, true);
-    assert!(!small.deliver(4, &acked(1, 0)).contains(&"fenced-producer"), "it was sent before");
+    assert!(
+        !small.deliver(4, &acked(1, 0)).contains(&"fenced-producer"),
+        "the record was sent before the takeover"
+    );
     small.send(2, "a");
     assert!(small.deliver(4, &acked(2, 0)).contains(&"fenced-producer"));
     small.calls(PRODUCER, TransactionCommand::Init, true);
     small.send(3, "a");
-    assert!(!small.deliver(4, &acked(3, 0)).contains(&"fenced-producer"), "it has taken it back");
+    assert!(
+        !small.deliver(4, &acked(3, 0)).contains(&"fenced-producer"),
+        "the producer has taken its id back"
+    );
 }
 
 #[test]
-fn offsets_of_the_last_committed_transaction_are_in_force() {
+fn the_offsets_of_the_last_committed_transaction_must_be_stored() {
     let mut small = small();
     let sent = |offset| {
         let of = OffsetCommitPartition {
@@ -129,7 +135,7 @@ fn offsets_of_the_last_committed_transaction_are_in_force() {
         small.calls(PRODUCER, sent(offset), true);
         small.calls(PRODUCER, last, works);
     }
-    // No transaction begins, and the last one was to end by then.
+    // The begin fails and the previous transaction is already ending, so offset 50 belongs to no transaction.
     small.calls(PRODUCER, TransactionCommand::Begin, false);
     small.calls(PRODUCER, sent(50), false);
     let key = ("g".into(), partition());
@@ -147,7 +153,7 @@ fn offsets_of_the_last_committed_transaction_are_in_force() {
 }
 
 #[test]
-fn a_marker_decides_all_that_its_producer_has_open() {
+fn a_marker_ends_all_open_batches_of_its_producer() {
     let batch = |offset: i64, producer: i64| {
         let mut batch = transactional(&records::build(&[(Timestamp(7), record("m"))]), (producer, 0));
         batch.header.base_offset = Offset(offset);
@@ -170,7 +176,7 @@ fn a_marker_decides_all_that_its_producer_has_open() {
 }
 
 #[test]
-fn the_last_stable_offset_of_a_leader_does_not_go_back() {
+fn the_last_stable_offset_of_a_leader_must_not_decrease() {
     for (broker, role_changed, next, is_broken) in [
         (1, false, 0, true),
         (1, false, 1, false),
@@ -181,7 +187,7 @@ fn the_last_stable_offset_of_a_leader_does_not_go_back() {
         let mut small = Small::new(["a0 b0"; 3], 0, 2);
         let mut change = None;
         small.change(broker, |seen| change = Some(Change { role_changed, ..seen.clone() }));
-        let change = change.expect("it was shown");
+        let change = change.expect("the closure was called");
         let Small { nodes, history, ledger, force, findings, .. } = &mut small;
         let mut context = Context { at: Time(5), event: EventId(1), nodes, ledger, force, findings };
         let mut checker = stable_offset_monotone::StableOffsetMonotone::default();
@@ -197,7 +203,7 @@ fn the_last_stable_offset_of_a_leader_does_not_go_back() {
 }
 
 #[test]
-fn a_log_must_not_commit_what_was_aborted_although_nobody_reads_it() {
+fn a_log_must_not_commit_an_aborted_record_even_if_it_is_never_read() {
     for (decided, is_broken) in
         [(Decided::Committed(Offset(1)), true), (Decided::Aborted(Offset(1)), false), (Decided::Open, false)]
     {
