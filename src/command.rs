@@ -1,4 +1,4 @@
-//! What applications and operators ask of a node, and what they are told.
+//! The commands that applications and operators give to a node, and the results that they receive.
 
 use crate::common::Portion;
 use crate::common::Processing;
@@ -22,11 +22,11 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// One send of an application, as the application knows it. Unique per trial.
+/// The application's identifier for one send. Unique within a trial.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SendId(pub u64);
 
-/// A record as an application hands it to a producer.
+/// A record that an application passes to a producer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProducerRecord {
     /// Key, if any.
@@ -37,44 +37,44 @@ pub struct ProducerRecord {
     pub headers: Vec<(String, Option<Bytes>)>,
 }
 
-/// Where a consumer begins on a partition.
+/// The position at which a consumer starts to read a partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum StartAt {
     /// No position: `auto.offset.reset` decides.
     Reset,
     /// The log start offset.
     Earliest,
-    /// The log end, as ListOffsets tells it.
+    /// The end of the log, as returned by ListOffsets.
     Latest,
-    /// This offset.
+    /// The given offset.
     Offset(Offset),
-    /// The first record that is no older than this (`offsetsForTimes`, KIP-79); the end if there is none.
+    /// The first record that is at most this old (`offsetsForTimes`, KIP-79), or the end of the log if there is none.
     Ago(Micros),
 }
 
-/// What an application wants of a consumer that is in a group, or is to be.
+/// A command from an application to a consumer that is a group member or is about to become one.
 #[derive(Clone, PartialEq, Debug)]
 pub enum MemberCommand {
-    /// Be in its group, and read what that gives it of these topics. Its application polls from now on.
+    /// Join the group, subscribe to these topics, and read the assigned partitions. The application starts polling.
     Subscribe(Vec<Topic>),
-    /// The same, of all topics whose names match, now or later.
+    /// Like `Subscribe`, for all current and future topics whose names match the pattern.
     SubscribeToPattern(TopicPattern),
-    /// Its application does this with records from now on.
+    /// Set how the application processes records from this point on.
     Process(Processing),
-    /// Its application is busy with something else, and does not poll (`false`), or polls again.
+    /// Make the application stop calling `poll` (`false`), as if it were busy, or resume polling (`true`).
     Poll(bool),
-    /// Give nothing of these partitions (`true`), or give it again. Both end when its group takes them.
+    /// Pause (`true`) or resume (`false`) these partitions. A pause ends when the group revokes the partition.
     Pause(Vec<TopicPartition>, bool),
-    /// Close it, so that it leaves its group.
+    /// Close the consumer, so that it leaves its group.
     Close,
-    /// Leave the group without a commit, and read nothing until it subscribes again.
+    /// Leave the group without committing offsets, and read nothing until the next subscription.
     Unsubscribe,
 }
 
-/// A call of an application to its transactional producer.
+/// A call from an application to its transactional producer.
 #[derive(Clone, PartialEq, Debug)]
 pub enum TransactionCommand {
-    /// `initTransactions()`: fence whoever had the transactional id before.
+    /// `initTransactions()`: fence any previous producer with the same transactional id.
     Init,
     /// `beginTransaction()`.
     Begin,
@@ -86,7 +86,7 @@ pub enum TransactionCommand {
     Abort,
 }
 
-/// Which of these calls.
+/// The kind of a [`TransactionCommand`], without its arguments.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TransactionCall {
     /// `initTransactions()`.
@@ -102,7 +102,7 @@ pub enum TransactionCall {
 }
 
 impl TransactionCommand {
-    /// Which call it is.
+    /// Returns the kind of this call, without its arguments.
     pub fn call(&self) -> TransactionCall {
         match self {
             TransactionCommand::Init => TransactionCall::Init,
@@ -115,7 +115,7 @@ impl TransactionCommand {
 }
 
 impl TransactionCall {
-    /// Its name in Kafka's producer.
+    /// Returns the name of the method in `KafkaProducer`.
     pub fn name(self) -> &'static str {
         match self {
             TransactionCall::Init => "initTransactions",
@@ -127,132 +127,134 @@ impl TransactionCall {
     }
 }
 
-/// What an application or an operator wants of a node.
+/// A command from an application or an operator to a node.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Command {
-    /// Broker: stop in order (SIGTERM): controlled shutdown, flush, clean-shutdown marker, exit. Producer: `close()`.
+    /// Broker: shut down cleanly (SIGTERM): controlled shutdown, flush, clean-shutdown marker, exit. Producer:
+    /// `close()`.
     ShutDown,
-    /// ZooKeeper: end every session that this node holds, as if it had been silent too long.
+    /// ZooKeeper: expire every session of this node, as if the sessions had timed out.
     ExpireSession(NodeId),
     /// Producer: send these records, in one batch if they fit, to this partition.
     Produce {
-        /// The application's handle.
+        /// The application's identifier for this send.
         send: SendId,
-        /// Where; if the partition is unknown, the producer chooses one by the first record.
+        /// The target partition. If its number is unknown, the producer chooses one based on the first record.
         partition: TopicPartition,
-        /// What.
+        /// The records to send.
         records: Vec<ProducerRecord>,
     },
-    /// Producer: send each of these records by itself, to the partition that it chooses for it. It answers with
+    /// Producer: send each record separately, to a partition that the producer chooses. The producer reports
     /// [`Delivery::Taken`].
     ProduceEach {
-        /// The application's handle for the first record; the others have those that follow.
+        /// The application's identifier for the first record. The other records get consecutive identifiers.
         first: SendId,
-        /// Where.
+        /// The target topic.
         topic: Topic,
-        /// What.
+        /// The records to send.
         records: Vec<ProducerRecord>,
     },
-    /// Producer: something about its transactions.
+    /// Producer: call a method of the transaction API.
     Transaction(TransactionCommand),
-    /// Consumer: read these partitions and no others from now on.
+    /// Consumer: replace the assignment with these partitions and start positions.
     Assign(Vec<(TopicPartition, StartAt)>),
-    /// Consumer: go to this offset.
+    /// Consumer: seek to this position in the partition.
     Seek(TopicPartition, StartAt),
-    /// Consumer: something about its group, or what its application does there.
+    /// Consumer: change its group membership, or how its application polls and processes records.
     Member(MemberCommand),
-    /// Operator's tool: create a topic.
+    /// Admin tool: create a topic.
     CreateTopic {
-        /// Its name.
+        /// The name of the topic.
         topic: Topic,
-        /// Its replicas, or how many partitions and replicas to place.
+        /// The replica assignment, or the number of partitions and the replication factor.
         placement: Placement,
-        /// Its settings, by Kafka's names.
+        /// The topic settings, by their Kafka names.
         settings: BTreeMap<String, String>,
     },
-    /// Operator's tool: more partitions for a topic.
+    /// Admin tool: add partitions to a topic.
     AddPartitions {
-        /// Which topic.
+        /// The topic to add partitions to.
         topic: Topic,
-        /// How many in all.
+        /// The total number of partitions after the change.
         partitions: i32,
-        /// The replicas of the new ones; placed as Kafka places them if left out.
+        /// The replicas of the new partitions. If `None`, Kafka's replica placement chooses them.
         assignment: Option<Vec<Vec<BrokerId>>>,
     },
-    /// Operator's tool: change settings of a topic; `None` removes one.
+    /// Admin tool: change the settings of a topic.
     AlterTopicConfig {
-        /// Which topic.
+        /// The topic whose settings change.
         topic: Topic,
-        /// What changes.
+        /// The new values, by setting name. `None` removes a setting.
         settings: BTreeMap<String, Option<String>>,
     },
-    /// Operator's tool: delete a topic.
+    /// Admin tool: delete a topic.
     DeleteTopic(Topic),
-    /// Operator's tool: delete the records of a partition below an offset.
+    /// Admin tool: delete the records of a partition below an offset.
     DeleteRecords {
-        /// Which partition.
+        /// The partition to delete records from.
         partition: TopicPartition,
-        /// The first offset that stays; -1 is the high watermark.
+        /// The first offset to keep. -1 means the high watermark.
         before: Offset,
     },
-    /// Operator's tool: end the oldest transaction that is open in a partition, whatever its coordinator says (KIP-664).
+    /// Admin tool: abort the oldest open transaction in a partition, whatever its state on the coordinator (KIP-664).
     AbortTransaction(TopicPartition),
-    /// Operator's tool: list the transactional ids of all coordinators (KIP-664).
+    /// Admin tool: list the transactional ids of all coordinators (KIP-664).
     ListTransactions,
-    /// Operator's tool: describe a transactional id (KIP-664).
+    /// Admin tool: describe a transactional id (KIP-664).
     DescribeTransaction(String),
-    /// Operator's tool: describe the producers that the leader of a partition knows (KIP-664).
+    /// Admin tool: describe the producers that the leader of a partition knows (KIP-664).
     DescribeProducers(TopicPartition),
-    /// Operator's tool: elect the preferred leader of these partitions; of all if empty.
+    /// Admin tool: elect the preferred leaders of these partitions, or of all partitions if the list is empty.
     ElectPreferredLeaders(Vec<TopicPartition>),
-    /// Operator's tool: have anybody alive lead what nobody leads, whatever may be lost (KIP-460).
+    /// Admin tool: elect any live replica for each of these partitions that has no leader, even if that loses records
+    /// (KIP-460).
     ElectUncleanLeaders(Vec<TopicPartition>),
-    /// Operator's tool: move partitions to these replicas.
+    /// Admin tool: reassign partitions to these replicas.
     ReassignPartitions(BTreeMap<TopicPartition, Vec<BrokerId>>),
-    /// Operator's tool: give up the moves of these partitions (KIP-455).
+    /// Admin tool: cancel the reassignments of these partitions (KIP-455).
     CancelReassignments(Vec<TopicPartition>),
-    /// Operator's tool: say which partitions move (KIP-455).
+    /// Admin tool: list the reassignments in progress (KIP-455).
     ListReassignments,
-    /// Operator's tool: change settings of brokers that run (KIP-226); `None` removes one.
+    /// Admin tool: change the settings of running brokers (KIP-226).
     AlterBrokerConfig {
-        /// Which broker, and its address; all of the cluster if left out.
+        /// The id and address of the broker to change, or `None` for the cluster-wide default.
         broker: Option<(BrokerId, NodeId)>,
-        /// What changes.
+        /// The new values, by setting name. `None` removes a setting.
         settings: BTreeMap<String, Option<String>>,
     },
-    /// Operator's tool: another level of a feature.
+    /// Admin tool: change the level of a feature.
     UpdateFeature {
-        /// Its name.
+        /// The name of the feature.
         feature: Arc<str>,
-        /// Its level.
+        /// The new feature level.
         level: i16,
-        /// Which way it may go.
+        /// Whether the change is an upgrade, a safe downgrade or an unsafe downgrade.
         upgrade_type: UpgradeType,
     },
-    /// Operator's tool: another voter for the metadata quorum.
+    /// Admin tool: add a voter to the metadata quorum.
     AddVoter(Voter),
-    /// Operator's tool: one voter less, by its id and its disk.
+    /// Admin tool: remove the voter with this node id and directory id from the metadata quorum.
     RemoveVoter(BrokerId, DirectoryId),
-    /// Operator's tool: delete a znode, whatever its version.
+    /// Admin tool: delete a znode, whatever its version.
     DeleteZnode(String),
 }
 
 /// How a new topic's replicas are placed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Placement {
-    /// Exactly so.
+    /// An explicit replica assignment for each partition.
     Assigned(BTreeMap<i32, ReplicaAssignment>),
-    /// As Kafka places them (`AdminUtils.assignReplicasToBrokers`).
+    /// Kafka's replica placement chooses the replicas (`AdminUtils.assignReplicasToBrokers`).
     Counted {
-        /// How many partitions.
+        /// The number of partitions.
         partitions: i32,
-        /// How many replicas of each.
+        /// The number of replicas of each partition.
         replication_factor: i16,
     },
 }
 
 impl Placement {
-    /// How many partitions that makes.
+    /// Returns the number of partitions of the new topic.
     pub fn partitions(&self) -> usize {
         match self {
             Placement::Assigned(all) => all.len(),
@@ -261,27 +263,28 @@ impl Placement {
     }
 }
 
-/// Why a client gave up on something.
+/// The reason why a client operation failed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ClientError {
-    /// A broker answered this.
+    /// A broker returned this error.
     Kafka(KafkaError),
-    /// `TimeoutException`: `delivery.timeout.ms`, or `request.timeout.ms` before 2.1, ran out.
+    /// `TimeoutException`: `delivery.timeout.ms` (before 2.1, `request.timeout.ms`) expired.
     TimedOut,
     /// `NetworkException`/`DisconnectException`: the connection was lost and no retry was left.
     Disconnected,
-    /// `KafkaException`: the record names a partition that there is not, as far as the brokers know.
+    /// `KafkaException`: the record names a partition that is not in the brokers' metadata.
     NoSuchPartition,
-    /// `KafkaException`: an earlier call or send has failed with this, and nothing is done any more, or only an abort.
+    /// `KafkaException`: an earlier call or send failed with this error, so the producer accepts no further calls, or
+    /// only an abort.
     Because(KafkaError),
-    /// `IllegalStateException`: the call does not fit the state of the producer's transaction.
+    /// `IllegalStateException`: the call is not allowed in the current state of the producer's transaction.
     IllegalState,
-    /// `TransactionAbortedException`: its transaction was aborted before it was sent.
+    /// `TransactionAbortedException`: the transaction was aborted before the batch was sent.
     TransactionAborted,
 }
 
 impl ClientError {
-    /// Kafka's name of it in `era`: an error of the protocol, or an exception of the client.
+    /// Returns Kafka's name for the error in `era`: a protocol error code or a client exception.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
             ClientError::Kafka(error) => error.name(era),
@@ -294,23 +297,23 @@ impl ClientError {
     }
 }
 
-/// What a consumer's commit throws.
+/// The exception that a consumer's offset commit throws.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum CommitError {
-    /// The coordinator answered this.
+    /// The group coordinator returned this error.
     Kafka(KafkaError),
-    /// `DisconnectException`: nobody knows whether it is done.
+    /// `DisconnectException`: the connection was lost, and the commit may or may not have succeeded.
     Disconnected,
-    /// `CommitFailedException`: the consumer is out of its group, and others may own its partitions.
+    /// `CommitFailedException`: the consumer is not a member of its group, and other members may own its partitions.
     Failed,
-    /// `RebalanceInProgressException`: its group is not ready for it. Poll, and try again.
+    /// `RebalanceInProgressException`: the group is rebalancing. The application must poll and then retry the commit.
     RebalanceInProgress,
-    /// `TimeoutException`: it has tried for as long as it may.
+    /// `TimeoutException`: the commit was retried until its timeout expired.
     TimedOut,
 }
 
 impl CommitError {
-    /// Kafka's name of it in `era`.
+    /// Returns Kafka's name for the error in `era`.
     pub fn name(self, era: &Era) -> &'static str {
         match self {
             CommitError::Kafka(error) => error.name(era),
@@ -322,125 +325,126 @@ impl CommitError {
     }
 }
 
-/// What an application or an operator is told.
+/// A result or event that a node reports to an application or an operator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Delivery {
-    /// Producer: so many records of a [`Command::ProduceEach`] stay together, and are one send from now on.
+    /// Producer: `count` records of a [`Command::ProduceEach`] were grouped together, and are reported as one send.
     Taken {
-        /// The handle of the first.
+        /// The identifier of the first record, which also identifies the send.
         send: SendId,
-        /// Where they go.
+        /// The target topic.
         topic: Topic,
-        /// The value of the first.
+        /// The value of the first record.
         value: Option<Bytes>,
-        /// How many they are.
+        /// The number of records.
         count: usize,
     },
-    /// Producer: this send is done.
+    /// Producer: a send has completed successfully.
     Acked {
-        /// Which send.
+        /// The send that completed.
         send: SendId,
-        /// Where.
+        /// The partition that the records were sent to.
         partition: TopicPartition,
-        /// The offset of its first record; `None` with `acks=0`.
+        /// The offset of the first record of the send. `None` with `acks=0`.
         base_offset: Option<Offset>,
-        /// The broker that answered.
+        /// The broker that responded.
         broker: BrokerId,
     },
     /// Producer: this send failed.
     Failed {
-        /// Which send.
+        /// The send that failed.
         send: SendId,
-        /// Where; the partition is unknown if it failed before the producer had chosen one.
+        /// The target partition. Its number is unknown if the send failed before the producer chose one.
         partition: TopicPartition,
-        /// What the caller's exception says.
+        /// The exception that the application receives.
         error: ClientError,
-        /// Whether any attempt may have been appended: then the outcome is open, never a failure.
+        /// Whether any attempt may have been appended. If so, the outcome of the send is unknown, not a definite
+        /// failure.
         may_have_been_appended: bool,
     },
-    /// Producer: a call about its transactions has returned, or thrown.
+    /// Producer: a method of the transaction API has returned or thrown an exception.
     Transaction {
-        /// Which.
+        /// The method that was called.
         call: TransactionCall,
-        /// What it threw.
+        /// Success, or the exception that the method threw.
         result: Result<(), ClientError>,
     },
-    /// Consumer: records were returned by `poll`: those of `batches` from offset `from` on.
+    /// Consumer: `poll` returned the records in `batches`, starting at offset `from`.
     Polled {
-        /// Which partition.
+        /// The partition that the records were read from.
         partition: TopicPartition,
-        /// The consumer's position before.
+        /// The consumer's position before the poll.
         from: Offset,
-        /// Its position after.
+        /// The consumer's position after the poll.
         position: Offset,
-        /// Whole batches; the first may begin below `from`.
+        /// The complete record batches. The first batch may start before `from`.
         batches: Vec<RecordBatch>,
-        /// The broker read from.
+        /// The broker that the records were fetched from.
         broker: BrokerId,
-        /// That broker's high watermark, as the fetch said; or where a transaction stops `read_committed`.
+        /// The high watermark in the fetch response, or the last stable offset with `read_committed`.
         high_watermark: Offset,
     },
-    /// Consumer: its application has worked on these records, to the end.
+    /// Consumer: the application has finished processing these records.
     Worked(Portion),
-    /// Consumer: its group gives it partitions or takes them (`ConsumerRebalanceListener`), or `poll` throws.
+    /// Consumer: the group assigned or revoked partitions (`ConsumerRebalanceListener`), or `poll` threw an exception.
     Rebalanced(RebalanceEvent),
-    /// Consumer: it has committed these positions, or not.
+    /// Consumer: an offset commit has succeeded or failed.
     Committed {
         /// The next offsets to read.
         offsets: Vec<(TopicPartition, Offset)>,
-        /// Whether the application asked for it; else `enable.auto.commit` did.
+        /// Whether the application requested the commit. False for a commit caused by `enable.auto.commit`.
         asked: bool,
-        /// What was answered.
+        /// The result of the commit.
         result: Result<(), CommitError>,
     },
     /// Consumer: its position was changed by `auto.offset.reset`.
     PositionReset {
-        /// Which partition.
+        /// The partition whose position was reset.
         partition: TopicPartition,
-        /// From where, if it had a position.
+        /// The position before the reset, if the consumer had one.
         from: Option<Offset>,
-        /// To where.
+        /// The position after the reset.
         to: Offset,
     },
     /// Consumer: the log was truncated below its position and no reset policy is set (`LogTruncationException`, KIP-320).
     LogTruncated {
-        /// Which partition.
+        /// The partition that was truncated.
         partition: TopicPartition,
-        /// Its position.
+        /// The consumer's position.
         position: Offset,
-        /// Where the logs part, if known.
+        /// The offset at which the leader's log diverges from the records that the consumer has read, if known.
         diverges_at: Option<Offset>,
     },
     /// Consumer: its offset is out of range and `auto.offset.reset` is `none`.
     OffsetOutOfRange {
-        /// Which partition.
+        /// The partition whose offset is out of range.
         partition: TopicPartition,
-        /// Its position.
+        /// The consumer's position.
         position: Offset,
     },
-    /// Consumer or producer: an end offset that ListOffsets told.
+    /// Consumer or producer: an end offset that a ListOffsets request returned.
     EndOffset {
-        /// Which partition.
+        /// The partition that the end offset belongs to.
         partition: TopicPartition,
-        /// The offset.
+        /// The end offset.
         offset: Offset,
-        /// The broker that said so.
+        /// The broker that returned the offset.
         broker: BrokerId,
     },
-    /// Operator's tool: the partitions that move.
+    /// Admin tool: the reassignments in progress.
     Moving(Vec<OngoingReassignment>),
-    /// Operator's tool: all transactional ids, by name.
+    /// Admin tool: all transactional ids, sorted by name.
     TransactionsListed(Vec<TransactionListing>),
-    /// Operator's tool: one of them.
+    /// Admin tool: the description of one transactional id.
     TransactionDescribed(Box<TransactionDescription>),
-    /// Operator's tool: the producers of a partition.
+    /// Admin tool: the producers of a partition.
     ProducersDescribed(TopicPartition, Vec<ProducerState>),
-    /// Operator's tool: the last command is done, or why it was refused.
+    /// Admin tool: the last command has succeeded, or was rejected with this error.
     Done(Result<(), OperatorError>),
 }
 
 impl Delivery {
-    /// A stable name, such as `Acked`.
+    /// Returns the stable name of the variant, such as `Acked`.
     pub fn name(&self) -> &'static str {
         match self {
             Delivery::Taken { .. } => "Taken",
@@ -464,27 +468,27 @@ impl Delivery {
     }
 }
 
-/// Why an operator's command was refused, with Kafka's error and words.
+/// The reason why an operator's command was rejected: Kafka's error code and message.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OperatorError {
-    /// Kafka's error.
+    /// Kafka's error code.
     pub error: KafkaError,
-    /// What is wrong.
+    /// The error message.
     pub message: String,
 }
 
 impl OperatorError {
-    /// A refusal in these words.
+    /// Creates an error with this code and message.
     pub fn new(error: KafkaError, message: impl Into<String>) -> OperatorError {
         OperatorError { error, message: message.into() }
     }
 
-    /// The name of error 73, which only tools receive, and for which [`KafkaError`] has no variant.
+    /// The name of error code 73, which only admin tools receive, and for which [`KafkaError`] has no variant.
     pub const TOPIC_DELETION_DISABLED: &'static str = "TOPIC_DELETION_DISABLED";
 
-    /// The refusal of DeleteTopics with `delete.topic.enable=false`. Its code and message are those that Kafka sends
-    /// before version 3 of the request; [`OperatorError::name`] gives the name that tools get from version 3 on, and so
-    /// from every KRaft controller.
+    /// The error for DeleteTopics with `delete.topic.enable=false`. The code and message are the ones that Kafka sends
+    /// before version 3 of the request. [`OperatorError::name`] returns the name that tools receive from version 3 on,
+    /// which includes every KRaft controller.
     pub(crate) fn topic_deletion_disabled() -> OperatorError {
         OperatorError::new(KafkaError::InvalidRequest, "Topic deletion is disabled.")
     }
@@ -504,7 +508,7 @@ impl OperatorError {
     }
 }
 
-/// Refuses an operator's command.
+/// Returns an `Err` that rejects an operator's command with this code and message.
 pub(crate) fn refuse<T>(error: KafkaError, message: impl Into<String>) -> Result<T, OperatorError> {
     Err(OperatorError::new(error, message))
 }
@@ -512,9 +516,9 @@ pub(crate) fn refuse<T>(error: KafkaError, message: impl Into<String>) -> Result
 /// A record as a consumer returns it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConsumerRecord {
-    /// Its offset.
+    /// The offset of the record.
     pub offset: Offset,
-    /// Its timestamp.
+    /// The timestamp of the record.
     pub timestamp: Timestamp,
     /// Key, if any.
     pub key: Option<Bytes>,

@@ -1,23 +1,24 @@
-//! The disk a node is lent for one step: files of real bytes, with a page cache that a power failure can lose.
+//! The disk interface that a node uses during a step: files of real bytes, with a page cache that a power failure
+//! loses.
 //!
-//! What survives what:
+//! Durability of each operation:
 //!
-//! | done                                   | survives `kill` | survives `power_off`                          |
+//! | operation                              | survives `kill` | survives `power_off`                          |
 //! |----------------------------------------|-----------------|-----------------------------------------------|
 //! | `append`, `write_at`, `truncate`       | yes             | only after `flush` of the file                |
 //! | creating, renaming, deleting an entry  | yes             | only after `flush_directory` of its directory |
 //!
-//! Calls are synchronous and reach the page cache. What they cost in time is the driver's to charge.
-//! The Kafka classes behind it: `FileRecords`, `java.nio.channels.FileChannel`, `Utils.atomicMoveWithFallback`.
+//! Calls are synchronous and write to the page cache. The code that runs the node accounts for the time that they take.
+//! The corresponding classes in Kafka: `FileRecords`, `java.nio.channels.FileChannel`, `Utils.atomicMoveWithFallback`.
 
 use crate::log::batch::KnownCrc;
 use bytes::Bytes;
 
-/// An open file. Valid for one life of the node: a restart closes every file.
+/// A handle to an open file. Valid for one incarnation of the node: a restart closes every file.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct FileId(pub u32);
 
-/// Why a disk call failed. These are data for the node, never bugs of ours.
+/// The reason why a disk call failed. These are simulated faults that the node must handle, not bugs in the simulator.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DiskError {
     /// No such file or directory.
@@ -28,38 +29,38 @@ pub enum DiskError {
     Full,
 }
 
-/// The length of a record batch's header (message format v2): what a broker reads and patches without decoding records.
+/// The length of a record batch header (message format v2), which a broker reads and updates without decoding records.
 pub const HEADER_LENGTH: usize = 61;
 
-/// One contiguous piece of a file, appended in one write: a small owned header and a shared body.
+/// A contiguous part of a file that was appended in one write: a small owned header and a shared body.
 ///
-/// For a record batch the header is its 61 bytes, in which an append patches base offset and leader epoch, and the body
-/// is the records, shared by every replica that holds them; an entry of an older message format has fewer header bytes.
-/// Other files use `body` alone.
+/// For a record batch, the header is the 61-byte batch header, in which an append sets the base offset and leader
+/// epoch. The body is the records, which all replicas share. An entry in an older message format has a shorter header.
+/// Other files use only `body`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Extent {
-    /// Header bytes, of which the first `header_length` count.
+    /// The header buffer. Only the first `header_length` bytes are valid.
     pub header: [u8; HEADER_LENGTH],
-    /// How many: [`HEADER_LENGTH`], fewer before message format v2, or none.
+    /// The length of the header: [`HEADER_LENGTH`], less before message format v2, or zero if there is no header.
     pub header_length: u8,
-    /// The rest.
+    /// The bytes after the header.
     pub body: Bytes,
-    /// Of a record batch, what is known of its CRC. Whoever changes a byte forgets it.
+    /// For a record batch, the cached result of checking its CRC. Code that changes a byte must reset this field.
     pub fits: KnownCrc,
 }
 
 impl Extent {
-    /// A piece without a header.
+    /// Creates an extent without a header.
     pub fn plain(body: Bytes) -> Extent {
         Extent { header: [0; HEADER_LENGTH], header_length: 0, body, fits: KnownCrc::default() }
     }
 
-    /// A record batch: header and records.
+    /// Creates an extent for a record batch from its header and its records.
     pub fn batch(header: [u8; HEADER_LENGTH], body: Bytes) -> Extent {
         Extent { header, header_length: HEADER_LENGTH as u8, body, fits: KnownCrc::default() }
     }
 
-    /// Length in bytes.
+    /// Returns the length of the header and body together, in bytes.
     pub fn length(&self) -> u64 {
         u64::from(self.header_length) + self.body.len() as u64
     }
@@ -67,7 +68,7 @@ impl Extent {
 
 /// One machine's disk, as its process sees it. Paths are absolute, `/`-separated; a file's directory must exist.
 pub trait Disk {
-    /// Creates a directory; one that exists already is left alone. Its parent must exist.
+    /// Creates a directory, unless it already exists. The parent directory must exist.
     fn create_directory(&mut self, path: &str) -> Result<(), DiskError>;
     /// The names in a directory, sorted.
     fn list(&mut self, directory: &str) -> Result<Vec<String>, DiskError>;
@@ -78,23 +79,23 @@ pub trait Disk {
 
     /// Opens a file, creating an empty one if `create` is set and there is none.
     fn open(&mut self, path: &str, create: bool) -> Result<FileId, DiskError>;
-    /// Says that the file will not be used again in this life, by this or any other [`FileId`] of it. A file need not be
-    /// closed; one that was may be forgotten once its last name is gone.
+    /// Closes a file: this incarnation of the node will not use it again, through this or any other [`FileId`]. Closing
+    /// is optional. It allows the disk to free the file once the file is deleted.
     fn close(&mut self, file: FileId) {
         let _ = file;
     }
     /// The length of an open file, in bytes.
     fn length(&self, file: FileId) -> u64;
-    /// Appends one piece at the end. On `Full` or `Io` nothing was written.
+    /// Appends one extent to the file. If the result is `Full` or `Io`, nothing was written.
     fn append(&mut self, file: FileId, extent: Extent) -> Result<(), DiskError>;
     /// Overwrites bytes in place; may also extend the file at its end.
     fn write_at(&mut self, file: FileId, position: u64, bytes: &[u8]) -> Result<(), DiskError>;
     /// Reads up to `length` bytes from `position`; fewer at the end of the file.
     fn read(&mut self, file: FileId, position: u64, length: usize) -> Result<Bytes, DiskError>;
-    /// The piece that begins exactly at `position`, if one does and it is still as it was appended: a read without
-    /// a copy. `None` says only that the caller must use [`Disk::read`].
+    /// Reads without copying: returns the extent that starts exactly at `position`, if there is one and it is unchanged
+    /// since it was appended. `None` only means that the caller must use [`Disk::read`].
     fn extent(&mut self, file: FileId, position: u64) -> Result<Option<Extent>, DiskError>;
-    /// Cuts a file to `length` bytes.
+    /// Truncates a file to `length` bytes.
     fn truncate(&mut self, file: FileId, length: u64) -> Result<(), DiskError>;
     /// Makes the file's contents and length durable (fsync).
     fn flush(&mut self, file: FileId) -> Result<(), DiskError>;

@@ -1,11 +1,10 @@
-//! Eras: a Kafka release, read as a set of rules. The only file that compares versions.
+//! Kafka releases and eras. An era is a release with its set of rules. Only this file compares versions.
 //!
-//! Everything that changed from one release to the next is either a *rule* ([`crate::rules`]: a closed enum whose
-//! values name the release ranges they are true for) or a *table* of (first release, value). Both are data; this file
-//! looks them up. History is not a line: 2.8.0 has a flaw that 2.8.1 mended, so patch releases count and a range
-//! belongs to a branch where it must.
+//! Every behaviour that differs between releases is either a *rule* ([`crate::rules`]: an enum whose values name the
+//! release ranges that they apply to) or a *table* of (first release, value). Both are data, and this file looks them
+//! up. Patch releases matter: 2.8.0 has a bug that 2.8.1 fixes. A range can therefore be limited to one release branch.
 //!
-//! Left out so far: the features an operator sets on their own (`eligible.leader.replicas.version`, `group.version`,
+//! Left out: the features that an operator sets separately (`eligible.leader.replicas.version`, `group.version`,
 //! `transaction.version`).
 
 use crate::rules::Rules;
@@ -21,7 +20,7 @@ pub struct Release {
     fix: u8,
 }
 
-// As one number: a version is looked up for every request.
+// Releases are compared as a single integer for speed, because every request looks up a version.
 impl Ord for Release {
     #[inline]
     fn cmp(&self, other: &Release) -> Ordering {
@@ -41,9 +40,9 @@ impl PartialOrd for Release {
 pub type ReleaseRange = (Release, Release);
 
 impl Release {
-    /// Before every release.
+    /// A value that sorts before every release.
     pub const FIRST: Release = Release { major: 0, minor: 0, patch: 0, fix: 0 };
-    /// After every release: the end of a range that is still true today.
+    /// A value that sorts after every release. It ends a range that includes the newest release.
     pub const NEXT: Release = Release { major: u8::MAX, minor: 0, patch: 0, fix: 0 };
 
     /// A release from 1.0.0 on.
@@ -56,19 +55,20 @@ impl Release {
         Release { major: 0, minor, patch, fix }
     }
 
-    /// Whether this release lies in one of the ranges.
+    /// Returns whether this release is in one of the ranges.
     #[inline]
     pub fn is_in(self, ranges: &[ReleaseRange]) -> bool {
         ranges.iter().any(|(from, until)| *from <= self && self < *until)
     }
 
-    /// The value of a table of (first release, value), ascending: the newest entry not after this release.
+    /// Looks up this release in a sorted table of (first release, value): returns the newest entry that is not after
+    /// it.
     #[inline]
-    pub fn look_up<T>(self, rungs: &[(Release, T)]) -> Option<&T> {
-        rungs.iter().rev().find(|(since, _)| *since <= self).map(|(_, value)| value)
+    pub fn look_up<T>(self, table: &[(Release, T)]) -> Option<&T> {
+        table.iter().rev().find(|(since, _)| *since <= self).map(|(_, value)| value)
     }
 
-    /// The line a release belongs to, as it is spoken of: `0.10.2`, `2.8`.
+    /// Returns the release line that this release belongs to, such as `0.10.2` or `2.8`.
     pub fn line(self) -> String {
         if self.major == 0 {
             format!("0.{}.{}", self.minor, self.patch)
@@ -77,8 +77,8 @@ impl Release {
         }
     }
 
-    /// The releases of the line so called: `2.8` is 2.8.0 up to but not including 2.9.0. Whether Kafka made any is not
-    /// asked; `None` only if the text names no line at all.
+    /// Returns the range of a release line: `2.8` is 2.8.0 up to but not including 2.9.0. The line need not exist in
+    /// Kafka. Returns `None` only if the text does not have the form of a release line.
     pub fn line_range(line: &str) -> Option<ReleaseRange> {
         let numbers: Vec<u8> = line.split('.').map(str::parse).collect::<Result<_, _>>().ok()?;
         match numbers[..] {
@@ -92,7 +92,7 @@ impl Release {
         }
     }
 
-    /// The releases of a line, as [`Release::line_range`] says, or a single one: `4.2.2` and no other.
+    /// Returns the range of a release line (see [`Release::line_range`]), or of a single release such as `4.2.2`.
     pub fn range(text: &str) -> Option<ReleaseRange> {
         let one = || {
             let release = *RELEASES.iter().find(|release| release.to_string() == text)?;
@@ -101,7 +101,7 @@ impl Release {
         Release::line_range(text).or_else(one)
     }
 
-    /// The release so called: `2.8.1`, or the last one of a line such as `2.8`.
+    /// Parses a release such as `2.8.1`. A release line such as `2.8` means its last patch release.
     pub fn parse(text: &str) -> Option<Release> {
         let minor = text.split('.').nth(1).and_then(|minor| minor.parse().ok());
         RELEASES.iter().copied().filter(|release| Some(release.minor) == minor).find(|release| {
@@ -109,7 +109,7 @@ impl Release {
         })
     }
 
-    /// A version by its numbers, whether or not Kafka has made it.
+    /// Parses a full version number, whether or not Kafka has published that release.
     pub fn numbered(text: &str) -> Option<Release> {
         let numbers: Vec<u8> = text.split('.').map(str::parse).collect::<Result<_, _>>().ok()?;
         match numbers[..] {
@@ -119,8 +119,9 @@ impl Release {
         }
     }
 
-    /// Whether it has a change that came first in these releases, one for each branch that has it. Branches after the last of
-    /// them have it from their start, those between them never.
+    /// Returns whether this release contains a change. `first_in` lists the first release with the change on each
+    /// branch that received it. Branches newer than all of those always contain the change, and other branches never
+    /// do.
     pub fn has_change(self, first_in: &[Release]) -> bool {
         match first_in.iter().find(|first| first.same_line(self)) {
             Some(first) => *first <= self,
@@ -128,17 +129,17 @@ impl Release {
         }
     }
 
-    /// The first of these releases that came after it.
+    /// Returns the oldest of `releases` that is newer than this release.
     pub fn next_of(self, releases: &[Release]) -> Option<Release> {
         releases.iter().copied().filter(|release| self < *release).min()
     }
 
-    /// Whether one range begins where another ends: no release was made between them.
+    /// Returns whether two ranges are adjacent: Kafka published no release between them.
     pub fn follow_each_other(one: ReleaseRange, next: ReleaseRange) -> bool {
         !RELEASES.iter().any(|release| release.is_in(&[(one.1, next.0)]))
     }
 
-    /// Whether it can run with ZooKeeper.
+    /// Returns whether this release can run with ZooKeeper.
     pub fn has_zookeeper(self) -> bool {
         self.is_in(ZOOKEEPER)
     }
@@ -168,7 +169,7 @@ impl fmt::Debug for Release {
     }
 }
 
-/// Every release Kafka has made since 0.10.2, in order of version (3.3.0 was published but never announced).
+/// Every Kafka release since 0.10.2, in version order (3.3.0 was published but never announced).
 pub const RELEASES: &[Release] = &[
     Release::new_0(10, 2, 0),
     Release::new_0(10, 2, 1),
@@ -252,32 +253,32 @@ pub const RELEASES: &[Release] = &[
 /// Releases that still have a ZooKeeper mode.
 const ZOOKEEPER: &[ReleaseRange] = &[(Release::FIRST, Release::new(4, 0, 0))];
 
-/// What an operator runs: a release and its rules, of which single ones may be overridden.
+/// The Kafka software that a node runs: a release and its rules. Individual rules may be overridden.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Era {
-    /// The release.
+    /// The Kafka release.
     pub release: Release,
-    /// How it decides.
+    /// The rules that select the release-specific behaviour.
     pub rules: Rules,
 }
 
-/// A text that names no release.
+/// The error for a string that is not the name of a supported release.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnknownRelease {
-    /// What was given.
+    /// The string that could not be parsed.
     pub given: String,
-    /// What is wrong with it.
+    /// The reason why the string is not a release.
     pub why: WhyUnknown,
 }
 
-/// Why a text names no release.
+/// The reason why a string is not the name of a supported release.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WhyUnknown {
-    /// A version before the first of the ladder.
+    /// The version is older than the oldest supported release.
     BeforeTheFirst,
-    /// Its line has other releases.
+    /// The release line exists, but has no such patch release. Holds the name of the line and its releases.
     NotOfItsLine(String, Vec<Release>),
-    /// No version of Kafka at all.
+    /// The string is not a Kafka version.
     NoVersion,
 }
 
@@ -292,7 +293,7 @@ impl WhyUnknown {
         if let Some(first) = line.first() {
             return WhyUnknown::NotOfItsLine(first.line(), line.clone());
         }
-        let first = numbers(&RELEASES[0].to_string()).expect("a release is numbers");
+        let first = numbers(&RELEASES[0].to_string()).expect("a release name consists of numbers");
         match version < first && !first.starts_with(&version) {
             true => WhyUnknown::BeforeTheFirst,
             false => WhyUnknown::NoVersion,
@@ -301,15 +302,15 @@ impl WhyUnknown {
 }
 
 impl Era {
-    /// The era of a release, with the rules that release has.
+    /// Returns the era of a release, with that release's rules.
     pub fn of(release: Release) -> Era {
         Era { release, rules: Rules::of(release) }
     }
 
-    /// Reads a release: `2.8.1`, or a line such as `2.8` or `0.10.2`, which means its last patch release.
+    /// Parses a release such as `2.8.1`. A release line such as `2.8` or `0.10.2` means its last patch release.
     ///
     /// # Errors
-    /// If Kafka never made such a release.
+    /// Returns an error if the text is not the name of a supported Kafka release.
     pub fn parse(text: &str) -> Result<Era, UnknownRelease> {
         Release::parse(text)
             .map(Era::of)
@@ -338,13 +339,13 @@ impl fmt::Display for UnknownRelease {
         let given = &self.given;
         match &self.why {
             WhyUnknown::BeforeTheFirst => {
-                write!(f, "`{given}` is older than the first era, {}", RELEASES[0].line())
+                write!(f, "`{given}` is older than the oldest supported release, {}", RELEASES[0].line())
             }
             WhyUnknown::NotOfItsLine(line, releases) => {
                 let releases: Vec<String> = releases.iter().map(Release::to_string).collect();
-                write!(f, "Kafka never made {given}; {line} has {}", releases.join(", "))
+                write!(f, "Kafka has no release {given}; the releases of {line} are {}", releases.join(", "))
             }
-            WhyUnknown::NoVersion => write!(f, "Kafka never made a release called `{given}`"),
+            WhyUnknown::NoVersion => write!(f, "Kafka has no release called `{given}`"),
         }
     }
 }
@@ -380,12 +381,15 @@ mod tests {
         assert_eq!(those.collect::<Vec<_>>(), [&Release::new(4, 2, 2)]);
         assert_eq!(Release::range("4.2.9"), None);
         for (given, said) in [
-            ("2.8.3", "Kafka never made 2.8.3; 2.8 has 2.8.0, 2.8.1, 2.8.2"),
-            ("0.10.2.9", "Kafka never made 0.10.2.9; 0.10.2 has 0.10.2.0, 0.10.2.1, 0.10.2.2"),
-            ("0.10.1", "`0.10.1` is older than the first era, 0.10.2"),
-            ("0.8.2", "`0.8.2` is older than the first era, 0.10.2"),
-            ("0.10", "Kafka never made a release called `0.10`"),
-            ("7.7", "Kafka never made a release called `7.7`"),
+            ("2.8.3", "Kafka has no release 2.8.3; the releases of 2.8 are 2.8.0, 2.8.1, 2.8.2"),
+            (
+                "0.10.2.9",
+                "Kafka has no release 0.10.2.9; the releases of 0.10.2 are 0.10.2.0, 0.10.2.1, 0.10.2.2",
+            ),
+            ("0.10.1", "`0.10.1` is older than the oldest supported release, 0.10.2"),
+            ("0.8.2", "`0.8.2` is older than the oldest supported release, 0.10.2"),
+            ("0.10", "Kafka has no release called `0.10`"),
+            ("7.7", "Kafka has no release called `7.7`"),
         ] {
             assert_eq!(Era::parse(given).unwrap_err().to_string(), said);
         }

@@ -1,7 +1,7 @@
-//! Kafka's error codes, by their Kafka names: what a response carries and what the caller of a client is told.
+//! Kafka's error codes, as they appear in responses and as clients report them to applications.
 //!
-//! Only those that this cluster can answer stand here. Where Kafka renamed a code the newest name is the variant and
-//! [`KafkaError::name`] gives the name of an era.
+//! Only the codes that the simulated cluster can return are listed. If Kafka renamed a code, the variant has the newest
+//! name, and [`KafkaError::name`] returns the name in a given release.
 
 use crate::era::{Era, Release};
 use std::fmt;
@@ -41,121 +41,123 @@ macro_rules! errors {
 }
 
 errors! {
-    /// Something the server did not expect.
+    /// The server experienced an unexpected error.
     UnknownServerError = -1, "UNKNOWN_SERVER_ERROR", retriable: false, metadata: false;
-    /// The offset asked for is outside the log.
+    /// The requested offset is outside the log.
     OffsetOutOfRange = 1, "OFFSET_OUT_OF_RANGE", retriable: false, metadata: false;
-    /// A batch failed its CRC.
+    /// A record batch failed its CRC check.
     CorruptMessage = 2, "CORRUPT_MESSAGE", retriable: true, metadata: false;
-    /// The broker does not host this partition, or nobody does.
+    /// The broker does not host this partition, or the partition does not exist.
     UnknownTopicOrPartition = 3, "UNKNOWN_TOPIC_OR_PARTITION", retriable: true, metadata: true;
-    /// There is no leader at this moment.
+    /// The partition currently has no leader.
     LeaderNotAvailable = 5, "LEADER_NOT_AVAILABLE", retriable: true, metadata: true;
-    /// Called NOT_LEADER_FOR_PARTITION up to 2.5: this broker does not lead (or, since 2.6, host) the partition.
+    /// The broker is not the leader (or, since 2.6, not a replica) of the partition. Called NOT_LEADER_FOR_PARTITION up
+    /// to 2.5.
     NotLeaderOrFollower = 6, "NOT_LEADER_OR_FOLLOWER", retriable: true, metadata: true;
-    /// The request was not decided in its own time-out; it may still be.
+    /// The request did not complete within its timeout. It may still take effect.
     RequestTimedOut = 7, "REQUEST_TIMED_OUT", retriable: true, metadata: false;
-    /// The broker named is not registered.
+    /// The broker named in the request is not registered.
     BrokerNotAvailable = 8, "BROKER_NOT_AVAILABLE", retriable: false, metadata: false;
-    /// Not one of the replicas.
+    /// The broker is not a replica of the partition.
     ReplicaNotAvailable = 9, "REPLICA_NOT_AVAILABLE", retriable: true, metadata: true;
     /// The batch is larger than `message.max.bytes`.
     MessageTooLarge = 10, "MESSAGE_TOO_LARGE", retriable: false, metadata: false;
-    /// From a controller that has been deposed.
+    /// The request comes from a controller with an old controller epoch.
     StaleControllerEpoch = 11, "STALE_CONTROLLER_EPOCH", retriable: false, metadata: false;
-    /// The metadata of a commit is too long.
+    /// The metadata string of an offset commit is too long.
     OffsetMetadataTooLarge = 12, "OFFSET_METADATA_TOO_LARGE", retriable: false, metadata: false;
     /// The connection was lost (client side).
     NetworkException = 13, "NETWORK_EXCEPTION", retriable: true, metadata: true;
     /// The coordinator is still loading the group.
     CoordinatorLoadInProgress = 14, "COORDINATOR_LOAD_IN_PROGRESS", retriable: true, metadata: false;
-    /// There is no coordinator at this moment.
+    /// No coordinator is currently available.
     CoordinatorNotAvailable = 15, "COORDINATOR_NOT_AVAILABLE", retriable: true, metadata: false;
     /// This broker does not coordinate the group.
     NotCoordinator = 16, "NOT_COORDINATOR", retriable: true, metadata: false;
     /// A topic name that Kafka does not allow.
     InvalidTopic = 17, "INVALID_TOPIC_EXCEPTION", retriable: false, metadata: false;
-    /// A batch larger than a segment.
+    /// The batch is larger than the segment size.
     RecordListTooLarge = 18, "RECORD_LIST_TOO_LARGE", retriable: false, metadata: false;
     /// `acks=all` with fewer than `min.insync.replicas` in the ISR, found before the append.
     NotEnoughReplicas = 19, "NOT_ENOUGH_REPLICAS", retriable: true, metadata: false;
-    /// As above, found after the append: the record is in the log.
+    /// With `acks=all`, the ISR fell below `min.insync.replicas` after the append. The record is in the log.
     NotEnoughReplicasAfterAppend = 20, "NOT_ENOUGH_REPLICAS_AFTER_APPEND", retriable: true, metadata: false;
-    /// `acks` other than 0, 1, -1.
+    /// The value of `acks` is not 0, 1 or -1.
     InvalidRequiredAcks = 21, "INVALID_REQUIRED_ACKS", retriable: false, metadata: false;
-    /// Not the generation that the group is in.
+    /// The generation in the request is not the group's current generation.
     IllegalGeneration = 22, "ILLEGAL_GENERATION", retriable: false, metadata: false;
-    /// The group knows none of the member's assignors.
+    /// The member supports no assignor that the rest of the group supports.
     InconsistentGroupProtocol = 23, "INCONSISTENT_GROUP_PROTOCOL", retriable: false, metadata: false;
-    /// No name for a group.
+    /// The group id is missing or invalid.
     InvalidGroupId = 24, "INVALID_GROUP_ID", retriable: false, metadata: false;
     /// The group has no such member.
     UnknownMemberId = 25, "UNKNOWN_MEMBER_ID", retriable: false, metadata: false;
-    /// Outside what the broker allows.
+    /// The session timeout is outside the range that the broker allows.
     InvalidSessionTimeout = 26, "INVALID_SESSION_TIMEOUT", retriable: false, metadata: false;
-    /// The group is forming its next generation: join.
+    /// The group is rebalancing, and the member must rejoin.
     RebalanceInProgress = 27, "REBALANCE_IN_PROGRESS", retriable: false, metadata: false;
-    /// A commit does not fit one batch.
+    /// The offset commit is too large for one record batch.
     InvalidCommitOffsetSize = 28, "INVALID_COMMIT_OFFSET_SIZE", retriable: false, metadata: false;
-    /// The log does not take a record with this timestamp.
+    /// The timestamp of a record is outside the allowed range.
     InvalidTimestamp = 32, "INVALID_TIMESTAMP", retriable: false, metadata: false;
-    /// The peer does not speak this version.
+    /// The receiver does not support this API version.
     UnsupportedVersion = 35, "UNSUPPORTED_VERSION", retriable: false, metadata: false;
     /// A topic of this name exists.
     TopicAlreadyExists = 36, "TOPIC_ALREADY_EXISTS", retriable: false, metadata: false;
     /// Zero or negative number of partitions.
     InvalidPartitions = 37, "INVALID_PARTITIONS", retriable: false, metadata: false;
-    /// More replicas than brokers.
+    /// The replication factor is invalid, for example larger than the number of brokers.
     InvalidReplicationFactor = 38, "INVALID_REPLICATION_FACTOR", retriable: false, metadata: false;
-    /// A replica list that cannot be.
+    /// The replica assignment is invalid.
     InvalidReplicaAssignment = 39, "INVALID_REPLICA_ASSIGNMENT", retriable: false, metadata: false;
-    /// A topic setting that cannot be.
+    /// A topic setting is invalid.
     InvalidConfig = 40, "INVALID_CONFIG", retriable: false, metadata: false;
     /// This broker is not the controller.
     NotController = 41, "NOT_CONTROLLER", retriable: true, metadata: false;
-    /// A request that contradicts itself.
+    /// The request is malformed or inconsistent.
     InvalidRequest = 42, "INVALID_REQUEST", retriable: false, metadata: false;
-    /// Against the topic's policy: its records are not to be deleted.
+    /// The request violates the topic's policy, for example by deleting records that the topic must retain.
     PolicyViolation = 44, "POLICY_VIOLATION", retriable: false, metadata: false;
     /// A sequence number that does not follow the last one (KIP-98).
     OutOfOrderSequenceNumber = 45, "OUT_OF_ORDER_SEQUENCE_NUMBER", retriable: false, metadata: false;
     /// A batch that was appended already (KIP-98).
     DuplicateSequenceNumber = 46, "DUPLICATE_SEQUENCE_NUMBER", retriable: false, metadata: false;
-    /// A producer of an older epoch (KIP-98).
+    /// The producer's epoch is older than the current one (KIP-98).
     InvalidProducerEpoch = 47, "INVALID_PRODUCER_EPOCH", retriable: false, metadata: false;
-    /// The transaction is in no state for this.
+    /// The operation is not allowed in the current state of the transaction.
     InvalidTxnState = 48, "INVALID_TXN_STATE", retriable: false, metadata: false;
     /// The transactional id belongs to another producer id.
     InvalidProducerIdMapping = 49, "INVALID_PRODUCER_ID_MAPPING", retriable: false, metadata: false;
-    /// A transaction may not last that long.
+    /// The transaction timeout is larger than the broker allows.
     InvalidTransactionTimeout = 50, "INVALID_TRANSACTION_TIMEOUT", retriable: false, metadata: false;
-    /// The coordinator is busy with this transactional id.
+    /// Another operation on this transactional id is still in progress on the coordinator.
     ConcurrentTransactions = 51, "CONCURRENT_TRANSACTIONS", retriable: true, metadata: false;
-    /// A marker of a coordinator that was deposed.
+    /// The transaction marker comes from a coordinator with an old coordinator epoch.
     TransactionCoordinatorFenced = 52, "TRANSACTION_COORDINATOR_FENCED", retriable: false, metadata: false;
-    /// Not tried, since something else in the same request has failed.
+    /// The operation was not attempted, because another part of the same request failed.
     OperationNotAttempted = 55, "OPERATION_NOT_ATTEMPTED", retriable: false, metadata: false;
     /// The log directory failed.
     KafkaStorageError = 56, "KAFKA_STORAGE_ERROR", retriable: true, metadata: true;
-    /// The leader has forgotten this producer, or never knew it (KAFKA-5793).
+    /// The leader has no state for this producer id: the state was removed, or never existed (KAFKA-5793).
     UnknownProducerId = 59, "UNKNOWN_PRODUCER_ID", retriable: false, metadata: false;
-    /// The broker does not know this fetch session, or not any more (KIP-227).
+    /// The fetch session is unknown to the broker, or was evicted (KIP-227).
     FetchSessionIdNotFound = 70, "FETCH_SESSION_ID_NOT_FOUND", retriable: true, metadata: false;
-    /// Not the next request of this fetch session (KIP-227).
+    /// The fetch session epoch in the request is not the one that the broker expects next (KIP-227).
     InvalidFetchSessionEpoch = 71, "INVALID_FETCH_SESSION_EPOCH", retriable: true, metadata: false;
-    /// The leader lacks the listener that the client came through (KIP-103); up to 2.6 also: it is not alive.
+    /// The leader lacks the listener that the client connected to (KIP-103). Up to 2.6 also returned if the leader is
+    /// not alive.
     ListenerNotFound = 72, "LISTENER_NOT_FOUND", retriable: true, metadata: true;
-    /// The asker's leader epoch is older than the leader's (KIP-320).
+    /// The leader epoch in the request is older than the broker's (KIP-320).
     FencedLeaderEpoch = 74, "FENCED_LEADER_EPOCH", retriable: true, metadata: true;
-    /// The asker's leader epoch is newer than the leader's (KIP-320).
+    /// The leader epoch in the request is newer than the broker's (KIP-320).
     UnknownLeaderEpoch = 75, "UNKNOWN_LEADER_EPOCH", retriable: true, metadata: false;
-    /// One side does not know how these records are compressed (KIP-110).
+    /// The client or the broker does not support the compression type of the records (KIP-110).
     UnsupportedCompressionType = 76, "UNSUPPORTED_COMPRESSION_TYPE", retriable: false, metadata: false;
-    /// A control request meant for an earlier life of this broker (KIP-380).
+    /// The control request was meant for an earlier incarnation of this broker (KIP-380).
     StaleBrokerEpoch = 77, "STALE_BROKER_EPOCH", retriable: false, metadata: false;
     /// The end offset of a new leader is not known yet (KIP-207).
     OffsetNotAvailable = 78, "OFFSET_NOT_AVAILABLE", retriable: true, metadata: false;
-    /// Here is your id: join again with it (KIP-394).
+    /// The member must rejoin the group with the member id in this response (KIP-394).
     MemberIdRequired = 79, "MEMBER_ID_REQUIRED", retriable: false, metadata: false;
     /// Preferred leader not available.
     PreferredLeaderNotAvailable = 80, "PREFERRED_LEADER_NOT_AVAILABLE", retriable: true, metadata: true;
@@ -163,47 +165,47 @@ errors! {
     GroupMaxSizeReached = 81, "GROUP_MAX_SIZE_REACHED", retriable: false, metadata: false;
     /// Another process has taken this `group.instance.id` (KIP-345).
     FencedInstanceId = 82, "FENCED_INSTANCE_ID", retriable: false, metadata: false;
-    /// Nobody may be elected.
+    /// No replica is eligible to become the leader.
     EligibleLeadersNotAvailable = 83, "ELIGIBLE_LEADERS_NOT_AVAILABLE", retriable: true, metadata: true;
-    /// The election would change nothing.
+    /// The election would not change the leader.
     ElectionNotNeeded = 84, "ELECTION_NOT_NEEDED", retriable: true, metadata: true;
-    /// The partition is not being moved (KIP-455).
+    /// The partition is not being reassigned (KIP-455).
     NoReassignmentInProgress = 85, "NO_REASSIGNMENT_IN_PROGRESS", retriable: false, metadata: false;
-    /// A record that this topic does not take (KIP-467).
+    /// The broker rejected a record as invalid for this topic (KIP-467).
     InvalidRecord = 87, "INVALID_RECORD", retriable: false, metadata: false;
-    /// An open transaction may still move the offset (KIP-447).
+    /// An open transaction may still change the committed offset (KIP-447).
     UnstableOffsetCommit = 88, "UNSTABLE_OFFSET_COMMIT", retriable: true, metadata: false;
-    /// A newer producer has the transactional id, or the transaction took too long (KIP-588).
+    /// A newer producer has the same transactional id, or the transaction timed out (KIP-588).
     ProducerFenced = 90, "PRODUCER_FENCED", retriable: false, metadata: false;
-    /// The partition's version in an AlterPartition is not the controller's (KIP-497).
+    /// The partition epoch in an AlterPartition request does not match the controller's (KIP-497).
     InvalidUpdateVersion = 95, "INVALID_UPDATE_VERSION", retriable: false, metadata: false;
-    /// The leader of the quorum has no such snapshot any more (KIP-630).
+    /// The leader of the metadata quorum does not have the requested snapshot (KIP-630).
     SnapshotNotFound = 98, "SNAPSHOT_NOT_FOUND", retriable: false, metadata: false;
-    /// The snapshot ends before the piece that was asked for (KIP-630).
+    /// The requested position is past the end of the snapshot (KIP-630).
     PositionOutOfRange = 99, "POSITION_OUT_OF_RANGE", retriable: false, metadata: false;
-    /// Another process of this broker is registered, and was heard of lately (KIP-631).
+    /// Another process is registered with this broker id, and its session has not expired (KIP-631).
     DuplicateBrokerRegistration = 101, "DUPLICATE_BROKER_REGISTRATION", retriable: false, metadata: false;
-    /// The controller does not know this broker (KIP-631).
+    /// The broker is not registered with the controller (KIP-631).
     BrokerIdNotRegistered = 102, "BROKER_ID_NOT_REGISTERED", retriable: false, metadata: false;
-    /// No transaction has this id.
+    /// The coordinator does not know this transactional id.
     TransactionalIdNotFound = 105, "TRANSACTIONAL_ID_NOT_FOUND", retriable: false, metadata: false;
-    /// A member of the ISR in an AlterPartition is not alive, or shuts down (KIP-841).
+    /// The new ISR in an AlterPartition request contains a broker that is not alive or is shutting down (KIP-841).
     IneligibleReplica = 107, "INELIGIBLE_REPLICA", retriable: false, metadata: false;
-    /// The change of the ISR has ended a reassignment, and with it this broker's leadership.
+    /// The ISR change completed a reassignment, and this broker is not the leader any more.
     NewLeaderElected = 108, "NEW_LEADER_ELECTED", retriable: false, metadata: false;
     /// The transaction can only be aborted (KIP-890).
     TransactionAbortable = 120, "TRANSACTION_ABORTABLE", retriable: false, metadata: false;
-    /// The voter that was asked had another disk (KIP-853).
+    /// The directory id in the request does not match that of the voter that received it (KIP-853).
     InvalidVoterKey = 125, "INVALID_VOTER_KEY", retriable: false, metadata: false;
-    /// There is a voter of this id already (KIP-853).
+    /// A voter with this node id already exists (KIP-853).
     DuplicateVoter = 126, "DUPLICATE_VOTER", retriable: false, metadata: false;
-    /// No voter has this id and this disk (KIP-853).
+    /// No voter has this node id and directory id (KIP-853).
     VoterNotFound = 127, "VOTER_NOT_FOUND", retriable: false, metadata: false;
 }
 
 impl KafkaError {
-    /// The name in `era`: code 6 was NOT_LEADER_FOR_PARTITION up to 2.5, code -1 UNKNOWN up to 0.11; coordinators were
-    /// those of groups up to 0.10.2.
+    /// Returns the name of the error in `era`. Code 6 is NOT_LEADER_FOR_PARTITION up to 2.5, and code -1 is UNKNOWN up
+    /// to 0.11. Up to 0.10.2, the names of the coordinator errors contain GROUP.
     pub fn name(self, era: &Era) -> &'static str {
         let names: &[(Release, &'static str)] = match self {
             KafkaError::NotLeaderOrFollower => &[

@@ -1,10 +1,12 @@
-//! The order in which Kafka writes what it keeps in a hash map: producers into a snapshot, partitions into the record of a transaction.
+//! The iteration order of Kafka's hash maps. It determines the order of producers in a snapshot file, and of partitions
+//! in a transaction log record.
 //!
-//! Nothing reads that order, but files are to be Kafka's byte for byte. It is that of the language in which the class is written, and
-//! for Scala of the version for which the release is built by default: 2.11 or 2.12 up to 2.5, and 2.13 since.
+//! No reader depends on this order, but the files must match Kafka's byte for byte. The order depends on the language
+//! that the Kafka class is written in. For Scala it also depends on the release's default Scala version: 2.11 or 2.12
+//! up to Kafka 2.5, and 2.13 after that.
 //!
-//! Left out: a table that has grown stays large when entries go. Scala has yet another order for more than four topics or partitions
-//! of a transaction, and no recording shows it.
+//! Left out: a hash table that has grown stays large when entries are removed. Scala uses a different order for a
+//! transaction with more than four topics or partitions, but no recording of a real cluster shows that order.
 
 use crate::era::{Era, Release};
 use crate::ids::{Topic, TopicPartition};
@@ -12,24 +14,24 @@ use crate::java_map::{JavaHash, JavaMap, JavaSet};
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-/// Whose hash maps a class uses.
+/// The hash map implementation that a Kafka class uses.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum HashOrder {
-    /// Those of Scala 2.11 and 2.12.
+    /// The hash maps of Scala 2.11 and 2.12.
     Scala212,
-    /// Those of Scala 2.13.
+    /// The hash maps of Scala 2.13.
     Scala213,
-    /// Java's.
+    /// `java.util.HashMap`.
     Java,
 }
 
 impl HashOrder {
-    /// That of `ProducerStateManager`.
+    /// Returns the hash map implementation of `ProducerStateManager` in `era`.
     pub fn of_snapshots(era: &Era) -> HashOrder {
         HashOrder::of(era, Release::new(3, 5, 0))
     }
 
-    /// That of `TransactionLog`.
+    /// Returns the hash map implementation of `TransactionLog` in `era`.
     pub fn of_transactions(era: &Era) -> HashOrder {
         HashOrder::of(era, Release::new(4, 3, 0))
     }
@@ -40,17 +42,17 @@ impl HashOrder {
             (Release::new(2, 6, 0), HashOrder::Scala213),
             (in_java, HashOrder::Java),
         ];
-        *era.release.look_up(&since).expect("the table begins before every release")
+        *era.release.look_up(&since).expect("the table of hash orders starts before every release")
     }
 
-    /// The keys of a mutable map into which they were put one after the other.
+    /// Returns the iteration order of a mutable map whose keys were inserted in the order of `put`.
     pub fn keys<K: JavaHash + Copy>(self, put: impl Iterator<Item = K>) -> Vec<K> {
         let mut keys: Vec<K> = put.collect();
-        // A table begins with 16 chains, and doubles when it is three quarters full.
+        // A hash table starts with 16 buckets, and doubles when it is three quarters full.
         let chains = |entries: usize| (4 * entries).div_ceil(3).next_power_of_two().max(16) as u32;
         match self {
             HashOrder::Scala212 => {
-                // From the last chain to the first, and in each the newest entry first.
+                // Scala 2.12 iterates from the last bucket to the first, with the newest entry of each bucket first.
                 let unused = 32 - chains(keys.len()).ilog2();
                 keys.reverse();
                 keys.sort_by_key(|key| Reverse(swapped(key.java_hash()).rotate_right(4) >> unused));
@@ -68,11 +70,12 @@ impl HashOrder {
         keys
     }
 
-    /// A mutable set of partitions. `is_union`: it was made of two others, and has no more room than these need.
+    /// Returns the iteration order of a mutable set of partitions. `is_union` means that the set was built as the union
+    /// of two sets, so its table is only as large as they require.
     fn members(self, partitions: &BTreeSet<TopicPartition>, is_union: bool) -> Vec<TopicPartition> {
         let mut all: Vec<TopicPartition> = partitions.iter().copied().collect();
         match self {
-            // It has 32 slots and no chains.
+            // A mutable set in Scala 2.12 has 32 slots and uses open addressing.
             HashOrder::Scala212 => all.sort_by_key(|of| swapped(of.java_hash()).rotate_right(5) >> 27),
             HashOrder::Scala213 if is_union => {
                 let chains = (4 * (all.len() + 1) / 3).next_power_of_two().max(8) as u32;
@@ -83,7 +86,7 @@ impl HashOrder {
         all
     }
 
-    /// The partitions of a transaction, grouped by topic. `are_added`: some of them have just been added.
+    /// Groups the partitions of a transaction by topic, in Kafka's order. `are_added` means that some were just added.
     pub fn by_topic(self, partitions: &BTreeSet<TopicPartition>, are_added: bool) -> Vec<(Topic, Vec<i32>)> {
         let mut groups: JavaMap<Topic, Vec<i32>> = JavaMap::default();
         for of in self.members(partitions, are_added) {
@@ -99,7 +102,7 @@ impl HashOrder {
     }
 }
 
-/// Where Scala 2.13 has a key in a table of so many chains, each of which is sorted by hash.
+/// Returns the sort key of an entry in a Scala 2.13 hash table with `chains` buckets. Each bucket is sorted by hash.
 fn place_in_chains(hash: i32, chains: u32) -> (u32, i32) {
     let spread = hash as u32 ^ hash as u32 >> 16;
     (spread & (chains - 1), spread as i32)
@@ -111,8 +114,8 @@ fn swapped(hash: i32) -> u32 {
     (hash as u32).wrapping_mul(GOLDEN).swap_bytes().wrapping_mul(GOLDEN)
 }
 
-/// The keys of an immutable map of Scala 2.13, which branches by five bits of the hash at a time: first those that are alone in their
-/// branch, then the other branches.
+/// Returns the iteration order of an immutable Scala 2.13 map, a trie that branches on five bits of the hash at each
+/// level. Keys that are alone in their branch come first, then the other branches.
 fn in_trie(topics: Vec<Topic>, shift: u32) -> Vec<Topic> {
     if shift >= u32::BITS {
         return topics;
@@ -137,7 +140,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn producers_stand_as_in_the_snapshots_of_real_brokers() {
+    fn producers_are_ordered_as_in_the_snapshots_of_real_brokers() {
         for (release, put, written) in [
             ("0.11.0.3", [4, 5], [5, 4]),
             ("0.11.0.3", [1000, 8], [8, 1000]),

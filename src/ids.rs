@@ -1,4 +1,4 @@
-//! Names, ids and epochs: one type each, so that a leader epoch cannot be handed in for a controller epoch.
+//! Names, ids and epochs. Each has its own type, so that a leader epoch cannot be passed as a controller epoch.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 use std::sync::{Mutex, OnceLock};
 
-/// Who writes a batch: producer id and epoch (`ProducerIdAndEpoch`).
+/// The producer id and epoch that identify the writer of a batch (`ProducerIdAndEpoch`).
 pub type ProducerIdAndEpoch = (i64, i16);
 
 macro_rules! number {
@@ -32,27 +32,29 @@ number!(
     BrokerId(i32)
 );
 number!(
-    /// Where a process can be reached: its host and port. The world hands these out; 0 is always ZooKeeper.
+    /// The network address of a process, in place of a host and port. The simulator assigns it. 0 is always ZooKeeper.
     NodeId(u16)
 );
 number!(
-    /// Counts the leaders of one partition. -1 is "unknown".
+    /// The leader epoch, which increases with each new leader of a partition. -1 means unknown.
     LeaderEpoch(i32)
 );
 number!(
-    /// Counts the controllers of the cluster; kept in `/controller_epoch`.
+    /// The controller epoch, which increases with each new controller. It is stored in `/controller_epoch`.
     ControllerEpoch(i32)
 );
 number!(
-    /// Counts the changes of one partition in the metadata log: leader, replicas and ISR alike.
+    /// The partition epoch, which increases with each change to a partition's leader, replicas or ISR in the metadata
+    /// log.
     PartitionEpoch(i32)
 );
 number!(
-    /// One life of a broker: the zxid with which its `/brokers/ids` znode was created (KIP-380). -1 is "unknown".
+    /// Identifies one incarnation of a broker: the zxid that created its `/brokers/ids` znode (KIP-380). -1 means
+    /// unknown.
     BrokerEpoch(i64)
 );
 number!(
-    /// The version of a znode, for compare-and-set. Kafka calls that of a partition's state `zkVersion`.
+    /// The version of a znode, for compare-and-set. Kafka calls the version of a partition's state znode `zkVersion`.
     ZkVersion(i32)
 );
 number!(
@@ -60,11 +62,11 @@ number!(
     Offset(i64)
 );
 number!(
-    /// One TCP connection as its accepting side knows it. Never reused within a trial.
+    /// Identifies a TCP connection on the side that accepted it. Never reused within a trial.
     ConnectionId(u32)
 );
 number!(
-    /// A request in flight, as its sender knows it. Never reused within one life of a node.
+    /// Identifies an in-flight request on the node that sent it. Never reused within one incarnation of the node.
     CallId(u64)
 );
 
@@ -72,7 +74,7 @@ number!(
 const UUID_ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 fn uuid_text(id: u128) -> String {
-    // 128 bits are 21 letters of six bits and two bits more, which stand at the top of the last letter.
+    // 128 bits make 21 characters of six bits each. The remaining two bits are the high bits of the last character.
     let letter = |index: u32| {
         let bits = if index < 21 { id >> (122 - 6 * index) } else { id << 4 };
         char::from(UUID_ALPHABET[(bits & 63) as usize])
@@ -98,12 +100,12 @@ macro_rules! uuid {
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
         pub struct $name(pub u128);
         impl $name {
-            /// The id as text: 22 letters.
+            /// Returns the id as 22 base64 characters.
             pub fn text(self) -> String {
                 uuid_text(self.0)
             }
 
-            /// Reads an id.
+            /// Parses an id from its 22 base64 characters.
             pub fn parse(text: &str) -> Option<$name> {
                 parse_uuid(text).map($name)
             }
@@ -122,34 +124,34 @@ macro_rules! uuid {
 }
 
 uuid!(
-    /// A topic's id (KIP-516): a topic that was deleted and made anew has another one.
+    /// A topic id (KIP-516). A topic that is deleted and created again gets a new id.
     TopicId
 );
 uuid!(
-    /// The id of a log directory (KIP-858), or of a voter's disk (KIP-853). Formatting draws a new one.
+    /// The id of a log directory (KIP-858), also used to identify a voter (KIP-853). Formatting generates a new id.
     DirectoryId
 );
 uuid!(
-    /// One life of a broker's or controller's process. It draws the id when it starts.
+    /// Identifies one incarnation of a broker or controller process. The process generates the id at startup.
     IncarnationId
 );
 
 impl DirectoryId {
-    /// Whether this disk is meant by what somebody was told; 0 means any.
-    pub fn is_meant_by(self, told: DirectoryId) -> bool {
-        told == self || told == DirectoryId::default()
+    /// Returns whether the directory id `requested` refers to this directory. The zero id matches any directory.
+    pub fn is_meant_by(self, requested: DirectoryId) -> bool {
+        requested == self || requested == DirectoryId::default()
     }
 
-    /// Nobody has said yet in which directory the replica is: its metadata is older than directory ids.
+    /// The replica's directory is not known yet, because its metadata was written before directory ids existed.
     pub const MIGRATING: DirectoryId = DirectoryId(0);
-    /// The replica's broker is to choose a directory.
+    /// The replica's broker has yet to choose a directory.
     pub const UNASSIGNED: DirectoryId = DirectoryId(1);
-    /// The replica's directory is offline, and nobody knows which one it was.
+    /// The replica is in an offline directory whose id is unknown.
     pub const LOST: DirectoryId = DirectoryId(2);
 }
 
 impl NodeId {
-    /// The ZooKeeper ensemble, one linearizable node here.
+    /// The ZooKeeper ensemble, which is simulated as one linearizable node.
     pub const ZOOKEEPER: NodeId = NodeId(0);
 }
 
@@ -159,19 +161,20 @@ impl BrokerId {
 }
 
 impl CallId {
-    /// The `number`-th call of one part of a node; parts count on their own and answers find their way back by `part`.
+    /// Creates the id of request `number` of the node component `part`. Each component numbers its own requests, and
+    /// `part` routes each response back to the component.
     pub fn new(part: u8, number: u64) -> CallId {
         CallId(u64::from(part) << 56 | number)
     }
 
-    /// The part of the node that made the call.
+    /// Returns the component of the node that sent the request.
     pub fn part(self) -> u8 {
         (self.0 >> 56) as u8
     }
 }
 
 impl LeaderEpoch {
-    /// "Unknown epoch", -1 on the wire and in batches that nobody has stamped yet.
+    /// The unknown epoch: -1 in requests, and in batches to which no leader has assigned an epoch yet.
     pub const NONE: LeaderEpoch = LeaderEpoch(-1);
 
     /// The epoch of the next leader.
@@ -207,14 +210,16 @@ impl Sub for Offset {
     }
 }
 
-/// The name of a topic. Copied freely: names are interned for the life of the process, ordered and compared by text.
+/// The name of a topic. It is cheap to copy, because names are interned until the process exits. Topics are ordered by
+/// name.
 ///
-/// It is one pointer, not two words: a partition is named in nearly everything that a broker sends or remembers.
+/// The type is a single pointer instead of a two-word `&str`, because nearly everything that a broker sends or stores
+/// names a partition.
 #[derive(Copy, Clone)]
 pub struct Topic(&'static &'static str);
 
 impl Topic {
-    /// The topic of this name.
+    /// Returns the interned topic with this name.
     pub fn new(name: &str) -> Topic {
         static NAMES: OnceLock<Mutex<BTreeMap<&'static str, Topic>>> = OnceLock::new();
         let mut names =
@@ -267,7 +272,8 @@ impl fmt::Debug for Topic {
     }
 }
 
-/// A partition of a topic, written `orders-0` as Kafka names its directory; `orders` if it is unknown.
+/// A partition of a topic. It is displayed like Kafka's directory name, `orders-0`, or as `orders` if the partition
+/// number is unknown.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TopicPartition {
     /// The topic.
@@ -277,15 +283,15 @@ pub struct TopicPartition {
 }
 
 impl TopicPartition {
-    /// `RecordMetadata.UNKNOWN_PARTITION`: a producer is to choose one, or failed before it could.
+    /// `RecordMetadata.UNKNOWN_PARTITION`: the producer has yet to choose a partition, or failed before it chose one.
     pub const UNKNOWN: i32 = -1;
 
-    /// Whatever partition of a topic a producer chooses.
+    /// Returns a partition of `topic` with an unknown number, which the producer will choose.
     pub fn any_of(topic: &str) -> TopicPartition {
         TopicPartition::new(topic, TopicPartition::UNKNOWN)
     }
 
-    /// Whether it says which partition.
+    /// Returns whether the partition number is known.
     pub fn is_known(self) -> bool {
         self.partition != TopicPartition::UNKNOWN
     }
@@ -295,7 +301,7 @@ impl TopicPartition {
         TopicPartition { topic: Topic::new(topic), partition }
     }
 
-    /// Reads `orders-0`; the number follows the *last* dash, since topic names may contain dashes.
+    /// Parses a name such as `orders-0`. The number follows the *last* dash, because topic names may contain dashes.
     pub fn parse(text: &str) -> Option<TopicPartition> {
         let (topic, partition) = text.rsplit_once('-')?;
         let partition = partition.parse().ok().filter(|number| *number >= 0)?;

@@ -1,17 +1,18 @@
-//! The order in which `java.util.HashMap` hands out its entries.
+//! A map with the iteration order of `java.util.HashMap`.
 //!
-//! Kafka's assignors walk hash maps, so which member gets what can follow Java's hashes of names. An assignment that
-//! is to equal Kafka's needs that order. This is the map as far as its order goes: a table of chains that doubles when
-//! it is three quarters full; `put` appends to a chain, `computeIfAbsent` puts in front.
+//! Kafka's assignors iterate over hash maps, so an assignment can depend on the Java hash codes of names. To produce
+//! the same assignment as Kafka, the simulation needs the same order. This map models only what determines the order: a
+//! table of bucket chains that doubles when it is three quarters full. `put` adds an entry at the end of a chain, and
+//! `computeIfAbsent` adds it at the front.
 //!
-//! Left out: chains turned into trees, which needs nine keys of one chain in a table of 64 or more.
+//! Left out: the conversion of a chain into a tree, which needs nine keys in one chain and at least 64 buckets.
 
 use crate::era::{Era, Release};
 use crate::ids::{Topic, TopicPartition};
 
-/// What Java hashes: `hashCode()`.
+/// A key that has a Java `hashCode()`.
 pub trait JavaHash: Eq {
-    /// The hash, as Java computes it.
+    /// Returns the value that Java's `hashCode()` returns for this key.
     fn java_hash(&self) -> i32;
 }
 
@@ -40,20 +41,20 @@ impl JavaHash for TopicPartition {
     }
 }
 
-/// The table a map begins with.
+/// The initial number of buckets.
 const INITIAL: usize = 16;
-/// A chain longer than this in a table smaller than [`TREES_FROM`] doubles the table.
+/// If a chain grows longer than this while the table has fewer than [`TREES_FROM`] buckets, the table doubles.
 const LONG_CHAIN: usize = 8;
 const TREES_FROM: usize = 64;
 
-/// A map in Java's order.
+/// A map that iterates in the same order as `java.util.HashMap`.
 #[derive(Clone, Debug)]
 pub struct JavaMap<K, V> {
     table: Vec<Vec<(K, V)>>,
     len: usize,
 }
 
-/// A set in Java's order: the keys of a map, as `java.util.HashSet` is.
+/// A set that iterates in the same order as `java.util.HashSet`.
 pub type JavaSet<K> = JavaMap<K, ()>;
 
 impl<K, V> Default for JavaMap<K, V> {
@@ -63,7 +64,7 @@ impl<K, V> Default for JavaMap<K, V> {
 }
 
 impl<K, V> JavaMap<K, V> {
-    /// `new HashMap<>(capacity)`: a table of the next power of two.
+    /// Like `new HashMap<>(capacity)`: the number of buckets is `capacity` rounded up to a power of two.
     pub fn with_capacity(capacity: usize) -> Self {
         JavaMap::with_table(capacity.max(1).next_power_of_two())
     }
@@ -72,37 +73,37 @@ impl<K, V> JavaMap<K, V> {
         JavaMap { table: std::iter::repeat_with(Vec::new).take(size).collect(), len: 0 }
     }
 
-    /// How many entries it has.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether it has none.
+    /// Returns whether the map has no entries.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// All entries in order.
+    /// Returns the entries in Java's iteration order.
     pub fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         self.table.iter().flatten().map(|(key, value)| (key, value))
     }
 
-    /// All entries in order, their values to be changed.
+    /// Returns the entries in Java's iteration order, with mutable values.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (&K, &mut V)> {
         self.table.iter_mut().flatten().map(|(key, value)| (&*key, value))
     }
 
-    /// All keys in order.
+    /// Returns the keys in Java's iteration order.
     pub fn keys(&self) -> impl Iterator<Item = &K> {
         self.iter().map(|(key, _)| key)
     }
 
-    /// All values in order.
+    /// Returns the values in Java's iteration order.
     pub fn values(&self) -> impl Iterator<Item = &V> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// Takes all entries out. The table keeps its size.
+    /// Removes all entries. The table keeps its size.
     pub fn clear(&mut self) {
         self.table.iter_mut().for_each(Vec::clear);
         self.len = 0;
@@ -124,18 +125,18 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
         self.table[self.chain(key)].iter().find(|(known, _)| *known == key).map(|(_, value)| value)
     }
 
-    /// The value of a key, to be changed.
+    /// Returns a mutable reference to the value of a key.
     pub fn get_mut(&mut self, key: K) -> Option<&mut V> {
         let chain = self.chain(key);
         self.table[chain].iter_mut().find(|(known, _)| *known == key).map(|(_, value)| value)
     }
 
-    /// Whether it has the key.
+    /// Returns whether the map contains the key.
     pub fn contains(&self, key: K) -> bool {
         self.get(key).is_some()
     }
 
-    /// `put`: the value it had before, if any.
+    /// Like Java's `put`: inserts the entry and returns the previous value, if any.
     pub fn put(&mut self, key: K, value: V) -> Option<V> {
         if let Some(known) = self.get_mut(key) {
             return Some(std::mem::replace(known, value));
@@ -152,8 +153,8 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
         None
     }
 
-    /// `computeIfAbsent`: the value of the key, made now if there is none. It looks at the size before it inserts,
-    /// where `put` looks afterwards.
+    /// Like Java's `computeIfAbsent`: returns the value of the key, and creates it if it is missing. It checks the
+    /// table size before it inserts, whereas `put` checks afterwards.
     pub fn compute_if_absent(&mut self, key: K, value: impl FnOnce() -> V) -> &mut V {
         if self.is_over_threshold() {
             self.double();
@@ -166,10 +167,10 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
                 self.double();
             }
         }
-        self.get_mut(key).expect("it has just been put in")
+        self.get_mut(key).expect("the key was just inserted")
     }
 
-    /// The value of a key, made now if there is none, in the way a release groups things.
+    /// Returns the value of a key. A missing value is created and inserted with the Java method that `by` names.
     pub fn group(&mut self, by: Grouping, key: K, value: impl FnOnce() -> V) -> &mut V {
         match by {
             Grouping::InFront => self.compute_if_absent(key, value),
@@ -177,12 +178,12 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
                 if !self.contains(key) {
                     self.put(key, value());
                 }
-                self.get_mut(key).expect("it has just been put in")
+                self.get_mut(key).expect("the key was just inserted")
             }
         }
     }
 
-    /// `remove`: the value it had.
+    /// Like Java's `remove`: removes the entry and returns its value.
     pub fn remove(&mut self, key: K) -> Option<V> {
         let chain = self.chain(key);
         let at = self.table[chain].iter().position(|(known, _)| *known == key)?;
@@ -190,7 +191,7 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
         Some(self.table[chain].remove(at).1)
     }
 
-    /// Twice the table. A chain is split, each half in the order it had.
+    /// Doubles the table. Each chain is split in two, and both halves keep their order.
     fn double(&mut self) {
         let size = self.table.len() * 2;
         let old = std::mem::replace(&mut self.table, std::iter::repeat_with(Vec::new).take(size).collect());
@@ -202,29 +203,29 @@ impl<K: JavaHash + Copy, V> JavaMap<K, V> {
 }
 
 impl<K: JavaHash + Copy> JavaMap<K, ()> {
-    /// `add` of a set: whether it was not there before.
+    /// Like Java's `Set.add`: returns whether the key was new.
     pub fn add(&mut self, key: K) -> bool {
         self.put(key, ()).is_none()
     }
 }
 
-/// How a release puts the first of a group into its map.
+/// The Java method with which a release inserts a new key when it groups values in a hash map.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Grouping {
-    /// By `put`.
+    /// `put`, which adds the key at the end of its bucket.
     Behind,
-    /// By `computeIfAbsent`.
+    /// `computeIfAbsent`, which adds the key at the front of its bucket.
     InFront,
 }
 
 impl Grouping {
-    /// The first releases of both (MINOR, no number: a clean-up that moved the order of lists).
+    /// The first release that uses each method. A MINOR clean-up commit without a JIRA number changed the order.
     const SINCE: &'static [(Release, Grouping)] =
         &[(Release::FIRST, Grouping::Behind), (Release::new(2, 1, 0), Grouping::InFront)];
 
-    /// That of an era.
+    /// Returns the method that the release of `era` uses.
     pub fn of(era: &Era) -> Grouping {
-        *era.release.look_up(Grouping::SINCE).expect("the table begins before every release")
+        *era.release.look_up(Grouping::SINCE).expect("the table of groupings starts before every release")
     }
 }
 
@@ -241,12 +242,12 @@ mod tests {
     }
 
     #[test]
-    fn letters_come_in_order_and_a_shared_chain_as_it_was_filled() {
+    fn keys_iterate_by_bucket_and_then_by_position_in_the_chain() {
         let mut map = JavaMap::default();
         for key in ["d", "b", "t", "a"] {
             map.put(key, ());
         }
-        // "d" is 100 and "t" 116: one chain of sixteen.
+        // "d" hashes to 100 and "t" to 116, so they share a chain in a table of 16 buckets.
         assert_eq!(map.keys().copied().collect::<Vec<_>>(), ["a", "b", "d", "t"]);
         let mut grouped = JavaMap::default();
         for key in ["d", "b", "t", "a"] {

@@ -1,21 +1,23 @@
-//! Apache Kafka's cluster as sans-IO state machines: brokers, the controller, ZooKeeper, producers, consumers.
+//! An Apache Kafka cluster as sans-IO state machines: brokers, the controller, ZooKeeper, producers and consumers.
 //!
-//! Nothing here reads a clock, opens a socket or a file, draws entropy or spawns anything: all of it is lent, one step
-//! at a time, through [`node::Env`]. Any driver that keeps the rules of [`node`] can run a cluster; the one in `sim/`
-//! does it in one thread, from one seed.
+//! This crate never reads a clock, opens a socket or a file, generates random numbers or spawns a thread. A node gets
+//! time, disk and randomness through [`node::Env`], one step at a time. Any driver that follows the contract in
+//! [`node`] can run a cluster. The driver in `sim/` runs it in one thread, from one seed.
 //!
-//! In reading order:
+//! The modules, in reading order:
 //!
-//! 1. [`node`] is the contract; [`command`], [`disk`], [`time`], [`ids`], [`error`] its vocabulary.
-//! 2. [`era`] and [`rules`]: what changed from release to release. [`messages`]: what nodes say to each other.
-//!    [`note`]: what they report. [`config`]: their settings.
-//! 3. [`log`] is a partition on disk. [`broker`] and [`controller`] are the processes that hold partitions and decide
-//!    who leads them; [`zookeeper`] is where they agree.
-//! 4. [`metadata`] and [`raft`] are the log in which clusters without ZooKeeper agree; [`quorum`] is their controller.
-//! 5. [`client`] is what [`producer`] and [`consumer`] share; [`group`] is where consumers meet; [`admin`] an operator's
-//!    tools.
+//! 1. [`node`] is the contract between a node and its driver. [`command`], [`disk`], [`time`], [`ids`] and [`error`]
+//!    define the types that it uses.
+//! 2. [`era`] and [`rules`] describe the differences between releases. [`messages`] has the requests and responses,
+//!    [`note`] the events that nodes report, and [`config`] their settings. The private module `common` has the types
+//!    that this base layer shares with the processes.
+//! 3. [`log`] is a partition's log on disk. [`broker`] hosts partitions, [`controller`] elects their leaders, and
+//!    [`zookeeper`] stores the cluster's metadata.
+//! 4. [`metadata`] and [`raft`] are the replicated metadata log of KRaft clusters, and [`quorum`] is their controller.
+//! 5. [`client`] is the code that [`producer`] and [`consumer`] share. [`group`] is the group coordinator, and
+//!    [`admin`] has the admin tools.
 //!
-//! A release is read as a set of rules, each of which decides one thing:
+//! A release is modelled as a set of rules, each of which decides one behaviour:
 //!
 //! ```
 //! use kafka::era::Era;
@@ -23,7 +25,7 @@
 //! let old = Era::parse("0.10.2").unwrap();
 //! let new = Era::parse("0.11.0").unwrap();
 //! assert_eq!((old.to_string(), new.to_string()), ("0.10.2.2".to_owned(), "0.11.0.3".to_owned()));
-//! // KIP-101: a follower no longer cuts its log at its own high watermark.
+//! // KIP-101: from 0.11 on, a follower truncates by leader epoch instead of to its high watermark.
 //! assert_eq!(old.rules.truncation.to_string(), "to-high-watermark");
 //! assert_eq!(new.rules.truncation.to_string(), "to-epoch-end");
 //! ```

@@ -1,32 +1,32 @@
-//! The node contract: what a process of the cluster may ask of the world, and what the world promises it.
+//! The contract between a process of the cluster (a node) and the driver that runs it.
 //!
-//! A broker, ZooKeeper, a producer, a consumer, an operator's tool: each is a [`Node`]. It owns no clock, no socket, no
-//! file and no randomness. All are lent in [`Env`] for one step; everything the node wants done it pushes, in order,
-//! into one list of [`Effect`]s.
+//! A broker, ZooKeeper, a producer, a consumer and an admin tool are each a [`Node`]. A node owns no clock, socket,
+//! file or source of randomness. The driver provides them in [`Env`] for one step. The node pushes every action that it
+//! wants performed, in order, onto one list of [`Effect`]s.
 //!
-//! The rules every driver keeps and asserts:
+//! Every driver guarantees and asserts the following:
 //!
-//! 1. A request goes over a *channel* ([`Effect::Send`]), as Kafka keeps separate connections: one per broker for data,
-//!    one per fetcher, one from the controller. A channel must be opened first ([`Effect::Connect`]); connected, failed
-//!    and disconnected are told to the sender ([`Input::Channel`]). A `Send` on a channel that is not connected is
-//!    answered with [`Disconnected`]. The sender chooses `version` from its own release and the receiver's, which it
-//!    learns when connected; the fields that a version lacks are `None`.
-//! 2. Each request gets exactly one [`Input::Answer`]: a response or [`Disconnected`], unless the sender restarts
-//!    first. Only a `Send` with `expects_answer: false` (a produce with `acks=0`) gets none.
-//! 3. Requests on one channel arrive in order; responses leave in the order of requests. A request that is not answered
-//!    yet holds up what follows on its channel, and nothing else (Kafka mutes the connection: `SocketServer`). Across
-//!    channels there is no order.
-//! 4. A lost connection answers every outstanding call with [`Disconnected`]. The request may or may not have been
-//!    carried out, and *may still arrive later* if it was already in the network.
-//! 5. `now` never goes back; the wall clock may. [`Input::Wake`] comes at or after [`Node::deadline`]; a spurious one
-//!    changes nothing.
-//! 6. All effects of a step happen, in order, before the next step of that node.
-//! 7. Disk calls are synchronous and reach the page cache ([`crate::disk::Disk`]).
-//! 8. A step is atomic. Races between one broker's own threads are outside the model.
-//! 9. Every step costs CPU time of its node. A busy or paused node has an inbox, first in, first out. A deadline that
-//!    is already past after a step is a busy loop: it costs time like any other step.
+//! 1. A request is sent over a *channel* ([`Effect::Send`]). Channels model Kafka's separate connections: one per
+//!    broker for data, one per fetcher, one from the controller. A channel must be opened first ([`Effect::Connect`]).
+//!    The sender is notified when it connects, fails or disconnects ([`Input::Channel`]). A `Send` on a channel that
+//!    is not connected completes with [`Disconnected`]. The sender chooses `version` from its own release and the
+//!    receiver's, which it learns on connecting. Fields that the version lacks are `None`.
+//! 2. Each request gets exactly one [`Input::Answer`], either a response or [`Disconnected`], unless the sender
+//!    restarts first. Only a `Send` with `expects_answer: false` (a produce request with `acks=0`) gets none.
+//! 3. Requests on one channel arrive in order, and responses are sent in request order. A request that has no response
+//!    yet blocks later requests on its channel only (Kafka's `SocketServer` mutes the connection). There is no
+//!    ordering between channels.
+//! 4. When a connection is lost, every in-flight request completes with [`Disconnected`]. The request may or may not
+//!    have been handled, and *may still arrive later* if it was already in the network.
+//! 5. `now` never decreases, but the wall clock may. [`Input::Wake`] arrives at or after [`Node::deadline`]. A spurious
+//!    wake-up changes nothing.
+//! 6. All effects of a step are performed, in order, before the next step of that node.
+//! 7. Disk calls are synchronous and write to the page cache ([`crate::disk::Disk`]).
+//! 8. A step is atomic. Races between the threads of one broker are not modelled.
+//! 9. Every step uses CPU time on its node. Inputs for a busy or paused node wait in a FIFO queue. A deadline that has
+//!    already passed at the end of a step causes a busy loop, which uses time like any other step.
 //!
-//! Left out on purpose: byte encodings, API keys on the wire, correlation ids. Inside, a message is a struct.
+//! Left out on purpose: the wire encoding, API keys on the wire, and correlation ids. A message is a struct.
 
 use crate::disk::Disk;
 use crate::era::Era;
@@ -41,14 +41,14 @@ pub use crate::command::{Command, Delivery};
 
 /// One process of the cluster.
 pub trait Node {
-    /// Takes one input, to the end. Never blocks, never waits.
+    /// Processes one input completely. Never blocks.
     fn step(&mut self, input: Input, env: &mut Env<'_>);
 
-    /// When this node next wants [`Input::Wake`], if nothing happens before.
+    /// Returns when this node next needs [`Input::Wake`], unless another input arrives first.
     fn deadline(&self) -> Option<Time>;
 }
 
-/// What separates a node's connections to one peer.
+/// Identifies one of a node's separate connections to the same peer.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Channel {
     /// A client's connection for produce, fetch, metadata and offsets.
@@ -63,212 +63,214 @@ pub enum Channel {
     ToController,
     /// To ZooKeeper: one session at a time.
     ZooKeeper,
-    /// To a member of the metadata quorum.
+    /// To a node of the metadata quorum, for Raft requests.
     Raft,
-    /// From a broker to the controller of the quorum: registration and heartbeats.
+    /// From a broker to the KRaft controller: registration and heartbeats.
     Heartbeat,
-    /// From a broker to the controller of the quorum: what operators ask.
+    /// From a broker to the KRaft controller: forwarded admin requests.
     Forwarding,
-    /// From the coordinator of transactions to leaders: how they have ended.
+    /// From the transaction coordinator to partition leaders: commit and abort markers.
     TxnMarkers,
-    /// From a leader to the coordinator of transactions: whether one is open (KIP-890).
+    /// From a partition leader to the transaction coordinator, to verify that a transaction is open (KIP-890).
     AddPartitionsToTxn,
 }
 
-/// What happened to a channel, as told to the side that opened it.
+/// A change in the state of a channel, reported to the node that opened it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[allow(clippy::large_enum_variant, reason = "drivers of nodes name the era by value")]
+#[allow(clippy::large_enum_variant, reason = "drivers pass the era by value")]
 pub enum ChannelEvent {
-    /// The connection stands; the receiver runs `peer`, whose ApiVersions bound the versions to use.
+    /// The connection is established. The ApiVersions of the `peer` release limit the request versions to use.
     Connected {
         /// The receiver's era.
         peer: Era,
-        /// The cluster's level of `transaction.version`, as far as a broker there knows (KIP-890): a part of its ApiVersions.
+        /// The cluster's `transaction.version` level, as the peer broker reports it in its ApiVersions response
+        /// (KIP-890).
         transaction_version: i16,
     },
-    /// The peer's system has accepted the connection, but its process stands still and does not answer ApiVersions.
-    /// `Connected` or `Disconnected` may follow. Only producers and consumers are told this.
+    /// The peer's operating system accepted the connection, but its process is paused and does not respond to
+    /// ApiVersions. `Connected` or `Disconnected` may follow. Only producers and consumers receive this event.
     Accepted,
-    /// Nobody answered, or the peer refused.
+    /// The connection attempt got no reply, or the peer refused it.
     Failed,
-    /// A connection that stood is gone. Every outstanding call has been answered with [`Disconnected`] before this.
+    /// An established connection was lost. Every in-flight request has already completed with [`Disconnected`].
     Disconnected,
 }
 
-/// The answer of a request whose connection was lost: whether it was carried out is unknown.
+/// The result of a request whose connection was lost. The receiver may or may not have handled the request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Disconnected;
 
-/// The right to answer one request, once.
+/// A handle for sending the response to one request. It may be used once.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ReplyTo {
-    /// The connection on which it arrived.
+    /// The connection on which the request arrived.
     pub connection: ConnectionId,
-    /// Counts the requests that arrived on that connection.
+    /// The sequence number of the request on its connection.
     pub ordinal: u32,
 }
 
-/// What a node is given, one at a time.
+/// An event that a node processes in one step.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// The process has started. Memory is new; the disk is what the last life left.
+    /// The process has started, with empty memory and with the disk that its previous incarnation left.
     Start,
-    /// A channel this node opened has changed.
+    /// The state of a channel that this node opened has changed.
     Channel {
-        /// The other end.
+        /// The node at the other end of the channel.
         to: NodeId,
-        /// Which of the connections to it.
+        /// The channel whose state changed.
         channel: Channel,
-        /// What happened.
+        /// The change in the channel's state.
         event: ChannelEvent,
     },
-    /// A request arrived. Answer it with [`Effect::Reply`] to the same `reply_to`, now or later.
+    /// A request arrived. Respond with [`Effect::Reply`] to the same `reply_to`, in this step or a later one.
     Request {
-        /// Where the answer goes.
+        /// The handle for sending the response.
         reply_to: ReplyTo,
-        /// Who sent it.
+        /// The node that sent the request.
         from: NodeId,
         /// The API version the sender chose.
         version: i16,
-        /// What is asked.
+        /// The body of the request.
         request: Request,
     },
-    /// What became of a request this node sent.
+    /// The result of a request that this node sent.
     Answer {
-        /// The call as it was sent.
+        /// The id that the request was sent with.
         call: CallId,
-        /// The response, or nothing but the knowledge that the connection is gone.
+        /// The response, or [`Disconnected`] if the connection was lost.
         answer: Result<Response, Disconnected>,
     },
-    /// ZooKeeper's server has something for the session on this channel: a watch fired.
+    /// The ZooKeeper server reports that a watch fired for the session on this channel.
     Pushed {
-        /// Who pushed.
+        /// The ZooKeeper node that sent the event.
         from: NodeId,
-        /// On which channel.
+        /// The channel on which the event arrived.
         channel: Channel,
-        /// What fired.
+        /// The watch event.
         event: WatchEvent,
     },
-    /// A connection that a peer had opened to this node is gone. Requests of it that are still parked need no answer.
+    /// A connection that a peer opened to this node was lost. Its pending requests need no response.
     PeerGone {
-        /// Which connection.
+        /// The connection that was lost.
         connection: ConnectionId,
     },
-    /// [`Node::deadline`] has passed. Also harmless at any other time.
+    /// [`Node::deadline`] has passed. A wake-up at any other time is harmless.
     Wake,
-    /// The application or the operator wants something.
+    /// A command from the application or the operator.
     Command(Command),
 }
 
-/// What a node wants done. Carried out in the order pushed.
+/// An action that a node asks its driver to perform. Effects are performed in the order in which they were pushed.
 #[derive(Clone, Debug)]
 pub enum Effect {
-    /// Open a channel. Opening one that is open or opening is a bug of the node.
+    /// Open a channel. Opening a channel that is already open or connecting is a bug in the node.
     Connect {
-        /// The peer.
+        /// The node to connect to.
         to: NodeId,
-        /// Which channel to it.
+        /// The channel to open.
         channel: Channel,
     },
-    /// Close a channel this node opened, as a client does on a request time-out. Outstanding calls on it are answered
-    /// with [`Disconnected`]; no [`ChannelEvent::Disconnected`] follows, since the node knows.
+    /// Close a channel that this node opened, as a client does when a request times out. In-flight requests on the
+    /// channel complete with [`Disconnected`]. No [`ChannelEvent::Disconnected`] follows.
     Disconnect {
-        /// The peer.
+        /// The node at the other end of the channel.
         to: NodeId,
-        /// Which channel to it.
+        /// The channel to close.
         channel: Channel,
     },
     /// Send a request.
     Send {
-        /// The peer.
+        /// The node to send the request to.
         to: NodeId,
-        /// Which channel to it.
+        /// The channel to send the request on.
         channel: Channel,
-        /// This call, never used before in this life.
+        /// The id of the request. It must be unique within this incarnation of the node.
         call: CallId,
-        /// API version.
+        /// The API version of the request.
         version: i16,
-        /// False only for a produce with `acks=0`.
+        /// Whether the sender expects a response. False only for a produce request with `acks=0`.
         expects_answer: bool,
-        /// What is asked.
+        /// The body of the request.
         request: Request,
     },
-    /// Answer a request. To a `reply_to` whose connection has gone this does nothing.
+    /// Send the response to a request. Does nothing if the request's connection has been lost.
     Reply {
-        /// As it came with the request.
+        /// The `reply_to` handle that came with the request.
         to: ReplyTo,
-        /// The answer; [`Response::None`] releases the channel without one.
+        /// The response. [`Response::None`] unblocks the channel without sending a response.
         response: Response,
     },
     /// Close a connection that a peer opened to this node.
     HangUp {
-        /// Which connection.
+        /// The connection to close.
         connection: ConnectionId,
     },
     /// ZooKeeper only: send a watch event on a session's connection, in order with its responses.
     Push {
-        /// Which connection.
+        /// The connection of the session that set the watch.
         connection: ConnectionId,
-        /// What fired.
+        /// The watch event.
         event: WatchEvent,
     },
-    /// Tell the application or the operator.
+    /// Report a result or event to the application or the operator.
     Deliver(Delivery),
-    /// A protocol fact, for stories and marks. Never read by a checker.
+    /// Report a protocol event, for stories and marks. Property checkers never read notes.
     Note(Box<Note>),
-    /// The process ends here: its memory goes, its connections break, its page cache stays.
+    /// Exit the process. Its memory is lost and its connections close, but the page cache is kept.
     Exit(ExitReason),
 }
 
-/// Why a process ended by itself.
+/// The reason why a process exited by itself.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ExitReason {
     /// A controlled shutdown is complete.
     ShutDown,
-    /// `/brokers/ids/<id>` exists already: an earlier life's session has not expired.
+    /// `/brokers/ids/<id>` already exists, because the session of an earlier incarnation has not expired.
     NodeExists,
     /// Up to 2.0.0: a follower found its log longer than the leader's, with unclean election off (KAFKA-7414).
     FollowerAheadOfLeader,
-    /// The log directory failed: the only one, so the broker halts.
+    /// The broker's only log directory failed, so the broker halts.
     LogDirectoryFailed,
-    /// The configured directory cannot be used: `meta.properties` of another broker, or unreadable.
+    /// The log directory cannot be used: its `meta.properties` belongs to another broker, or is unreadable.
     InconsistentBrokerId,
-    /// A member of the metadata quorum cannot go on: its disk failed, or what it has was never agreed on.
+    /// A node of the metadata quorum cannot continue: its disk failed, or it holds data that the quorum never
+    /// committed.
     QuorumFailed,
-    /// No controller has let the broker register (`initial.broker.registration.timeout.ms`).
+    /// The broker could not register with a controller within `initial.broker.registration.timeout.ms`.
     NotRegistered,
 }
 
-/// What randomness is for. Draws are addressed by (node, life, purpose, ordinal), so that one draw more or less for one
-/// purpose moves no other.
+/// The purpose of a random number. Random numbers are derived from (node, incarnation, purpose, sequence number), so
+/// using one more or one less for one purpose does not change those for other purposes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
 pub enum Purpose {
     /// Jitter of a client's back-off.
     BackOff,
-    /// Which node to ask for metadata.
+    /// The choice of the broker to send a metadata request to.
     LeastLoadedNode,
-    /// Identifiers that Kafka draws at random: cluster id, topic id, directory id.
+    /// Identifiers that Kafka generates at random: cluster id, topic id, directory id.
     Identifier,
-    /// Where a producer without a key sends a record.
+    /// The choice of partition for a record without a key.
     Partitioner,
-    /// A random delay by design (for example the first poll of a fetcher).
+    /// A delay that Kafka randomizes by design (for example the first poll of a fetcher).
     Delay,
-    /// Where the replicas of a new topic begin.
+    /// The starting broker for the replica placement of a new topic.
     Placement,
     /// Ids of fetch sessions.
     FetchSession,
-    /// How long a voter of the metadata quorum waits before it stands for election.
+    /// The random time that a voter of the metadata quorum waits before it starts an election.
     Election,
 }
 
-/// Randomness lent for one step.
+/// The source of random numbers that a node may use during a step.
 pub trait Entropy {
-    /// The next draw for `purpose`: uniform over all of `u64`.
+    /// Returns the next random number for `purpose`, uniformly distributed over `u64`.
     fn draw(&mut self, purpose: Purpose) -> u64;
 }
 
-/// What is lent to a node for one step.
+/// The clocks, disk, randomness and output lists that the driver provides to a node for one step.
 pub struct Env<'a> {
     /// The node's monotonic clock.
     pub now: Time,
@@ -278,17 +280,17 @@ pub struct Env<'a> {
     pub disk: &'a mut dyn Disk,
     /// The node's randomness.
     pub entropy: &'a mut dyn Entropy,
-    /// What the node wants done; drained by the driver.
+    /// The effects that the node has requested. The driver drains this list.
     pub effects: &'a mut Vec<Effect>,
-    /// Partitions whose replica here changed in this step (log, role, high watermark, ISR): checkers look at these.
-    /// May name one twice.
+    /// The partitions whose local replica changed in this step (log, role, high watermark or ISR). The property
+    /// checkers examine these. A partition may appear more than once.
     pub marks: &'a mut Vec<TopicPartition>,
-    /// Whether anybody listens to notes. A node must behave the same either way.
+    /// Whether the driver collects notes. A node must behave the same either way.
     pub notes_wanted: bool,
 }
 
 impl Env<'_> {
-    /// Pushes an effect. A request loses what its version does not carry.
+    /// Pushes an effect. For a request, clears the fields that its API version does not have.
     #[inline]
     pub fn push(&mut self, effect: Effect) {
         self.effects.push(effect);
@@ -297,13 +299,13 @@ impl Env<'_> {
         }
     }
 
-    /// Answers a request.
+    /// Sends the response to a request.
     #[inline]
     pub fn reply(&mut self, to: ReplyTo, response: Response) {
         self.effects.push(Effect::Reply { to, response });
     }
 
-    /// Reports a protocol fact. The closure runs only if somebody listens.
+    /// Reports a protocol event as a note. The closure runs only if the driver collects notes.
     #[inline]
     pub fn note(&mut self, note: impl FnOnce() -> Note) {
         if self.notes_wanted {
@@ -311,8 +313,9 @@ impl Env<'_> {
         }
     }
 
-    /// Lets a rule decide. That it did is noted if another of its values would have decided otherwise here; whoever decides alone
-    /// and tells of it in a note of its own says so there ([`Decided`]).
+    /// Evaluates `decision` with this node's value of a rule. Reports a note if another released value of the rule
+    /// would have given a different result. Code that evaluates a rule directly and reports its own note puts a
+    /// [`Decided`] into that note instead.
     pub fn decide<R: Rule, T: PartialEq>(&mut self, rule: R, decision: impl Fn(R) -> T) -> T {
         let own = decision(rule);
         if self.notes_wanted {
@@ -325,7 +328,7 @@ impl Env<'_> {
         own
     }
 
-    /// Not in line: what makes up a note would stand in the midst of what a step does in any case.
+    /// Builds and pushes a note. Never inlined, to keep the code that builds notes out of the hot path of a step.
     #[cold]
     #[inline(never)]
     fn take_note(&mut self, note: impl FnOnce() -> Note) {

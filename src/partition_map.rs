@@ -1,14 +1,15 @@
-//! A map by partition for what is looked up at every step.
+//! A fast map from partition to value, for lookups that happen in every step.
 //!
-//! Topics are few and partition numbers are small and dense, so a partition is found by its number: no tree, no hash. The order is
-//! that of [`TopicPartition`]: by topic name, then by number.
+//! There are few topics, and partition numbers are small and dense, so the partition number is used as an array index.
+//! The iteration order is that of [`TopicPartition`]: by topic name, then by partition number.
 
 use crate::ids::{Topic, TopicPartition};
 
 /// One value per partition.
 #[derive(Clone, Debug)]
 pub struct PartitionMap<V> {
-    /// By topic name; in each, by partition number. No topic is without a value.
+    /// The topics, sorted by name, each with its values indexed by partition number. Every topic has at least one
+    /// value.
     topics: Vec<(Topic, Vec<Option<V>>)>,
 }
 
@@ -18,15 +19,15 @@ impl<V> Default for PartitionMap<V> {
     }
 }
 
-/// Of so few topics, looking at each is quicker than comparing names.
-const FEW: usize = 16;
+/// Up to this many topics, a linear search by pointer is faster than a binary search by name.
+const LINEAR_SEARCH_LIMIT: usize = 16;
 
 impl<V> PartitionMap<V> {
-    /// Where a topic stands.
+    /// Returns the index of a topic in `topics`.
     #[inline]
     fn find(&self, topic: Topic) -> Option<usize> {
         match self.topics.len() {
-            0..=FEW => self.topics.iter().position(|(known, _)| *known == topic),
+            0..=LINEAR_SEARCH_LIMIT => self.topics.iter().position(|(known, _)| *known == topic),
             _ => self.topics.binary_search_by(|(known, _)| known.cmp(&topic)).ok(),
         }
     }
@@ -38,7 +39,7 @@ impl<V> PartitionMap<V> {
         values.get(usize::try_from(partition.partition).ok()?)?.as_ref()
     }
 
-    /// The value of a partition, to be changed.
+    /// Returns a mutable reference to the value of a partition.
     #[inline]
     pub fn get_mut(&mut self, partition: TopicPartition) -> Option<&mut V> {
         let topic = self.find(partition.topic)?;
@@ -51,21 +52,21 @@ impl<V> PartitionMap<V> {
         self.get(partition).is_some()
     }
 
-    /// Gives a partition a value; returns the one it had.
+    /// Sets the value of a partition, and returns the previous value.
     ///
     /// # Panics
-    /// If the partition's number is negative: there is no such partition.
+    /// Panics if the partition number is negative.
     pub fn insert(&mut self, partition: TopicPartition, value: V) -> Option<V> {
         self.place(partition).replace(value)
     }
 
-    /// The value of a partition, which is made if it has none.
+    /// Returns the value of a partition. A missing value is first created with `make`.
     #[inline]
     pub fn get_or_insert_with(&mut self, partition: TopicPartition, make: impl FnOnce() -> V) -> &mut V {
         self.place(partition).get_or_insert_with(make)
     }
 
-    /// Takes a partition's value away.
+    /// Removes and returns the value of a partition.
     pub fn remove(&mut self, partition: TopicPartition) -> Option<V> {
         let index = self.find(partition.topic)?;
         let values = &mut self.topics[index].1;
@@ -89,12 +90,12 @@ impl<V> PartitionMap<V> {
         self.topics.retain(|(_, values)| values.iter().any(Option::is_some));
     }
 
-    /// How many partitions have a value.
+    /// Returns the number of partitions in the map.
     pub fn len(&self) -> usize {
         self.keys().count()
     }
 
-    /// Whether none has.
+    /// Returns whether the map is empty.
     pub fn is_empty(&self) -> bool {
         self.topics.is_empty()
     }
@@ -109,7 +110,7 @@ impl<V> PartitionMap<V> {
         })
     }
 
-    /// Partitions and values to be changed, in order.
+    /// Returns the partitions in order, with mutable references to their values.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (TopicPartition, &mut V)> {
         self.topics.iter_mut().flat_map(|(topic, values)| {
             values
@@ -124,25 +125,25 @@ impl<V> PartitionMap<V> {
         self.iter().map(|(partition, _)| partition)
     }
 
-    /// Those of one topic, in order.
+    /// Returns the partitions of one topic that are in the map, in order.
     pub(crate) fn keys_of(&self, topic: Topic) -> impl Iterator<Item = TopicPartition> {
         let values = self.find(topic).map_or(&[][..], |index| &self.topics[index].1);
         values.iter().enumerate().filter_map(move |(number, value)| value.as_ref().map(|_| at(topic, number)))
     }
 
-    /// The values, in order.
+    /// Returns the values, in partition order.
     pub fn values(&self) -> impl Iterator<Item = &V> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// The values, to be changed, in order.
+    /// Returns mutable references to the values, in partition order.
     pub fn values_mut(&mut self) -> impl Iterator<Item = &mut V> {
         self.iter_mut().map(|(_, value)| value)
     }
 
     #[inline]
     fn place(&mut self, partition: TopicPartition) -> &mut Option<V> {
-        let number = usize::try_from(partition.partition).expect("partitions count from 0");
+        let number = usize::try_from(partition.partition).expect("a partition number is not negative");
         let topic = match self.find(partition.topic) {
             Some(index) => index,
             None => {
@@ -169,11 +170,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn it_is_the_map_that_the_standard_library_has() {
+    fn behaves_like_a_btree_map() {
         let (mut map, mut model) = (PartitionMap::default(), BTreeMap::new());
         for step in 0..2000_u32 {
             let draw = step.wrapping_mul(2_654_435_761) >> 7;
-            // First few topics, then many.
+            // The first 1000 steps use few topics (linear search), and the rest use many (binary search).
             let topic = match step {
                 0..1000 => ["orders", "b", "a-long-name"][draw as usize % 3].to_owned(),
                 _ => format!("t{}", draw % 40),

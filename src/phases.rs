@@ -1,49 +1,52 @@
-//! Phases: how far each process is into its periods when a story begins.
+//! Phases of periodic tasks: how far each task is into its period when a story starts.
 //!
-//! A cluster that has just come up does everything in step: each broker pings ZooKeeper, looks for followers that lag and writes
-//! its checkpoints at a fixed distance from the start of the story, in every run. One that has been up for days does each of
-//! these at a moment of its own. A world can ask for that: `shift_phases` of each process moves its periodic tasks to other
-//! points of their periods. Nothing is done now, and nothing comes later than one period from now.
+//! In a cluster that has just started, all periodic tasks are aligned: in every run, each broker pings ZooKeeper,
+//! checks for lagging followers and writes its checkpoints at fixed times after the start of the story. In a cluster
+//! that has run for days, each task has its own phase. To simulate that, the driver calls `shift_phases` on each
+//! process, which moves its periodic tasks to other points in their periods. The call runs no task, and every task is
+//! next due within one period.
 //!
-//! What begins with the story has its phase from there on: members that join, requests, back-offs. Of a group's members the first
-//! heartbeat and the first automatic commit come earlier, as if they had been members for long. A process that is restarted
-//! begins anew.
+//! Activities that start during the story, such as joining a group, requests and backoffs, take their phase from that
+//! moment. The first heartbeat and the first automatic commit of a group member come early, as if it had been a member
+//! for a long time. A restarted process starts its periods again.
 
 use crate::time::Micros;
 
-/// What comes again and again.
+/// A periodic task whose phase can be shifted.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Periodic {
-    /// A session with ZooKeeper is kept alive by pings.
+    /// The pings that keep a ZooKeeper session alive.
     Session = 1,
-    /// ZooKeeper looks for sessions that have expired, at every tick.
+    /// ZooKeeper's check for expired sessions, at every tick.
     Tick = 2,
-    /// What a broker counts from its start: looking for followers that lag, telling the controller of changed ISRs.
+    /// A broker's tasks that are timed from its start: checking for lagging followers, and reporting ISR changes to the
+    /// controller.
     Replicas = 3,
-    /// `replication-offset-checkpoint`.
+    /// Writing `replication-offset-checkpoint`.
     HighWatermarkCheckpoint = 4,
-    /// `recovery-point-offset-checkpoint`.
+    /// Writing `recovery-point-offset-checkpoint`.
     RecoveryPointCheckpoint = 5,
-    /// `log-start-offset-checkpoint`.
+    /// Writing `log-start-offset-checkpoint`.
     StartOffsetCheckpoint = 6,
-    /// Flushes of logs that are dirty for `flush.ms`.
+    /// Flushing the logs that have not been flushed for `flush.ms`.
     FlushLogs = 7,
-    /// Segments below the log start are looked for.
+    /// The check for segments below the log start offset, which can be deleted.
     Retention = 8,
-    /// The controller looks for leaders that are not the preferred ones.
+    /// The controller's check for partitions that are not led by their preferred leader.
     LeaderRebalance = 9,
-    /// A coordinator looks for offsets that have expired.
+    /// The group coordinator's check for expired offsets.
     OffsetExpiry = 10,
-    /// A client's metadata become too old.
+    /// A client's periodic metadata refresh.
     Metadata = 11,
-    /// A member's heartbeats.
+    /// A group member's heartbeats.
     Heartbeat = 12,
-    /// A member's automatic commits.
+    /// A group member's automatic offset commits.
     AutoCommit = 13,
-    /// A machine writes back its page cache.
+    /// The operating system's write-back of the page cache.
     WriteBack = 14,
 }
 
-/// How long ago a period of this length began: less than its length. The same whenever it is asked of the same process.
+/// Returns how much of a task's current period has elapsed, given the task and the period's length. The result is less
+/// than that length, and is the same on every call for the same process.
 pub type Phase<'a> = &'a dyn Fn(Periodic, Micros) -> Micros;

@@ -1,4 +1,4 @@
-//! What unit tests of nodes share: everything a step is lent, in one place, without a world.
+//! Helpers for unit tests of nodes: an environment for running steps without the simulator.
 
 pub(crate) mod network;
 
@@ -10,7 +10,7 @@ use crate::time::{Time, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A batch of one record with these bytes, as it stands in a log, or (in no epoch) as a producer sends it.
+/// Builds a one-record batch with these bytes, as stored in a log or (with no leader epoch) as sent by a producer.
 pub(crate) fn batch(offset: Offset, epoch: LeaderEpoch, records: Bytes) -> RecordBatch {
     let mut header = BatchHeader {
         base_offset: offset,
@@ -24,14 +24,14 @@ pub(crate) fn batch(offset: Offset, epoch: LeaderEpoch, records: Bytes) -> Recor
     RecordBatch::new(header, records)
 }
 
-/// A disk in memory: everything is durable at once, until it is told to fail.
+/// An in-memory disk on which every write is durable at once. Setting `broken` makes it fail.
 #[derive(Clone, Default)]
 pub(crate) struct MemoryDisk {
     directories: BTreeSet<String>,
-    /// Paths, and the files they name.
+    /// The file that each path names.
     names: BTreeMap<String, FileId>,
     files: Vec<Vec<u8>>,
-    /// Whether every call fails from now on.
+    /// Whether every disk call fails with an I/O error.
     pub broken: bool,
 }
 
@@ -143,7 +143,7 @@ impl Disk for MemoryDisk {
     }
 }
 
-/// Entropy that counts: 0, 1, 2, whatever the purpose.
+/// A fake source of randomness that returns 0, 1, 2 and so on, for any purpose.
 #[derive(Default)]
 pub(crate) struct Counting(pub u64);
 
@@ -154,7 +154,7 @@ impl Entropy for Counting {
     }
 }
 
-/// Everything a step is lent. Time moves only by hand.
+/// Owns the state behind an [`Env`] for a test. Time advances only when the test sets it.
 pub(crate) struct TestEnv {
     pub now: Time,
     pub wall: Timestamp,
@@ -165,7 +165,7 @@ pub(crate) struct TestEnv {
 }
 
 impl TestEnv {
-    /// At time 0.
+    /// Creates an environment at time 0.
     pub fn new() -> TestEnv {
         TestEnv {
             now: Time::ZERO,
@@ -177,7 +177,7 @@ impl TestEnv {
         }
     }
 
-    /// Lends it, for a part of a node that is tested on its own.
+    /// Borrows the state as an [`Env`], for testing one component of a node.
     pub fn env(&mut self) -> Env<'_> {
         Env {
             now: self.now,
@@ -190,7 +190,7 @@ impl TestEnv {
         }
     }
 
-    /// One step of a node: what it wants done.
+    /// Runs one step of a node and returns its effects.
     pub fn step(&mut self, node: &mut impl Node, input: Input) -> Vec<Effect> {
         node.step(input, &mut self.env());
         std::mem::take(&mut self.effects)

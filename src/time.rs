@@ -1,21 +1,21 @@
-//! Time as the state machines see it: integers, lent by the driver, never read from a clock.
+//! Simulated time. Times are integers that the driver provides, and are never read from a real clock.
 //!
-//! [`Time`] is a node's monotonic clock, [`Timestamp`] its wall clock (which may be wrong or step back), and
-//! [`Micros`] a span. [`Timers`] is the table behind [`crate::node::Node::deadline`]: a node arms named timers in
-//! it and asks which are due; there is nothing to cancel and nothing for a driver to get wrong.
+//! [`Time`] is a node's monotonic clock, [`Timestamp`] is its wall clock (which may be wrong or jump back), and
+//! [`Micros`] is a duration. [`Timers`] implements [`crate::node::Node::deadline`]: a node sets named timers in it and
+//! checks which ones are due, so the driver never has to manage or cancel a timer.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub};
 
-/// A moment on a node's monotonic clock: microseconds since the trial began.
+/// A point in time on a node's monotonic clock, in microseconds since the start of the trial.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Time(pub u64);
 
-/// A span of time in microseconds.
+/// A duration in microseconds.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Micros(pub u64);
 
-/// A wall-clock reading in milliseconds since 1970, as Kafka stamps records. It may step back.
+/// A wall-clock time in milliseconds since 1970, as in Kafka's record timestamps. The wall clock may jump back.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug)]
 pub struct Timestamp(pub i64);
 
@@ -25,12 +25,12 @@ impl Time {
     /// Later than every other moment: a timer that never fires.
     pub const NEVER: Time = Time(u64::MAX);
 
-    /// The span from `earlier` to this moment; zero if `earlier` is in fact later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is in fact later.
     pub fn since(self, earlier: Time) -> Micros {
         Micros(self.0.saturating_sub(earlier.0))
     }
 
-    /// The first moment after this one that is a whole number of periods away from another moment, before or after it.
+    /// Returns the first time after this one that is a whole number of periods before or after `with`.
     pub fn next_in_step(self, with: Time, period: Micros) -> Time {
         let offset = with.0 % period.0;
         match self.0.checked_sub(offset) {
@@ -46,10 +46,10 @@ impl Time {
 }
 
 impl Micros {
-    /// No time at all.
+    /// A duration of zero.
     pub const ZERO: Micros = Micros(0);
 
-    /// A span of whole milliseconds, the unit of Kafka's settings. Negative spans count as zero.
+    /// Creates a duration from milliseconds, the unit of Kafka's settings. A negative value becomes zero.
     pub const fn from_millis(millis: i64) -> Micros {
         Micros(if millis < 0 { 0 } else { (millis as u64).saturating_mul(1000) })
     }
@@ -104,7 +104,7 @@ impl fmt::Debug for Micros {
     }
 }
 
-/// The earliest of some deadlines, if there is any.
+/// Returns the earliest of the deadlines, or `None` if none is set.
 #[inline]
 pub fn earliest(deadlines: impl IntoIterator<Item = Option<Time>>) -> Option<Time> {
     let or_never = deadlines.into_iter().map(|deadline| deadline.unwrap_or(Time::NEVER));
@@ -112,10 +112,11 @@ pub fn earliest(deadlines: impl IntoIterator<Item = Option<Time>>) -> Option<Tim
     (earliest != Time::NEVER).then_some(earliest)
 }
 
-/// A node's timers: at most one deadline per key. The earliest is kept ready, since it is asked for after every step.
+/// A node's timers, with at most one deadline per key. The earliest deadline is cached, because the driver reads it
+/// after every step.
 ///
-/// Few timers are armed at once (a broker has about ten and one per parked request), so a flat table is both the
-/// smallest and the fastest form.
+/// Few timers are set at once (a broker has about ten, plus one per delayed request), so a flat list is both the
+/// smallest and the fastest structure.
 #[derive(Clone, Debug)]
 pub struct Timers<K> {
     armed: Vec<(K, Time)>,
@@ -147,7 +148,7 @@ impl<K: Copy + Ord> Timers<K> {
         }
     }
 
-    /// Disarms `key`. Disarming what is not armed changes nothing.
+    /// Cancels the timer for `key`. Does nothing if that timer is not set.
     pub fn clear(&mut self, key: K) {
         if let Some(index) = self.armed.iter().position(|(armed, _)| *armed == key) {
             let (_, at) = self.armed.swap_remove(index);
@@ -162,13 +163,13 @@ impl<K: Copy + Ord> Timers<K> {
         self.armed.iter().find(|(armed, _)| *armed == key).map(|(_, at)| *at)
     }
 
-    /// The earliest deadline of all.
+    /// Returns the earliest deadline of all timers.
     pub fn deadline(&self) -> Option<Time> {
         (self.earliest != Time::NEVER).then_some(self.earliest)
     }
 
-    /// Disarms and returns one timer that is due at `now`: the earliest, and of several at one moment the smallest
-    /// key, so that the order never depends on how they were armed.
+    /// Removes and returns the earliest timer that is due at `now`. Of timers with the same deadline, the smallest key
+    /// comes first, so the result never depends on the order in which the timers were set.
     pub fn pop_due(&mut self, now: Time) -> Option<K> {
         if self.earliest > now {
             return None;
@@ -191,7 +192,7 @@ mod tests {
     fn periods_are_counted_from_any_moment() {
         let next = |now, with| Time(now).next_in_step(Time(with), Micros(10)).0;
         assert_eq!([next(0, 0), next(9, 0), next(10, 0), next(10, 3), next(13, 3)], [10, 10, 20, 13, 23]);
-        // A moment to come counts as well as one that is past.
+        // The reference time may be in the future as well as in the past.
         assert_eq!([next(2, 48), next(8, 48), next(1, 3)], [8, 18, 3]);
         assert_eq!(Time(5).next_in_step(Time(7), Micros(u64::MAX)), Time(7));
         assert_eq!(Time(7).next_in_step(Time(7), Micros(u64::MAX)), Time::NEVER);

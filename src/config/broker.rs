@@ -1,7 +1,7 @@
-//! A broker's settings (`KafkaConfig`), as far as anything here depends on them.
+//! The broker settings (`KafkaConfig`) that the simulation uses.
 //!
-//! From 4.0 on the settings of ZooKeeper and those for retries of a controlled shutdown are gone. They read as zero
-//! there, and no release without ZooKeeper looks at them.
+//! Kafka 4.0 removed the ZooKeeper settings and the settings for controlled shutdown retries. From 4.0 on their fields
+//! are zero, and releases without ZooKeeper never read them.
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind, QuorumTimeouts, TopicConfig, TransactionConfig};
@@ -10,7 +10,7 @@ use crate::ids::BrokerId;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// A broker's settings, as far as anything here depends on them.
+/// The broker settings that the simulation uses.
 #[derive(Clone, PartialEq, Debug)]
 pub struct BrokerConfig {
     /// `broker.id`.
@@ -27,9 +27,9 @@ pub struct BrokerConfig {
     pub replica_fetch_wait_max: Micros,
     /// `replica.fetch.max.bytes`.
     pub replica_fetch_max_bytes: u32,
-    /// `fetch.max.bytes`: the most that any answer to a fetch has; unbounded before 2.5 (KIP-541).
+    /// `fetch.max.bytes`: the maximum size of a fetch response. Unlimited before 2.5 (KIP-541).
     pub fetch_max_bytes: u32,
-    /// `max.incremental.fetch.session.cache.slots`; none before 1.1 (KIP-227).
+    /// `max.incremental.fetch.session.cache.slots`. Zero before 1.1, which added fetch sessions (KIP-227).
     pub fetch_sessions: u32,
     /// `replica.fetch.response.max.bytes`.
     pub replica_fetch_response_max_bytes: u32,
@@ -67,29 +67,32 @@ pub struct BrokerConfig {
     pub controller_socket_timeout: Micros,
     /// `request.timeout.ms` of the broker's own requests.
     pub request_timeout: Micros,
-    /// `broker.heartbeat.interval.ms`: to the controller quorum (KIP-631).
+    /// `broker.heartbeat.interval.ms`: how often the broker sends a heartbeat to the controller quorum (KIP-631).
     pub broker_heartbeat_interval: Micros,
-    /// `broker.session.timeout.ms`: of the controller quorum (KIP-631).
+    /// `broker.session.timeout.ms`: how long the controller waits for a heartbeat before it fences a broker (KIP-631).
     pub broker_session_timeout: Micros,
     /// `initial.broker.registration.timeout.ms`.
     pub initial_broker_registration_timeout: Micros,
-    /// `metadata.max.idle.interval.ms`: the controller quorum writes at least that often (KIP-835).
+    /// `metadata.max.idle.interval.ms`: the active controller appends a record at least this often (KIP-835).
     pub metadata_max_idle_interval: Micros,
-    /// `unclean.leader.election.interval.ms`: how often controllers look for what nobody leads.
+    /// `unclean.leader.election.interval.ms`: how often the controller checks for partitions without a leader.
     pub unclean_leader_election_interval: Micros,
-    /// `metadata.log.max.record.bytes.between.snapshots`: so much that was committed is worth a snapshot.
+    /// `metadata.log.max.record.bytes.between.snapshots`: the number of committed bytes that triggers a snapshot.
     pub metadata_snapshot_bytes: u64,
-    /// `metadata.log.max.snapshot.interval.ms`: so old a snapshot is worth another one, from 3.4 on; zero is "never".
+    /// `metadata.log.max.snapshot.interval.ms` (from 3.4 on): the time after which a new snapshot is due. Zero disables
+    /// time-based snapshots.
     pub metadata_snapshot_interval: Micros,
-    /// `metadata.max.retention.bytes`: the metadata log is cut behind a snapshot if all is larger.
+    /// `metadata.max.retention.bytes`: if the metadata log and its snapshots together are larger than this, records
+    /// that a snapshot covers are deleted.
     pub metadata_retention_bytes: Option<u64>,
-    /// `metadata.max.retention.ms`: it is cut if there is a snapshot older than that.
+    /// `metadata.max.retention.ms`: if a snapshot is older than this, old records of the metadata log are deleted.
     pub metadata_retention: Option<Micros>,
-    /// `controller.quorum.fetch.snapshot.max.bytes`: a snapshot is copied in pieces of that size.
+    /// `controller.quorum.fetch.snapshot.max.bytes`: the maximum number of snapshot bytes in one FetchSnapshot
+    /// response.
     pub snapshot_piece_bytes: u32,
-    /// `controller.quorum.auto.join.enable`: a controller without a vote asks for one, from 4.2 on.
+    /// `controller.quorum.auto.join.enable` (from 4.2 on): a controller that is not a voter requests to become one.
     pub quorum_auto_join: bool,
-    /// The time-outs among `controller.quorum.*`.
+    /// The timeouts among the `controller.quorum.*` settings.
     pub quorum_timeouts: QuorumTimeouts,
     /// `num.partitions`.
     pub num_partitions: i32,
@@ -119,14 +122,14 @@ pub struct BrokerConfig {
     pub offsets_retention_check_interval: Micros,
     /// `offsets.load.buffer.size`.
     pub offsets_load_buffer_size: u32,
-    /// What it is told as a coordinator of transactions.
+    /// The settings of the transaction coordinator.
     pub transactions: TransactionConfig,
-    /// What a topic without settings of its own gets.
+    /// The defaults for topic settings that a topic does not override.
     pub topic_defaults: TopicConfig,
 }
 
 settings! {
-    OF_ITS_OWN, fn read(values, id: &BrokerId) -> BrokerConfig {
+    BROKER_SETTINGS, fn read(values, id: &BrokerId) -> BrokerConfig {
         rack: text("broker.rack") else None,
         zookeeper_session_timeout: span("zookeeper.session.timeout.ms") else Micros::ZERO,
         replica_lag_time_max: span("replica.lag.time.max.ms") else Micros::ZERO,
@@ -142,7 +145,7 @@ settings! {
         high_watermark_checkpoint_interval: span("replica.high.watermark.checkpoint.interval.ms") else Micros::ZERO,
         log_flush_scheduler_interval: span("log.flush.scheduler.interval.ms") else Micros::ZERO,
         log_flush_offset_checkpoint_interval: span("log.flush.offset.checkpoint.interval.ms") else Micros::ZERO,
-        // 0.10.2 has neither the setting nor the file (KIP-107).
+        // Kafka 0.10.2 has neither this setting nor the log start offset checkpoint file (KIP-107).
         log_flush_start_offset_checkpoint_interval: span("log.flush.start.offset.checkpoint.interval.ms")
             else Micros::ZERO,
         log_retention_check_interval: span("log.retention.check.interval.ms") else Micros::ZERO,
@@ -164,7 +167,7 @@ settings! {
         metadata_snapshot_interval: span("metadata.log.max.snapshot.interval.ms") else Micros::ZERO,
         metadata_retention_bytes: limit("metadata.max.retention.bytes") else None,
         metadata_retention: span_limit("metadata.max.retention.ms") else None,
-        // Fixed before 4.3.
+        // Before 4.3 the snapshot fetch size is a constant of 8 MiB.
         snapshot_piece_bytes: number("controller.quorum.fetch.snapshot.max.bytes") else 8 << 20,
         quorum_auto_join: boolean("controller.quorum.auto.join.enable") else false,
         num_partitions: number("num.partitions") else 1,
@@ -189,27 +192,27 @@ settings! {
     }
 }
 
-/// The group coordinator reads this setting, but it changes no run: the consumers here commit no metadata with their
-/// offsets.
+/// The group coordinator reads `offset.metadata.max.bytes`, but the setting changes no run: simulated consumers commit
+/// no metadata with their offsets.
 const OFFSET_METADATA: &str = "offset.metadata.max.bytes";
 
-/// The settings of a broker that have an effect.
+/// The names of the broker settings that affect the simulation.
 pub(super) fn effective() -> impl Iterator<Item = &'static str> {
     ["broker.id"]
         .iter()
-        .chain(OF_ITS_OWN)
-        .chain(super::quorum::OF_THE_QUORUM)
-        .chain(super::transaction::OF_TRANSACTIONS)
-        .chain(super::topic::OF_A_BROKER)
+        .chain(BROKER_SETTINGS)
+        .chain(super::quorum::QUORUM_SETTINGS)
+        .chain(super::transaction::TRANSACTION_SETTINGS)
+        .chain(super::topic::TOPIC_DEFAULT_SETTINGS)
         .copied()
         .filter(|name| *name != OFFSET_METADATA)
 }
 
 impl BrokerConfig {
-    /// The settings of a broker of `era`: its defaults, changed by `settings` (Kafka's name, value as text).
+    /// Builds the settings of a broker: the defaults of `era`, overridden by `settings` (Kafka's name, value as text).
     ///
     /// # Errors
-    /// The first setting that cannot be.
+    /// Returns an error for the first invalid setting.
     pub fn new(era: &Era, id: BrokerId, settings: &[(String, String)]) -> Result<BrokerConfig, ConfigError> {
         let values = Values::over_defaults(ConfigKind::Broker, era, settings)?;
         let config = read(&values, &id)?;
@@ -217,11 +220,11 @@ impl BrokerConfig {
         Ok(config)
     }
 
-    /// What Kafka demands of several settings together (`KafkaConfig.validateValues`).
+    /// Checks the constraints that involve more than one setting (`KafkaConfig.validateValues`).
     fn validate(&self, values: &Values<'_>) -> Result<(), ConfigError> {
         let own_id = values.number::<i32>(&["broker.id"])?.map(BrokerId);
         if values.is_given("broker.id") && own_id != Some(self.id) {
-            return Err(values.refuse("broker.id", format!("{}, the id this broker has already", self.id)));
+            return Err(values.refuse("broker.id", format!("{}, the id of this broker", self.id)));
         }
         if self.num_replica_fetchers == 0 {
             return Err(values.refuse("num.replica.fetchers", "at least 1"));

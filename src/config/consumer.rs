@@ -1,6 +1,6 @@
-//! A consumer's settings (`ConsumerConfig`), as far as anything here depends on them.
+//! The consumer settings (`ConsumerConfig`) that the simulation uses.
 //!
-//! What only a member of a group asks for stands in [`GroupConfig`].
+//! The settings that only apply to a group member are in [`GroupConfig`].
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
@@ -25,13 +25,13 @@ pub struct ConsumerConfig {
     pub request_timeout: Micros,
     /// `retry.backoff.ms`.
     pub retry_backoff: Micros,
-    /// `retry.backoff.max.ms`; the same as `retry.backoff.ms` before 3.7 (KIP-580).
+    /// `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
     pub retry_backoff_max: Micros,
     /// `metadata.max.age.ms`.
     pub metadata_max_age: Micros,
     /// `reconnect.backoff.ms`.
     pub reconnect_backoff: Micros,
-    /// `reconnect.backoff.max.ms`; the same as `reconnect.backoff.ms` before 0.11 (KIP-144).
+    /// `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
     pub reconnect_backoff_max: Micros,
     /// `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
     pub connection_setup_timeout: Option<Micros>,
@@ -49,7 +49,7 @@ pub struct ConsumerConfig {
     pub client_rack: Option<Arc<str>>,
     /// `isolation.level`.
     pub isolation: IsolationLevel,
-    /// As a member of a group.
+    /// The settings that apply when the consumer is a member of a group.
     pub group: GroupConfig,
 }
 
@@ -62,7 +62,7 @@ pub struct GroupConfig {
     pub instance: Option<Arc<str>>,
     /// `client.id`.
     pub client: Option<Arc<str>>,
-    /// `partition.assignment.strategy`, the one it likes best first.
+    /// `partition.assignment.strategy`: the assignors, in order of preference.
     pub assignors: Vec<Assignor>,
     /// `session.timeout.ms`.
     pub session_timeout: Micros,
@@ -87,12 +87,12 @@ pub enum OffsetReset {
     Earliest,
     /// `latest`.
     Latest,
-    /// `none`: tell the application.
+    /// `none`: report an error to the application.
     None,
 }
 
 settings! {
-    OF_MEMBERS, fn read_group(values) -> GroupConfig {
+    GROUP_SETTINGS, fn read_group(values) -> GroupConfig {
         id: text("group.id") else None,
         instance: text("group.instance.id") else None,
         client: text("client.id") else None,
@@ -109,7 +109,7 @@ settings! {
 }
 
 settings! {
-    OF_ALL, fn read(values, group: &GroupConfig) -> ConsumerConfig {
+    CONSUMER_SETTINGS, fn read(values, group: &GroupConfig) -> ConsumerConfig {
         fetch_min_bytes: number("fetch.min.bytes") else 0,
         fetch_max_bytes: number("fetch.max.bytes") else 0,
         max_partition_fetch_bytes: number("max.partition.fetch.bytes") else 0,
@@ -133,25 +133,25 @@ settings! {
     }
 }
 
-/// The settings that have an effect.
+/// The names of the consumer settings that affect the simulation.
 pub(super) fn effective() -> impl Iterator<Item = &'static str> {
-    OF_ALL.iter().chain(OF_MEMBERS).copied()
+    CONSUMER_SETTINGS.iter().chain(GROUP_SETTINGS).copied()
 }
 
 impl ConsumerConfig {
-    /// The settings of a consumer of `era`.
+    /// Builds the settings of a consumer: the defaults of `era`, overridden by `settings`.
     ///
     /// # Errors
-    /// The first setting that cannot be.
+    /// Returns an error for the first invalid setting.
     pub fn new(era: &Era, settings: &[(String, String)]) -> Result<ConsumerConfig, ConfigError> {
         let values = Values::over_defaults(ConfigKind::Consumer, era, settings)?;
         let group = read_group(&values)?;
         if group.id.is_some() && group.heartbeat_interval >= group.session_timeout {
-            // `Heartbeat`: IllegalArgumentException.
+            // Kafka's `Heartbeat` class throws IllegalArgumentException in this case.
             return Err(values.refuse("heartbeat.interval.ms", "less than `session.timeout.ms`"));
         }
         let config = read(&values, &group)?;
-        // The constructor of `KafkaConsumer` throws ConfigException, until KAFKA-7050.
+        // Before KAFKA-7050, the `KafkaConsumer` constructor throws ConfigException if the request timeout is too low.
         const CHECKS_TIMEOUT: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 0, 0), false)];
         if era.release.look_up(CHECKS_TIMEOUT) == Some(&true)
             && config.request_timeout <= group.session_timeout.max(config.fetch_max_wait)

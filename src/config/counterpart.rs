@@ -1,7 +1,6 @@
-//! Broker settings that only clusters with ZooKeeper have, or only those with a quorum of controllers, and what says the same in
-//! the others.
+//! Broker settings that exist only in ZooKeeper mode or only in KRaft mode, and their equivalents in the other mode.
 
-/// With ZooKeeper, and with a quorum. An empty name: there is no such setting, since there is no need of one.
+/// Pairs of (ZooKeeper setting, KRaft setting). An empty name means that this mode needs no such setting.
 const COUNTERPARTS: &[(&str, &str)] = &[
     ("zookeeper.session.timeout.ms", "broker.session.timeout.ms"),
     ("zookeeper.connection.timeout.ms", "initial.broker.registration.timeout.ms"),
@@ -29,14 +28,15 @@ const COUNTERPARTS: &[(&str, &str)] = &[
     ("", "controller.quorum.retry.backoff.ms"),
 ];
 
-/// What a setting is called where it has no meaning itself: `None` if it has the same meaning everywhere, nothing if the other
-/// kind of cluster has none like it.
+/// Returns the equivalent of a ZooKeeper setting in KRaft mode, or the reverse. Returns `None` if the setting applies
+/// to both modes, and an empty string if the other mode has no equivalent.
 pub fn counterpart(name: &str) -> Option<&'static str> {
     let pair = COUNTERPARTS.iter().find(|(one, other)| name == *one || name == *other);
     pair.filter(|_| !name.is_empty()).map(|(one, other)| if name == *one { *other } else { *one })
 }
 
-/// Whether only the other control plane reads a broker setting. Releases from 2.8 to 3.9 accept the settings of both.
+/// Returns whether a broker setting is only read in the mode (ZooKeeper or KRaft) that the cluster does not use.
+/// Releases from 2.8 to 3.9 accept the settings of both modes.
 pub fn is_of_other_control_plane(name: &str, has_quorum: bool) -> bool {
     let of_other =
         |(zookeeper, kraft): &(&'static str, &'static str)| if has_quorum { *zookeeper } else { *kraft };
@@ -49,7 +49,7 @@ mod tests {
     use crate::config::{ConfigKind, Definition};
 
     #[test]
-    fn a_session_has_a_name_in_both_worlds() {
+    fn the_session_timeout_has_a_counterpart_in_each_mode() {
         assert_eq!(counterpart("zookeeper.session.timeout.ms"), Some("broker.session.timeout.ms"));
         assert_eq!(counterpart("broker.session.timeout.ms"), Some("zookeeper.session.timeout.ms"));
         assert_eq!(counterpart("broker.heartbeat.interval.ms"), Some(""));
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn kafka_knows_them_all() {
+    fn every_counterpart_is_a_kafka_setting() {
         for name in
             COUNTERPARTS.iter().flat_map(|(one, other)| [*one, *other]).filter(|name| !name.is_empty())
         {

@@ -1,30 +1,31 @@
-//! What Kafka knows of a setting (`ConfigDef.ConfigKey`): type, default and validator, release by release.
+//! The definition of a setting (`ConfigDef.ConfigKey`): its type, default and validator in each release.
 //!
-//! The facts stand in `broker.tsv`, `topic.tsv`, `producer.tsv` and `consumer.tsv` beside this file, taken from
-//! Kafka's own `ConfigDef`s, and are read once. A column that changed is a list of *runs* of release lines (`2.1-2.5:
-//! 'x'; 2.6-: 'y'`). The releases of one line share its value, but for what came with a patch release: such a run names
-//! releases (`4.2.2: 'x'; 4.3.2-: 'x'`).
+//! The definitions are in `broker.tsv`, `topic.tsv`, `producer.tsv` and `consumer.tsv` next to this file. They are
+//! taken from Kafka's own `ConfigDef`s, and are parsed once. A column whose value changed between releases is a list of
+//! *runs*: ranges of release lines, each with a value (`2.1-2.5: 'x'; 2.6-: 'y'`). All releases of a line have the same
+//! value, unless a patch release changed it. In that case the run names releases (`4.2.2: 'x'; 4.3.2-: 'x'`).
 //!
-//! Settings whose names begin with `trial.` are not Kafka's. [`Definition::find`] knows them; [`Definition::all`] does not list them.
+//! Settings whose names start with `trial.` are not Kafka settings. [`Definition::find`] finds them, but
+//! [`Definition::all`] does not list them.
 //!
-//! Left out: importance, documentation, validators that exist only as code or that list protocol versions.
+//! Left out: importance, documentation, and validators that exist only as code or that list protocol versions.
 
 use super::ConfigKind;
 use crate::era::{Release, ReleaseRange};
 use std::sync::OnceLock;
 
-/// Settings that only Trial has, in the format of the `.tsv` files. They let a run begin close to a limit that a real cluster
-/// reaches after days or months.
-pub(super) const OF_TRIAL: [(ConfigKind, &str); 2] = [
+/// Settings that only Trial has, in the format of the `.tsv` files. They let a run start close to a limit that a real
+/// cluster reaches after days or months.
+pub(super) const TRIAL_SETTINGS: [(ConfigKind, &str); 2] = [
     (ConfigKind::Broker, "trial.first.producer.epoch\tSHORT\t0.11.0-: 0\t[0,...,32766]"),
     // Before 2.5 a partition leader requires the first batch of a producer to have sequence number 0.
     (ConfigKind::Producer, "trial.first.sequence\tINT\t2.5-: 0\t[0,...,2147483647]"),
 ];
 
-/// One setting, as every release since 0.10.2 knows it.
+/// The definition of one setting, for every release since 0.10.2.
 #[derive(Clone, Debug)]
 pub struct Definition {
-    /// Its name.
+    /// The name of the setting.
     pub name: &'static str,
     types: Runs<ValueType>,
     defaults: Runs<DefaultValue>,
@@ -36,45 +37,45 @@ pub struct Definition {
 pub enum ValueType {
     /// `true` or `false`.
     Boolean,
-    /// 16 bits.
+    /// A 16-bit integer.
     Short,
-    /// 32 bits.
+    /// A 32-bit integer.
     Int,
-    /// 64 bits.
+    /// A 64-bit integer.
     Long,
-    /// A decimal number. None is used by the simulation; they are read only to be refused if they are none.
+    /// A decimal number. The simulation uses no setting of this type, but rejects values that are not numbers.
     Double,
-    /// Text: also class names and passwords.
+    /// A string. Class names and passwords also have this type.
     Text,
-    /// Texts separated by commas.
+    /// A comma-separated list of strings.
     List,
 }
 
-/// A setting's value where nobody gives one.
+/// The value of a setting that the user did not set.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DefaultValue {
-    /// This, as a user would write it.
+    /// The default value, as a user would write it.
     Value(&'static str),
-    /// Java's `null`: nothing, or what another setting says.
+    /// Java's `null`: the setting has no value, or falls back to another setting.
     Null,
-    /// Kafka refuses to start without it.
+    /// The setting has no default, and Kafka does not start without it.
     Required,
 }
 
-/// What a value must be beyond its type.
+/// A constraint on the value of a setting, in addition to its type.
 #[derive(Clone, PartialEq, Debug)]
 enum Validator {
-    /// Between these, both allowed; the texts as Kafka prints them.
+    /// An inclusive range. The bounds are strings, as Kafka prints them.
     Range { least: Option<&'static str>, most: Option<&'static str> },
-    /// As `Range`, or this value besides.
+    /// An inclusive range (lower bound, upper bound), and one more allowed value outside it.
     RangeOr(&'static str, &'static str, &'static str),
-    /// One of these (each element, for a list).
+    /// The value must be one of `values`. For a list, each element must be.
     OneOf { values: Vec<&'static str>, any_case: bool },
-    /// Not empty.
+    /// The value must not be empty.
     NotEmpty,
 }
 
-/// Values by release.
+/// The values of one column of a setting's definition, by release range.
 #[derive(Clone, Debug)]
 struct Runs<T> {
     runs: Vec<Run<T>>,
@@ -83,7 +84,7 @@ struct Runs<T> {
 #[derive(Clone, Debug)]
 struct Run<T> {
     range: ReleaseRange,
-    /// First and last line or release, as written; no last one if the newest release still has it.
+    /// The first and last release (or release line) as written in the table. The last is `None` if the range is open.
     lines: (&'static str, Option<&'static str>),
     value: T,
 }
@@ -93,7 +94,7 @@ impl<T> Runs<T> {
         self.runs.iter().find(|run| release.is_in(&[run.range])).map(|run| &run.value)
     }
 
-    /// Reads a column; one without runs holds for every release.
+    /// Parses a column of a `.tsv` file. A value without release ranges applies to every release.
     fn parse(column: &'static str, value: impl Fn(&'static str) -> T) -> Runs<T> {
         if column.is_empty() {
             return Runs { runs: Vec::new() };
@@ -134,11 +135,11 @@ impl ValueType {
             "DOUBLE" => ValueType::Double,
             "LIST" => ValueType::List,
             "STRING" | "CLASS" | "PASSWORD" => ValueType::Text,
-            other => panic!("no type of Kafka's: {other}"),
+            other => panic!("unknown setting type in the table of definitions: {other}"),
         }
     }
 
-    /// The smallest and largest number, if it is a whole one.
+    /// Returns the minimum and maximum of an integer type, and `None` for other types.
     fn bounds(self) -> Option<(i64, i64)> {
         match self {
             ValueType::Short => Some((i64::from(i16::MIN), i64::from(i16::MAX))),
@@ -150,7 +151,7 @@ impl ValueType {
 }
 
 impl DefaultValue {
-    /// `'all'` is the text `all`, `['a','b']` the list `a,b`.
+    /// Parses a default value: `'all'` is the string `all`, and `['a','b']` is the list `a,b`.
     fn parse(text: &'static str) -> DefaultValue {
         match text {
             "null" => DefaultValue::Null,
@@ -179,14 +180,14 @@ impl Validator {
             Some(list) => (true, list),
             None => (false, text),
         };
-        // `by_duration:PnDTnHnMn.nS` stands for a pattern that nothing here understands.
+        // Skip `by_duration:PnDTnHnMn.nS`: it is a pattern for values that the simulation does not support.
         let values =
             list.strip_prefix('[')?.strip_suffix(']')?.split(", ").filter(|value| !value.contains(':'));
         Some(Validator::OneOf { values: values.collect(), any_case })
     }
 }
 
-/// Reads `[0,...,7]` or `[0,...]`.
+/// Parses the bounds of a range such as `[0,...,7]` or `[0,...]`.
 fn between(text: &'static str) -> Option<(Option<&'static str>, Option<&'static str>)> {
     let inner = text.strip_prefix('[')?.strip_suffix(']')?;
     let (least, rest) = inner.split_once(",...")?;
@@ -194,7 +195,7 @@ fn between(text: &'static str) -> Option<(Option<&'static str>, Option<&'static 
 }
 
 impl Definition {
-    /// Every setting of a kind that Kafka has, by name.
+    /// Returns all Kafka settings of the given kind, sorted by name.
     pub fn all(kind: ConfigKind) -> &'static [Definition] {
         static READ: [OnceLock<Vec<Definition>>; 4] = [const { OnceLock::new() }; 4];
         let (slot, text) = match kind {
@@ -207,9 +208,10 @@ impl Definition {
             .get_or_init(|| text.lines().filter(|line| !line.starts_with('#')).map(Self::parse).collect())
     }
 
-    /// The setting of this name, in whatever release.
+    /// Returns the definition of the setting with this name, if any release has it.
     pub fn find(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        // Names begin alike, and every trial asks for hundreds of them: checksums lie side by side, and only one name is read.
+        // Names share long prefixes, and every trial looks up hundreds of them. Searching an array of checksums needs
+        // only one string comparison.
         static BY_CHECKSUM: [OnceLock<Vec<(u32, &Definition)>>; 4] = [const { OnceLock::new() }; 4];
         let checksum = |name: &str| crc32c::crc32c(name.as_bytes());
         let all = BY_CHECKSUM[kind as usize].get_or_init(|| {
@@ -224,8 +226,8 @@ impl Definition {
     }
 
     fn of_trial(kind: ConfigKind, name: &str) -> Option<&'static Definition> {
-        static READ: OnceLock<[(ConfigKind, Definition); OF_TRIAL.len()]> = OnceLock::new();
-        let all = READ.get_or_init(|| OF_TRIAL.map(|(kind, line)| (kind, Self::parse(line))));
+        static READ: OnceLock<[(ConfigKind, Definition); TRIAL_SETTINGS.len()]> = OnceLock::new();
+        let all = READ.get_or_init(|| TRIAL_SETTINGS.map(|(kind, line)| (kind, Self::parse(line))));
         all.iter().find(|(of, one)| *of == kind && one.name == name).map(|(_, one)| one)
     }
 
@@ -236,7 +238,7 @@ impl Definition {
         let types = Runs::parse(column(), ValueType::parse);
         let defaults = Runs::parse(column(), DefaultValue::parse);
         let validators = column();
-        // A validator is worth keeping only if it can be read.
+        // Validators that cannot be parsed are dropped.
         let mut read = Runs::parse(validators, Validator::parse);
         read.runs.retain(|run| run.value.is_some());
         let validators = Runs {
@@ -249,19 +251,19 @@ impl Definition {
         Definition { name, types, defaults, validators }
     }
 
-    /// Its default in a release, or `None` if that release does not have it.
+    /// Returns the default in `release`, or `None` if that release does not have the setting.
     pub fn default_in(&self, release: Release) -> Option<DefaultValue> {
         self.defaults.at(release).copied()
     }
 
-    /// Its type in a release that has it.
+    /// Returns the type of the setting in a release that has it.
     pub fn type_in(&self, release: Release) -> ValueType {
         self.types.at(release).copied().unwrap_or(ValueType::Text)
     }
 
-    /// The releases that have it, in words.
+    /// Describes the releases that have the setting, for example `2.1 and later`.
     pub fn known_in_words(&self) -> String {
-        // What came with a patch release is missing in the first ones of the next line.
+        // A setting that was added in a patch release can be missing from the first releases of the next release line.
         let together = |one: &Run<_>, next: &Run<_>| Release::follow_each_other(one.range, next.range);
         let parts = self.defaults.runs.chunk_by(together).map(|runs| {
             let (first, last) = (runs[0].lines.0, runs[runs.len() - 1].lines.1);
@@ -275,7 +277,7 @@ impl Definition {
         parts.collect::<Vec<_>>().join(", ")
     }
 
-    /// Whether a text can be its value in a release that has it.
+    /// Returns whether `text` is a valid value, in a release that has the setting.
     pub fn accepts(&self, release: Release, text: &str) -> bool {
         let kind = self.type_in(release);
         let text = text.trim();
@@ -291,7 +293,7 @@ impl Definition {
         fits && self.validators.at(release).is_none_or(|validator| validator.accepts(kind, text))
     }
 
-    /// What its value can be in a release that has it: `a whole number of at least 0`.
+    /// Describes the valid values in a release that has the setting, for example `a whole number of at least 0`.
     pub fn expected(&self, release: Release) -> String {
         let kind = self.type_in(release);
         let validator = self.validators.at(release);
@@ -314,7 +316,7 @@ impl Definition {
                     Some(Validator::Range { least, most }) => (*least, most.map(str::to_owned)),
                     _ => (None, None),
                 };
-                // The end of a 64-bit number is nobody's mistake and not worth a word.
+                // The message omits the maximum of a 64-bit integer, because users do not exceed it by mistake.
                 let bound = kind.bounds().filter(|_| kind != ValueType::Long);
                 let most = most.or_else(|| bound.map(|(_, most)| most.to_string()));
                 match (least, most) {
@@ -352,7 +354,7 @@ impl Validator {
     }
 }
 
-/// Whether a number that has been read before lies between two that Kafka prints.
+/// Returns whether the number in `text` is within the inclusive bounds, which are strings as Kafka prints them.
 fn in_range(kind: ValueType, text: &str, least: Option<&str>, most: Option<&str>) -> bool {
     fn between<T: PartialOrd + std::str::FromStr>(
         text: &str,
@@ -416,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn where_a_setting_is_known_is_said_in_words() {
+    fn describes_the_releases_that_have_a_setting() {
         let known = |kind, name| setting(kind, name).known_in_words();
         assert_eq!(known(ConfigKind::Producer, "delivery.timeout.ms"), "2.1 and later");
         assert_eq!(known(ConfigKind::Producer, "block.on.buffer.full"), "0.10.2");

@@ -1,6 +1,7 @@
-//! Settings of brokers that change while they run (`DynamicBrokerConfig`, KIP-226).
+//! Broker settings that can be changed without a restart (`DynamicBrokerConfig`, KIP-226).
 //!
-//! Most of them are what topics without settings of their own get. Those have an effect here from the moment a broker hears of them.
+//! Most of them are defaults for topic settings. A change to such a default takes effect as soon as the broker receives
+//! it.
 
 use super::prefixed::LISTENER_PREFIX;
 use super::values::Values;
@@ -10,8 +11,8 @@ use crate::era::Era;
 const VERIFICATION: &str = "transaction.partition.verification.enable";
 const PRODUCER_EXPIRATION: &str = "producer.id.expiration.ms";
 
-/// Those that have an effect here: as brokers have them, and as topics do (`ServerTopicConfigSynonyms`).
-const OF_TOPICS: &[(&str, &str)] = &[
+/// The dynamic topic defaults that affect the simulation, as (broker name, topic name) (`ServerTopicConfigSynonyms`).
+const TOPIC_DEFAULTS: &[(&str, &str)] = &[
     ("log.segment.bytes", "segment.bytes"),
     ("log.roll.ms", "segment.ms"),
     ("log.index.size.max.bytes", "segment.index.bytes"),
@@ -26,8 +27,8 @@ const OF_TOPICS: &[(&str, &str)] = &[
     ("log.cleanup.policy", "cleanup.policy"),
 ];
 
-/// Those that Kafka changes, too, and nothing does here.
-const OTHERS: &[&str] = &[
+/// Settings that are dynamic in Kafka, but whose changes the simulation does not model.
+const UNMODELLED: &[&str] = &[
     "background.threads",
     "compression.gzip.level",
     "compression.lz4.level",
@@ -64,8 +65,8 @@ const OTHERS: &[&str] = &[
     "num.replica.fetchers",
 ];
 
-/// Prefixes of the settings of listeners and their security, which Kafka also changes while a broker runs.
-const OTHER_PREFIXES: &[&str] = &[
+/// Prefixes of the listener and security settings, which are also dynamic in Kafka.
+const UNMODELLED_PREFIXES: &[&str] = &[
     LISTENER_PREFIX,
     "listeners",
     "listener.security.",
@@ -77,32 +78,32 @@ const OTHER_PREFIXES: &[&str] = &[
     "ssl.",
 ];
 
-/// What comes of a change while a broker runs.
+/// The effect of changing a setting on a running broker.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Reconfiguration {
-    /// It is in force at once; topics call the setting so.
+    /// The change takes effect at once, as the default of the topic setting with this name.
     OfTopics(&'static str),
-    /// It is in force at once, for the producers of all partitions (`DynamicProducerStateManagerConfig`).
+    /// The change takes effect at once, for the producers of all partitions (`DynamicProducerStateManagerConfig`).
     OfProducers,
-    /// Kafka does it, and nothing here does.
+    /// Kafka applies the change, but the simulation does not model it.
     NotHere,
-    /// Kafka refuses it: the broker has to start again.
+    /// Kafka rejects the change: the setting requires a broker restart.
     Refused,
 }
 
-/// What comes of changing a broker's setting while it runs.
+/// Returns the effect of changing the named setting on a running broker.
 pub fn reconfiguration(name: &str) -> Reconfiguration {
-    match OF_TOPICS.iter().find(|(of_broker, _)| *of_broker == name) {
+    match TOPIC_DEFAULTS.iter().find(|(of_broker, _)| *of_broker == name) {
         Some((_, of_topic)) => Reconfiguration::OfTopics(of_topic),
         None if [VERIFICATION, PRODUCER_EXPIRATION].contains(&name) => Reconfiguration::OfProducers,
-        None if OTHERS.contains(&name) => Reconfiguration::NotHere,
-        None if OTHER_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => Reconfiguration::NotHere,
+        None if UNMODELLED.contains(&name) => Reconfiguration::NotHere,
+        None if UNMODELLED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)) => Reconfiguration::NotHere,
         None => Reconfiguration::Refused,
     }
 }
 
 impl TransactionConfig {
-    /// These settings, with the dynamic broker settings that are [`Reconfiguration::OfProducers`] applied.
+    /// Returns a copy with the dynamic broker settings of kind [`Reconfiguration::OfProducers`] applied.
     pub(crate) fn reconfigured(
         &self,
         era: &Era,
@@ -123,18 +124,18 @@ mod tests {
     use crate::config::Definition;
 
     #[test]
-    fn kafka_knows_them_all() {
-        let of_brokers = OF_TOPICS.iter().map(|(name, _)| *name).chain(OTHERS.iter().copied());
+    fn every_dynamic_setting_is_a_kafka_setting() {
+        let of_brokers = TOPIC_DEFAULTS.iter().map(|(name, _)| *name).chain(UNMODELLED.iter().copied());
         for name in of_brokers {
             assert!(Definition::find(ConfigKind::Broker, name).is_some(), "{name}");
         }
-        for (_, name) in OF_TOPICS {
+        for (_, name) in TOPIC_DEFAULTS {
             assert!(Definition::find(ConfigKind::Topic, name).is_some(), "{name}");
         }
     }
 
     #[test]
-    fn what_a_broker_must_start_again_for_is_refused() {
+    fn settings_that_need_a_restart_are_refused() {
         assert_eq!(reconfiguration("log.segment.bytes"), Reconfiguration::OfTopics("segment.bytes"));
         assert_eq!(reconfiguration("num.io.threads"), Reconfiguration::NotHere);
         assert_eq!(reconfiguration("num.partitions"), Reconfiguration::Refused);

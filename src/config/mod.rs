@@ -1,17 +1,17 @@
-//! Settings of brokers, topics, producers and consumers, by Kafka's own names, with the defaults of the release.
+//! Settings of brokers, topics, producers and consumers, with Kafka's own names and the defaults of each release.
 //!
-//! Three kinds of names: those that set a field of a struct here ([`BrokerConfig`], [`TopicConfig`],
-//! [`ProducerConfig`], [`ConsumerConfig`]); those that Kafka of the era knows but nothing in the simulation depends
-//! on, which are accepted ([`has_no_effect`]); and errors ([`ConfigError`]): unknown to Kafka, unknown to this
-//! release, or a value that the setting cannot have.
+//! A setting is handled in one of three ways. It sets a field of [`BrokerConfig`], [`TopicConfig`], [`ProducerConfig`]
+//! or [`ConsumerConfig`]. Or the release has it but the simulation does not use it, and it is accepted
+//! ([`has_no_effect`]). Or it is an error ([`ConfigError`]): the name is unknown to Kafka or to this release, or the
+//! value is invalid.
 //!
-//! 1. Names, types, defaults and validators are data, release by release ([`Definition`]).
-//! 2. Given settings are checked against it, and laid over the defaults (`values.rs`).
-//! 3. Each struct says which setting makes which field, in one table beside it.
-//! 4. What Kafka demands of several settings together is checked last.
+//! 1. Names, types, defaults and validators are data, for each release ([`Definition`]).
+//! 2. The user's settings are validated against the definitions, and override the defaults (`values.rs`).
+//! 3. A table next to each struct maps settings to fields.
+//! 4. Constraints that involve more than one setting are checked last.
 //!
-//! Real clients ignore a name they do not know, with a warning; here it is an error, since a scenario that sets a name
-//! in vain is a scenario with a mistake.
+//! Real clients ignore an unknown name and log a warning. Trial reports an error, because an unknown name in a scenario
+//! is always a mistake.
 
 mod broker;
 mod consumer;
@@ -41,7 +41,7 @@ pub(crate) use values::{parse_boolean, parse_number};
 use crate::era::Era;
 use std::fmt;
 
-/// Whose settings.
+/// The component that a setting belongs to.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ConfigKind {
     /// `server.properties`.
@@ -54,43 +54,43 @@ pub enum ConfigKind {
     Consumer,
 }
 
-/// Why a setting cannot be.
+/// An invalid setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigError {
-    /// The setting as it was given.
+    /// The name of the setting, as the user wrote it.
     pub name: String,
-    /// What is wrong.
+    /// The reason why the setting is invalid.
     pub problem: ConfigProblem,
 }
 
-/// What can be wrong with a setting.
+/// The reason why a setting is invalid.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ConfigProblem {
-    /// Kafka has no such setting; the nearest name it has.
+    /// No Kafka release has a setting with this name.
     Unknown {
-        /// "did you mean".
+        /// The most similar name that Kafka has, for the "did you mean" hint.
         near: Option<&'static str>,
     },
-    /// Not in this release.
+    /// The setting exists only in other releases.
     NotInThisRelease {
-        /// The releases that have it, in words: `2.1 and later`.
+        /// The releases that have the setting, for example `2.1 and later`.
         known: String,
     },
-    /// Not a value it can have.
+    /// The value is not valid for the setting.
     BadValue {
-        /// What was given.
+        /// The value that the user gave.
         given: String,
-        /// What would be right: `a whole number of at least 0`.
+        /// A description of the valid values, for example `a whole number of at least 0`.
         expected: String,
     },
 }
 
 impl ConfigKind {
-    /// All of them.
+    /// All kinds of settings.
     pub const ALL: [ConfigKind; 4] =
         [ConfigKind::Broker, ConfigKind::Topic, ConfigKind::Producer, ConfigKind::Consumer];
 
-    /// What sets such settings, as an error message names it.
+    /// Returns the name of the component for error messages, such as `broker`.
     pub fn name(self) -> &'static str {
         match self {
             ConfigKind::Broker => "broker",
@@ -121,28 +121,28 @@ impl fmt::Display for ConfigError {
 
 impl std::error::Error for ConfigError {}
 
-/// Whether Kafka of `era` knows the setting but nothing in the simulation depends on it.
+/// Returns whether the release of `era` has the setting but the simulation does not use it.
 pub fn has_no_effect(kind: ConfigKind, era: &Era, name: &str) -> bool {
     is_passed_on(kind, name) || (default_of(kind, era, name).is_some() && !has_an_effect(kind, name))
 }
 
-/// The names that Kafka of `era` knows, in order.
+/// Returns the names of the settings that the release of `era` has, sorted.
 pub fn names(kind: ConfigKind, era: &Era) -> impl Iterator<Item = &'static str> {
     let release = era.release;
     let known = move |definition: &&Definition| definition.default_in(release).is_some();
     Definition::all(kind).iter().filter(known).map(|definition| definition.name)
 }
 
-/// The default of a setting in `era`, or `None` if Kafka of `era` does not know it.
+/// Returns the default of a setting in `era`, or `None` if that release does not have the setting.
 pub fn default_of(kind: ConfigKind, era: &Era, name: &str) -> Option<DefaultValue> {
     Definition::find(kind, name)?.default_in(era.release)
 }
 
-/// Whether any era's simulation depends on the setting.
+/// Returns whether the setting affects the simulation of any release.
 pub fn has_an_effect(kind: ConfigKind, name: &str) -> bool {
     match kind {
         ConfigKind::Broker => broker::effective().any(|effective| effective == name),
-        ConfigKind::Topic => topic::OF_A_TOPIC.contains(&name),
+        ConfigKind::Topic => topic::TOPIC_SETTINGS.contains(&name),
         ConfigKind::Producer => producer::EFFECTIVE.contains(&name),
         ConfigKind::Consumer => consumer::effective().any(|effective| effective == name),
     }
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_told_as_what_it_is() {
+    fn each_kind_of_invalid_setting_has_its_own_message() {
         let message = |error: Result<ProducerConfig, ConfigError>| error.expect_err("a mistake").to_string();
         assert_eq!(
             message(producer("2.8", &[("ack", "1")])),
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_effect_is_known_all_the_same() {
+    fn settings_without_effect_are_still_known() {
         let era = era("2.8");
         assert!(has_no_effect(ConfigKind::Producer, &era, "send.buffer.bytes"));
         assert!(!has_no_effect(ConfigKind::Producer, &era, "acks"));
@@ -255,18 +255,19 @@ mod tests {
                 Definition::all(kind).iter().filter(|known| has_an_effect(kind, known.name)).count();
             let listed = match kind {
                 ConfigKind::Broker => broker::effective().collect::<std::collections::BTreeSet<_>>().len(),
-                ConfigKind::Topic => topic::OF_A_TOPIC.len(),
-                // Two fields of a client may fall back to one setting.
+                ConfigKind::Topic => topic::TOPIC_SETTINGS.len(),
+                // Subtract the two backoff settings that a client lists twice, because a second field falls back to
+                // each.
                 ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
                 ConfigKind::Consumer => consumer::effective().count() - 2,
             };
-            let of_trial = definition::OF_TRIAL.iter().filter(|(of, _)| *of == kind).count();
+            let of_trial = definition::TRIAL_SETTINGS.iter().filter(|(of, _)| *of == kind).count();
             assert_eq!(effective + of_trial, listed, "{kind:?}: every effective name has a definition");
         }
     }
 
     #[test]
-    fn clients_grow_up_release_by_release() {
+    fn producer_defaults_depend_on_the_release() {
         let old = producer("0.10.2", &[]).expect("defaults");
         assert_eq!((old.acks, old.retries, old.delivery_timeout), (Acks::Leader, 0, None));
         assert_eq!(old.reconnect_backoff_max, old.reconnect_backoff);

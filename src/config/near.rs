@@ -1,17 +1,17 @@
-//! The nearest name that Kafka knows, for somebody who misspelt one.
+//! Suggests the most similar Kafka setting name for a misspelt one.
 
 use super::ConfigKind;
 use super::definition::Definition;
 
-/// The setting whose name is nearest to `name`, if one is near enough to be meant.
+/// Returns the setting whose name is most similar to `name`, if it differs by at most three edits.
 pub(super) fn nearest(kind: ConfigKind, name: &str) -> Option<&'static str> {
     let known = Definition::all(kind).iter().map(|definition| definition.name);
-    // The tables hold only short names; a very long one is nobody's slip of the pen.
+    // Skip names whose length alone differs by more than three edits. This also keeps very long input cheap.
     let near = known.filter(|known| known.len().abs_diff(name.len()) <= 3);
     near.map(|known| (edits(known, name), known)).min().filter(|(edits, _)| *edits <= 3).map(|(_, name)| name)
 }
 
-/// How many bytes must be put in, taken out or replaced to make one text the other (Levenshtein).
+/// Returns the Levenshtein distance: the number of byte insertions, deletions and replacements between two strings.
 fn edits(one: &str, other: &str) -> usize {
     let mut row: Vec<usize> = (0..=other.len()).collect();
     for (index, byte) in one.bytes().enumerate() {
@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_is_found_and_nonsense_is_not() {
+    fn a_typo_gets_a_suggestion_and_an_unrelated_name_does_not() {
         assert_eq!(edits("kitten", "sitting"), 3);
         assert_eq!(edits("", "abc"), 3);
         assert_eq!(edits("abc", "abc"), 0);

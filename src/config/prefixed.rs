@@ -1,32 +1,32 @@
-//! Settings that Kafka accepts although no `ConfigDef` lists them: overrides for one listener, and what Kafka passes on
-//! to plugins.
+//! Settings that Kafka accepts although no `ConfigDef` lists them: overrides for one listener, and settings that Kafka
+//! passes on to plugins.
 //!
-//! None of them has an effect in the simulation, and their values are not checked.
+//! None of them affects the simulation, and their values are not validated.
 
 use super::{ConfigKind, Definition};
 
 /// `listener.name.LISTENER.SETTING` and `listener.name.LISTENER.MECHANISM.SETTING` override a setting for one listener.
 pub(super) const LISTENER_PREFIX: &str = "listener.name.";
 
-/// Prefixes of what brokers and clients pass on to config providers and metrics reporters.
+/// Prefixes of the settings that brokers and clients pass on to config providers and metrics reporters.
 const COMMON_PREFIXES: &[&str] = &["config.providers.", "metrics.context.", "metrics.jmx."];
 
-/// Prefixes of what brokers pass on to authorizers and to the plugins of tiered storage.
+/// Prefixes of the settings that brokers pass on to authorizers and to tiered storage plugins.
 const BROKER_PREFIXES: &[&str] =
     &["authorizer.zookeeper.", "remote.log.metadata.", "rlmm.config.", "rsm.config."];
 
-/// What Kafka's authorizers read.
+/// The settings that Kafka's authorizers read.
 const AUTHORIZER_SETTINGS: &[&str] = &["allow.everyone.if.no.acl.found", "super.users"];
 
-/// What the serializers of strings read.
+/// The settings that the string serializers read.
 const SERIALIZER_SETTINGS: &[&str] =
     &["key.serializer.encoding", "serializer.encoding", "value.serializer.encoding"];
 
-/// What the deserializers of strings read.
+/// The settings that the string deserializers read.
 const DESERIALIZER_SETTINGS: &[&str] =
     &["deserializer.encoding", "key.deserializer.encoding", "value.deserializer.encoding"];
 
-/// Whether Kafka reads a setting of this name through a listener or a plugin, without a definition of its own.
+/// Returns whether the setting has no definition of its own, but Kafka passes it on to a listener or a plugin.
 pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
     let has_prefix = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
     let is_common = name == "config.providers" || has_prefix(COMMON_PREFIXES);
@@ -35,7 +35,7 @@ pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
             is_common
                 || has_prefix(BROKER_PREFIXES)
                 || AUTHORIZER_SETTINGS.contains(&name)
-                || is_of_listener(name)
+                || is_listener_override(name)
         }
         ConfigKind::Producer => is_common || SERIALIZER_SETTINGS.contains(&name),
         ConfigKind::Consumer => is_common || DESERIALIZER_SETTINGS.contains(&name),
@@ -44,9 +44,9 @@ pub fn is_passed_on(kind: ConfigKind, name: &str) -> bool {
     is_read && Definition::find(kind, name).is_none()
 }
 
-fn is_of_listener(name: &str) -> bool {
+fn is_listener_override(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(LISTENER_PREFIX) else { return false };
-    // The setting follows the name of the listener, or that of a SASL mechanism after it.
+    // The setting name follows the listener name, or the listener name and a SASL mechanism.
     let mut settings = rest.match_indices('.').take(2).map(|(dot, _)| &rest[dot + 1..]);
     settings.any(|setting| Definition::find(ConfigKind::Broker, setting).is_some())
 }

@@ -1,10 +1,11 @@
-//! A producer's settings (`ProducerConfig`), as far as anything here depends on them.
+//! The producer settings (`ProducerConfig`) that the simulation uses.
 //!
-//! Idempotence demands `acks=all`, retries and few requests in flight: not given they become so. Given otherwise, they are
-//! refused beside `enable.idempotence=true`, and beside the default they turn it off; which default a release has is rule
-//! `default-idempotence`.
+//! Idempotence requires `acks=all`, retries, and a limited number of in-flight requests. If the user does not set
+//! these, they are adjusted to fit. Conflicting values are rejected if `enable.idempotence=true` is set explicitly, and
+//! disable idempotence if it is only enabled by default. The rule `default-idempotence` gives the default of each
+//! release.
 //!
-//! `transactional.id` turns idempotence on, and is refused beside `enable.idempotence=false`.
+//! `transactional.id` enables idempotence, and is rejected together with `enable.idempotence=false`.
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
@@ -20,13 +21,13 @@ use std::sync::Arc;
 pub struct ProducerConfig {
     /// `acks`.
     pub acks: Acks,
-    /// Whether it numbers what it sends: `enable.idempotence`, or the default of its release.
+    /// Whether the producer sends sequence numbers: `enable.idempotence`, or the default of its release.
     pub idempotence: bool,
     /// `retries`.
     pub retries: u32,
     /// `retry.backoff.ms`.
     pub retry_backoff: Micros,
-    /// `retry.backoff.max.ms`; the same as `retry.backoff.ms` before 3.7 (KIP-580).
+    /// `retry.backoff.max.ms`. Equal to `retry.backoff.ms` before 3.7 (KIP-580).
     pub retry_backoff_max: Micros,
     /// `delivery.timeout.ms`; absent before 2.1 (KIP-91).
     pub delivery_timeout: Option<Micros>,
@@ -54,7 +55,7 @@ pub struct ProducerConfig {
     pub metadata_max_age: Micros,
     /// `reconnect.backoff.ms`.
     pub reconnect_backoff: Micros,
-    /// `reconnect.backoff.max.ms`; the same as `reconnect.backoff.ms` before 0.11 (KIP-144).
+    /// `reconnect.backoff.max.ms`. Equal to `reconnect.backoff.ms` before 0.11 (KIP-144).
     pub reconnect_backoff_max: Micros,
     /// `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
     pub connection_setup_timeout: Option<Micros>,
@@ -81,11 +82,14 @@ const ACKS: &str = "acks";
 const RETRIES: &str = "retries";
 const IN_FLIGHT: &str = "max.in.flight.requests.per.connection";
 
-/// How many requests an idempotent producer may have in flight: as many batches as a broker remembers (KAFKA-5494).
-const MOST_IN_FLIGHT: &[(Release, u32)] = &[(Release::FIRST, 1), (Release::new(1, 0, 0), 5)];
+/// The maximum number of in-flight requests of an idempotent producer, by release. It equals the number of batches that
+/// a broker retains per producer (KAFKA-5494).
+const MAX_IDEMPOTENT_IN_FLIGHT: &[(Release, u32)] = &[(Release::FIRST, 1), (Release::new(1, 0, 0), 5)];
 
-/// Whether more in flight are refused also where idempotence is on by default, and not taken for a wish to have it off.
-const REFUSES_MORE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
+/// Whether a release rejects too many in-flight requests even if idempotence is only enabled by default. Releases that
+/// do not reject them disable idempotence instead.
+const REJECTS_EXCESS_IN_FLIGHT: &[(Release, bool)] =
+    &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 settings! {
     EFFECTIVE, fn read(values) -> ProducerConfig {
@@ -122,10 +126,10 @@ settings! {
 }
 
 impl ProducerConfig {
-    /// The settings of a producer of `era`.
+    /// Builds the settings of a producer: the defaults of `era`, overridden by `settings`.
     ///
     /// # Errors
-    /// The first setting that cannot be.
+    /// Returns an error for the first invalid setting.
     pub fn new(era: &Era, settings: &[(String, String)]) -> Result<ProducerConfig, ConfigError> {
         let values = Values::over_defaults(ConfigKind::Producer, era, settings)?;
         let mut config = read(&values)?;
@@ -138,28 +142,30 @@ impl ProducerConfig {
         Ok(config)
     }
 
-    /// Whether it is idempotent, and what other settings become by it (`ProducerConfig`
-    /// `.postProcessAndValidateIdempotenceConfigs`; before 3.0.1 spread over `KafkaProducer`).
+    /// Decides whether the producer is idempotent, and adjusts the settings that depend on that
+    /// (`ProducerConfig.postProcessAndValidateIdempotenceConfigs`; before 3.0.1 this logic is in `KafkaProducer`).
     fn configure_idempotence(&mut self, era: &Era, values: &Values<'_>) -> Result<(), ConfigError> {
         const IDEMPOTENCE: &str = "enable.idempotence";
         let mut written = values.is_given(IDEMPOTENCE).then_some(self.idempotence);
         if self.transactional_id.is_some() {
             if written == Some(false) {
-                return Err(values.refuse(IDEMPOTENCE, "`true`, as `transactional.id` is given"));
+                return Err(values.refuse(IDEMPOTENCE, "`true`, because `transactional.id` is set"));
             }
             written = Some(true);
         }
-        let most = *era.release.look_up(MOST_IN_FLIGHT).unwrap_or(&1);
-        let against = self.against_idempotence(most, values);
+        let most = *era.release.look_up(MAX_IDEMPOTENT_IN_FLIGHT).unwrap_or(&1);
+        let against = self.idempotence_conflict(most, values);
         let is_known = values.boolean(&[IDEMPOTENCE])?.is_some();
         let decided = era.rules.default_idempotence.decide(written, is_known && against.is_none());
         self.idempotence = decided == Idempotence::On;
         if let (Idempotence::Refused, Some((name, expected))) = (decided, against) {
-            return Err(values.refuse(name, format!("{expected}, as `{IDEMPOTENCE}` is `true`")));
+            return Err(values.refuse(name, format!("{expected}, because `{IDEMPOTENCE}` is `true`")));
         }
-        if written.is_none() && self.max_in_flight > most && era.release.look_up(REFUSES_MORE) == Some(&true)
+        if written.is_none()
+            && self.max_in_flight > most
+            && era.release.look_up(REJECTS_EXCESS_IN_FLIGHT) == Some(&true)
         {
-            let expected = format!("at most {most}, as `{IDEMPOTENCE}` is `true` by default");
+            let expected = format!("at most {most}, because `{IDEMPOTENCE}` is `true` by default");
             return Err(values.refuse(IN_FLIGHT, expected));
         }
         if self.idempotence {
@@ -172,8 +178,8 @@ impl ProducerConfig {
         Ok(())
     }
 
-    /// The first setting that was given and does not allow idempotence, and what it would have to be.
-    fn against_idempotence(&self, most: u32, values: &Values<'_>) -> Option<(&'static str, String)> {
+    /// Returns the first explicit setting that conflicts with idempotence, and a description of the value it needs.
+    fn idempotence_conflict(&self, most: u32, values: &Values<'_>) -> Option<(&'static str, String)> {
         let all = [
             (ACKS, self.acks == Acks::All, "`all`".to_owned()),
             (RETRIES, self.retries > 0, "more than 0".to_owned()),
@@ -183,8 +189,8 @@ impl ProducerConfig {
         all.into_iter().find(is_against).map(|(name, _, expected)| (name, expected))
     }
 
-    /// `delivery.timeout.ms` must allow for one attempt: given smaller it is refused, the default is stretched
-    /// (`KafkaProducer.configureDeliveryTimeout`).
+    /// Returns a `delivery.timeout.ms` that allows for one attempt. An explicit value that is too low is rejected, and
+    /// a default that is too low is raised (`KafkaProducer.configureDeliveryTimeout`).
     fn configure_delivery_timeout(&self, values: &Values<'_>) -> Result<Option<Micros>, ConfigError> {
         let Some(timeout) = self.delivery_timeout else { return Ok(None) };
         let longest = Micros::from_millis(i64::from(i32::MAX));

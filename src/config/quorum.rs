@@ -1,11 +1,11 @@
-//! The time-outs of the metadata quorum, `controller.quorum.*`, as one broker or controller has them (`QuorumConfig`).
+//! The `controller.quorum.*` timeouts of one broker or controller (`QuorumConfig`).
 
 use super::ConfigError;
 use super::values::{Values, settings};
 use crate::common::QuorumConfig;
 use crate::time::Micros;
 
-/// The time-outs that the settings of one node give. For the others the node keeps those of its [`QuorumConfig`].
+/// The quorum timeouts that are set explicitly on one node. For the rest, the node uses its [`QuorumConfig`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct QuorumTimeouts {
     election: Option<Micros>,
@@ -17,7 +17,7 @@ pub struct QuorumTimeouts {
 }
 
 settings! {
-    OF_THE_QUORUM, fn read(values) -> QuorumTimeouts {
+    QUORUM_SETTINGS, fn read(values) -> QuorumTimeouts {
         election: span_if_known("controller.quorum.election.timeout.ms") else None,
         fetch: span_if_known("controller.quorum.fetch.timeout.ms") else None,
         election_backoff_max: span_if_known("controller.quorum.election.backoff.max.ms") else None,
@@ -29,7 +29,7 @@ settings! {
 }
 
 impl QuorumTimeouts {
-    /// Reads them from the settings of a broker or controller.
+    /// Reads the quorum timeouts from the settings of a broker or controller.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<QuorumTimeouts, ConfigError> {
         let timeouts = read(&values.without_defaults())?;
         for (name, timeout) in [
@@ -38,13 +38,15 @@ impl QuorumTimeouts {
             ("controller.quorum.request.timeout.ms", timeouts.request),
         ] {
             if timeout == Some(Micros::ZERO) {
-                return Err(values.refuse(name, "at least 1: a quorum cannot work with a time-out of 0"));
+                return Err(
+                    values.refuse(name, "at least 1, because a quorum cannot work with a timeout of 0")
+                );
             }
         }
         Ok(timeouts)
     }
 
-    /// The settings of a quorum, with these time-outs in the place of its own.
+    /// Returns a copy of `quorum` in which the explicitly set timeouts replace its own.
     pub(crate) fn applied_to(&self, quorum: &QuorumConfig) -> QuorumConfig {
         QuorumConfig {
             election_timeout: self.election.unwrap_or(quorum.election_timeout),

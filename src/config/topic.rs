@@ -1,7 +1,7 @@
-//! A topic's settings (`LogConfig`), and the broker's defaults for them, whose names differ (`log.segment.bytes`).
+//! Topic settings (`LogConfig`), and the broker's defaults for them, which have other names (`log.segment.bytes`).
 //!
-//! Left out: retention by age and size, compaction, compression (a batch is opaque), limits on timestamps other
-//! than `message.timestamp.after.max.ms`.
+//! Left out: retention by age and size, compaction, compression (a batch is opaque), and timestamp limits other than
+//! `message.timestamp.after.max.ms`.
 
 use super::values::{Values, settings};
 use super::{ConfigError, ConfigKind};
@@ -11,9 +11,9 @@ use crate::time::{Micros, Timestamp};
 /// `cleanup.policy`: `delete`, `compact`, or both.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CleanupPolicy {
-    /// Records may be deleted from the front.
+    /// Whether the policy includes `delete`: records may be deleted from the start of the log.
     pub delete: bool,
-    /// Records are kept by key: whole segments are not looked after by the broker's retention.
+    /// Whether the policy includes `compact`: records are retained by key, not by the broker's segment retention.
     pub compact: bool,
 }
 
@@ -32,7 +32,7 @@ pub struct TopicConfig {
     pub max_message_bytes: u64,
     /// `flush.messages`.
     pub flush_messages: u64,
-    /// `flush.ms`; `None` is never.
+    /// `flush.ms`. `None` disables time-based flushes.
     pub flush_ms: Option<Micros>,
     /// `min.insync.replicas`.
     pub min_insync_replicas: usize,
@@ -42,12 +42,12 @@ pub struct TopicConfig {
     pub log_append_time: bool,
     /// `message.timestamp.after.max.ms`; `None` is no limit.
     pub timestamp_after_max: Option<Micros>,
-    /// What `cleanup.policy` says.
+    /// `cleanup.policy`.
     pub cleanup: CleanupPolicy,
 }
 
 settings! {
-    OF_A_TOPIC, fn overlay(values, base: &TopicConfig) -> TopicConfig {
+    TOPIC_SETTINGS, fn overlay(values, base: &TopicConfig) -> TopicConfig {
         segment_bytes: number("segment.bytes") else base.segment_bytes,
         segment_ms: span("segment.ms") else base.segment_ms,
         segment_index_bytes: number("segment.index.bytes") else base.segment_index_bytes,
@@ -65,7 +65,7 @@ settings! {
 }
 
 settings! {
-    OF_A_BROKER, fn defaults(values) -> TopicConfig {
+    TOPIC_DEFAULT_SETTINGS, fn defaults(values) -> TopicConfig {
         segment_bytes: number("log.segment.bytes") else 0,
         segment_ms: span("log.roll.ms", "log.roll.hours") else Micros::ZERO,
         segment_index_bytes: number("log.index.size.max.bytes") else 0,
@@ -83,21 +83,21 @@ settings! {
 }
 
 impl TopicConfig {
-    /// These settings, changed by a topic's own.
+    /// Returns a copy of these defaults, overridden by the `settings` of a topic.
     ///
     /// # Errors
-    /// The first setting that cannot be.
+    /// Returns an error for the first invalid setting.
     pub fn with(&self, era: &Era, settings: &[(String, String)]) -> Result<TopicConfig, ConfigError> {
         overlay(&Values::given(ConfigKind::Topic, era, settings)?, self)
     }
 
-    /// Whether a leader whose clock shows `wall` refuses a record of this time (KIP-937).
+    /// Returns whether a leader whose clock shows `wall` rejects `timestamp` as too far in the future (KIP-937).
     pub fn is_too_far_ahead(&self, timestamp: Timestamp, wall: Timestamp) -> bool {
         let exceeds = |limit: Micros| timestamp.0.abs_diff(wall.0) > limit.millis();
         timestamp > wall && !self.log_append_time && self.timestamp_after_max.is_some_and(exceeds)
     }
 
-    /// What a broker's settings say of topics that have none of their own.
+    /// Reads the defaults for topic settings from the settings of a broker.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<TopicConfig, ConfigError> {
         defaults(values)
     }

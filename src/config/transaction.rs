@@ -1,19 +1,21 @@
-//! A broker's settings as a coordinator of transactions (`TransactionConfig`). Releases before 0.11 know none of them.
+//! The settings of a broker's transaction coordinator (`TransactionConfig`). Releases before 0.11 have none of them.
 
 use super::ConfigError;
 use super::values::{Values, settings};
 use crate::time::Micros;
 
-/// What a coordinator of transactions is told.
+/// The settings of a transaction coordinator.
 #[derive(Clone, PartialEq, Debug)]
 pub struct TransactionConfig {
-    /// `transaction.max.timeout.ms`: no transaction may last longer.
+    /// `transaction.max.timeout.ms`: the maximum transaction timeout that a producer may request.
     pub max_timeout: Micros,
-    /// `transactional.id.expiration.ms`: an id that nobody has used for so long is forgotten.
+    /// `transactional.id.expiration.ms`: a transactional id expires after being unused for this long.
     pub id_expiration: Micros,
-    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: how often it looks for transactions that last too long.
+    /// `transaction.abort.timed.out.transaction.cleanup.interval.ms`: how often the coordinator checks for transactions
+    /// that have timed out.
     pub abort_interval: Micros,
-    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often it looks for ids that have expired.
+    /// `transaction.remove.expired.transaction.cleanup.interval.ms`: how often the coordinator checks for expired
+    /// transactional ids.
     pub expiration_interval: Micros,
     /// `transaction.state.log.num.partitions`.
     pub log_partitions: i32,
@@ -23,10 +25,11 @@ pub struct TransactionConfig {
     pub log_min_isr: u32,
     /// `transaction.state.log.segment.bytes`.
     pub log_segment_bytes: u32,
-    /// `transaction.partition.verification.enable` (KIP-890, from 3.6 on). Before that the rule `transaction-verification` decides alone.
+    /// `transaction.partition.verification.enable` (KIP-890, from 3.6 on). In older releases, only the rule
+    /// `transaction-verification` decides whether transactions are verified.
     pub verifies: bool,
-    /// `producer.id.expiration.ms`: a partition forgets a producer that has been silent for so long. Up to 3.3 the time of
-    /// `transactional.id.expiration.ms`.
+    /// `producer.id.expiration.ms`: a partition removes the state of a producer that has not written for this long.
+    /// Releases up to 3.3 use `transactional.id.expiration.ms` instead.
     pub producer_expiration: Micros,
     /// `trial.first.producer.epoch`, which is not a setting of Kafka: the epoch that InitProducerId returns to a new idempotent
     /// producer or a new transactional id. In Kafka it is always 0.
@@ -34,7 +37,7 @@ pub struct TransactionConfig {
 }
 
 settings! {
-    OF_TRANSACTIONS, fn read_all(values) -> TransactionConfig {
+    TRANSACTION_SETTINGS, fn read_all(values) -> TransactionConfig {
         max_timeout: span("transaction.max.timeout.ms") else Micros::ZERO,
         id_expiration: span("transactional.id.expiration.ms") else Micros::ZERO,
         abort_interval: span("transaction.abort.timed.out.transaction.cleanup.interval.ms") else Micros::ZERO,
@@ -51,7 +54,7 @@ settings! {
 }
 
 impl TransactionConfig {
-    /// Those among the settings of a broker.
+    /// Reads the transaction settings from the settings of a broker.
     pub(super) fn of_broker(values: &Values<'_>) -> Result<TransactionConfig, ConfigError> {
         read_all(values)
     }

@@ -1,8 +1,9 @@
-//! Settings as they were given, over the defaults of the release: names checked, values checked, then read by type.
+//! Validates the names and values of the user's settings, and reads typed values with the release's defaults as the
+//! fallback.
 //!
-//! A struct of settings is read field by field with the [`settings`] macro, which also lists the names that have an
-//! effect. A field may name several settings: the first of them that has a value decides, as `log.roll.ms` goes before
-//! `log.roll.hours`.
+//! The [`settings`] macro reads a settings struct field by field, and lists the names that affect the simulation. A
+//! field may name several settings. The first one that has a value is used: for example, `log.roll.ms` takes precedence
+//! over `log.roll.hours`.
 
 use super::definition::{DefaultValue, Definition};
 use super::near::nearest;
@@ -16,7 +17,7 @@ use crate::messages::produce::Acks;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// Given settings over defaults.
+/// The user's validated settings, optionally with the defaults of the release as the fallback.
 pub(super) struct Values<'a> {
     kind: ConfigKind,
     release: Release,
@@ -24,14 +25,14 @@ pub(super) struct Values<'a> {
     with_defaults: bool,
 }
 
-/// Reads a struct of settings, and lists the names it depends on.
+/// Generates a function that reads a settings struct, and a constant that lists the setting names it uses.
 macro_rules! settings {
     ($names:ident, fn $read:ident($values:ident $(, $base:ident: &$base_type:ty)?) -> $config:ident {
         $($field:ident: $reader:ident($($name:literal),+) else $fallback:expr,)*
         ..
         $($other:ident: $value:expr,)*
     }) => {
-        /// The settings that have an effect.
+        /// The names of the settings that affect the simulation.
         pub(super) const $names: &[&str] = &[$($($name,)+)*];
 
         fn $read($values: &Values<'_> $(, $base: &$base_type)?) -> Result<$config, ConfigError> {
@@ -44,19 +45,18 @@ macro_rules! settings {
 }
 pub(super) use settings;
 
-/// A checked value of a boolean setting, read as `ConfigDef.parseType` reads it: in any case, without surrounding
-/// spaces.
+/// Parses a validated boolean value as `ConfigDef.parseType` does: ignoring case and surrounding spaces.
 pub(crate) fn parse_boolean(text: &str) -> bool {
     text.trim().eq_ignore_ascii_case("true")
 }
 
-/// The value of a numeric setting, read as `ConfigDef.parseType` reads it: without surrounding spaces.
+/// Parses a numeric value as `ConfigDef.parseType` does: ignoring surrounding spaces.
 pub(crate) fn parse_number<T: std::str::FromStr>(text: &str) -> Option<T> {
     text.trim().parse().ok()
 }
 
 impl<'a> Values<'a> {
-    /// What was given, over the defaults of the release.
+    /// Validates the user's settings. Settings that are not given read as the defaults of the release.
     pub(super) fn over_defaults(
         kind: ConfigKind,
         era: &Era,
@@ -65,7 +65,7 @@ impl<'a> Values<'a> {
         Values::check(kind, era, given, true)
     }
 
-    /// Only what was given.
+    /// Validates the user's settings. Settings that are not given read as `None`.
     pub(super) fn given(
         kind: ConfigKind,
         era: &Era,
@@ -98,17 +98,17 @@ impl<'a> Values<'a> {
         Ok(Values { kind, release, given, with_defaults })
     }
 
-    /// The same given settings, without the defaults of the release.
+    /// Returns a copy that reads only the user's settings, without the defaults of the release.
     pub(super) fn without_defaults(&self) -> Values<'a> {
         Values { with_defaults: false, ..*self }
     }
 
-    /// Whether somebody gave this setting a value.
+    /// Returns whether the user set this setting explicitly.
     pub(super) fn is_given(&self, name: &str) -> bool {
         self.given.iter().any(|(given, _)| given == name)
     }
 
-    /// The error that refuses this setting's value.
+    /// Builds the error for an invalid value of the named setting.
     pub(super) fn refuse(&self, name: &str, expected: impl Into<String>) -> ConfigError {
         let given = self.text_of(name).unwrap_or_default().to_owned();
         ConfigError {
@@ -117,7 +117,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Given, or else the default; the last of several.
+    /// Returns the user's value of a setting (the last one, if it is set more than once), or else its default.
     fn text_of(&self, name: &str) -> Option<&str> {
         let given = self.given.iter().rev().find(|(given, _)| given == name).map(|(_, value)| value.trim());
         given.or_else(|| {
@@ -129,12 +129,12 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// The first of these that has a value.
+    /// Returns the name and value of the first setting in `names` that has a value.
     fn first<'n>(&self, names: &[&'n str]) -> Option<(&'n str, &str)> {
         names.iter().find_map(|name| Some((*name, self.text_of(name)?)))
     }
 
-    /// The first of these, read as `read` reads it; what it cannot read is refused in these words.
+    /// Parses the first setting in `names` that has a value. If `read` fails, returns an error that quotes `expected`.
     fn read<T>(
         &self,
         names: &[&str],
@@ -149,12 +149,12 @@ impl<'a> Values<'a> {
         self.read(names, "`true` or `false`", |_, text| Some(parse_boolean(text)))
     }
 
-    /// A whole number; where the field is narrower than Kafka's, a larger one is refused. Below zero is zero.
+    /// Reads an integer. A value that is too large for `T` is rejected, and a negative value reads as zero.
     pub(super) fn number<T: TryFrom<i64>>(&self, names: &[&str]) -> Result<Option<T>, ConfigError> {
         self.read(names, "a smaller number", |_, text| T::try_from(text.parse::<i64>().ok()?.max(0)).ok())
     }
 
-    /// A span of time, in the unit that the setting's name ends in.
+    /// Reads a duration. The last part of the setting's name gives the unit.
     pub(super) fn span(&self, names: &[&str]) -> Result<Option<Micros>, ConfigError> {
         self.read(names, "a span of time", |name, text| {
             let millis: i64 = match name.rsplit('.').next() {
@@ -167,18 +167,18 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// A span of time, of which the largest number means "never".
+    /// Reads a duration for which `Long.MAX_VALUE` means "never".
     pub(super) fn span_or_never(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
         let never = self.first(names).is_some_and(|(_, text)| text.parse() == Ok(i64::MAX));
         Ok(self.span(names)?.map(|span| Some(span).filter(|_| !never)))
     }
 
-    /// A span of time that some releases do not know at all.
+    /// Reads a duration setting that some releases do not have.
     pub(super) fn span_if_known(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
         Ok(Some(self.span(names)?))
     }
 
-    /// A whole number that some releases do not know at all.
+    /// Reads an integer setting that some releases do not have.
     pub(super) fn number_if_known<T: TryFrom<i64>>(
         &self,
         names: &[&str],
@@ -186,18 +186,18 @@ impl<'a> Values<'a> {
         Ok(Some(self.number(names)?))
     }
 
-    /// A whole number, of which one below zero means "no limit".
+    /// Reads an integer for which a negative value means "no limit".
     pub(super) fn limit(&self, names: &[&str]) -> Result<Option<Option<u64>>, ConfigError> {
         self.read(names, "a whole number", |_, text| Some(u64::try_from(text.parse::<i64>().ok()?).ok()))
     }
 
-    /// A span of time, of which one below zero means "no limit".
+    /// Reads a duration for which a negative value means "no limit".
     pub(super) fn span_limit(&self, names: &[&str]) -> Result<Option<Option<Micros>>, ConfigError> {
         let no_limit = self.first(names).is_some_and(|(_, text)| text.starts_with('-'));
         Ok(self.span(names)?.map(|span| Some(span).filter(|_| !no_limit)))
     }
 
-    /// A text; an empty one counts as none.
+    /// Reads a string. An empty string reads as `None`.
     pub(super) fn text(&self, names: &[&str]) -> Result<Option<Option<Arc<str>>>, ConfigError> {
         Ok(Some(self.first(names).map(|(_, text)| text).filter(|text| !text.is_empty()).map(Arc::from)))
     }
@@ -211,7 +211,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// `compression.type` of a producer.
+    /// Reads a producer's `compression.type`.
     pub(super) fn compression(&self, names: &[&str]) -> Result<Option<CompressionType>, ConfigError> {
         let known = |compression: &CompressionType| compression.is_known_in(self.release);
         let all = CompressionType::ALL.iter().filter(|compression| known(compression));
@@ -239,7 +239,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// `message.timestamp.type`: whether it is `LogAppendTime`.
+    /// Reads `message.timestamp.type`, and returns whether it is `LogAppendTime`.
     pub(super) fn log_append_time(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
         self.read(names, "one of `CreateTime`, `LogAppendTime`", |_, text| match text {
             "CreateTime" => Some(false),
@@ -248,7 +248,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// `cleanup.policy`: a list, whose default is written `['delete']`.
+    /// Reads `cleanup.policy`, a list. The table of definitions writes its default as `['delete']`.
     pub(super) fn cleanup_policy(&self, names: &[&str]) -> Result<Option<CleanupPolicy>, ConfigError> {
         self.read(names, "`delete`, `compact`, or both", |_, text| {
             let mut words = text.split(',').map(|word| word.trim_matches(['[', ']', '\'', ' ']));
@@ -260,10 +260,10 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// `partition.assignment.strategy`: a list of classes, of which only Kafka's own exist here. Their package may be left
-    /// out.
+    /// Reads `partition.assignment.strategy`, a list of class names with optional package. Only Kafka's built-in
+    /// assignors are supported.
     pub(super) fn assignors(&self, names: &[&str]) -> Result<Option<Vec<Assignor>>, ConfigError> {
-        const EXPECTED: &str = "classes of Kafka's own: `RangeAssignor`, `RoundRobinAssignor`, `StickyAssignor` (from 0.11 on), `CooperativeStickyAssignor` (from 2.4 on)";
+        const EXPECTED: &str = "a list of Kafka's built-in assignors: `RangeAssignor`, `RoundRobinAssignor`, `StickyAssignor` (from 0.11 on), `CooperativeStickyAssignor` (from 2.4 on)";
         const PACKAGE: &str = "org.apache.kafka.clients.consumer.";
         const SINCE: [(&str, Assignor, Release); 4] = [
             ("RangeAssignor", Assignor::Range, Release::FIRST),
@@ -283,7 +283,7 @@ impl<'a> Values<'a> {
         })
     }
 
-    /// `replica.selector.class`: whether it is the one by rack.
+    /// Reads `replica.selector.class`, and returns whether it is `RackAwareReplicaSelector`.
     pub(super) fn by_rack(&self, names: &[&str]) -> Result<Option<bool>, ConfigError> {
         const BY_RACK: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
         const BY_LEADER: &str = "org.apache.kafka.common.replica.LeaderSelector";
