@@ -55,13 +55,13 @@ pub struct Audit {
 pub struct Records {
     sends: SharedList<Send>,
     /// The audit result of each send, in the order of `sends`.
-    accounts: Vec<Arc<Account>>,
+    accounts: Vec<Arc<AuditResult>>,
     written_out: OnceLock<Vec<Audited>>,
 }
 
 /// The audit result of a send: the facts that the ledger does not have.
 #[derive(PartialEq, Debug)]
-struct Account {
+struct AuditResult {
     name: Arc<str>,
     /// The name of the error in the producer's release. Empty if the send did not fail.
     error: &'static str,
@@ -134,7 +134,7 @@ pub struct Audited {
 }
 
 impl Audited {
-    fn of(send: &Send, account: &Account) -> Audited {
+    fn of(send: &Send, account: &AuditResult) -> Audited {
         Audited {
             name: Arc::clone(&account.name),
             is_named: send.is_named(),
@@ -255,8 +255,8 @@ impl Audit {
         let mut copies = Vec::new();
         let mut named: (Vec<NodeId>, Arc<[Arc<str>]>) = Default::default();
         let mut places = PartitionMap::default();
-        let mut strangers = PartitionMap::default();
-        let mut last: BTreeMap<TopicPartition, Arc<Account>> = BTreeMap::new();
+        let mut unmatched = PartitionMap::default();
+        let mut last: BTreeMap<TopicPartition, Arc<AuditResult>> = BTreeMap::new();
         let accounts = ledger.sends().map(|send| {
             let ghost = history.get(send.partition);
             let found = ghost.and_then(|ghost| disks.find(ghost, send, ledger));
@@ -267,15 +267,15 @@ impl Audit {
                 let place = places.get_or_insert_with(send.partition, || 0);
                 copies.extend(holders(ghost, last, nodes, place, &mut disks));
             }
-            let account = Account {
+            let account = AuditResult {
                 name: names.of(send),
                 error: error_of(send, nodes),
                 found,
                 fate: match ghost {
-                    Some(ghost) if found.is_none() && ledger.went_nowhere(send) => {
-                        let strangers =
-                            strangers.get_or_insert_with(send.partition, || strangers_of(ghost, ledger));
-                        nowhere(send, strangers)
+                    Some(ghost) if found.is_none() && ledger.was_never_appended(send) => {
+                        let unmatched = unmatched
+                            .get_or_insert_with(send.partition, || count_unmatched_records(ghost, ledger));
+                        fate_of_unmatched_send(send, unmatched)
                     }
                     // A batch found by record name counts only with `acks=0`, where the producer never receives an
                     // offset.
@@ -454,13 +454,13 @@ fn has_damaged_copy(ghost: &Ghost, seen: &Seen, batch: &BatchInfo) -> bool {
 /// Returns the number of records in a partition whose sender is unknown, and whether they were counted in the current
 /// leader's log. Without a leader, returns the highest count of any replica. The count is 0 if leaders append batches
 /// unchanged, because every `acks=0` batch is then identified by its CRC.
-fn strangers_of(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
+fn count_unmatched_records(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
     if ledger.keeps_bytes(ghost.partition) {
         return (0, false);
     }
     let of_log = |seen: &Seen| {
-        let strangers = seen.batches.iter().filter(|batch| ledger.send_of(ghost.partition, batch).is_none());
-        strangers.map(|batch| (batch.last_offset - batch.base_offset + 1) as u64).sum()
+        let unmatched = seen.batches.iter().filter(|batch| ledger.send_of(ghost.partition, batch).is_none());
+        unmatched.map(|batch| (batch.last_offset - batch.base_offset + 1) as u64).sum()
     };
     match ghost.current_leader() {
         Some(leader) => (of_log(&ghost.replicas[leader]), true),
@@ -468,13 +468,13 @@ fn strangers_of(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
     }
 }
 
-/// Returns the fate of an `acks=0` send that no leader is known to have appended. `strangers` is the number of records
+/// Returns the fate of an `acks=0` send that no leader is known to have appended. `unmatched` is the number of records
 /// in the log that could belong to such sends, because the leader rewrote their bytes.
-fn nowhere(send: &Send, (strangers, are_kept): &mut (u64, bool)) -> Fate {
+fn fate_of_unmatched_send(send: &Send, (unmatched, are_kept): &mut (u64, bool)) -> Fate {
     if !send.is_named()
-        && let Some(left) = strangers.checked_sub(send.count as u64)
+        && let Some(left) = unmatched.checked_sub(send.count as u64)
     {
-        *strangers = left;
+        *unmatched = left;
         return if *are_kept { Fate::Kept } else { Fate::NotPromised };
     }
     Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended it".to_owned() }

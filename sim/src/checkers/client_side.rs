@@ -56,7 +56,7 @@ impl Kind {
     }
 
     /// Returns the properties that correspond to the anomaly, and its explanation if none of them is violated.
-    fn inside(self) -> (&'static [&'static str], &'static str) {
+    fn properties_and_reason(self) -> (&'static [&'static str], &'static str) {
         match self {
             Kind::LostWrite => (
                 &[
@@ -104,7 +104,7 @@ pub struct Anomaly {
 impl Anomaly {
     /// Returns why the anomaly is not a violation, or `None` if a corresponding property is violated.
     pub fn because(&self, violations: &[Violation]) -> Option<&'static str> {
-        let (properties, why) = self.kind.inside();
+        let (properties, why) = self.kind.properties_and_reason();
         let agrees = violations.iter().any(|violation| properties.contains(&violation.property));
         let why = match (self.kind, self.by_loss) {
             (_, 0) => why,
@@ -126,7 +126,7 @@ impl Anomaly {
 #[derive(Clone, Default, Debug)]
 pub(super) struct ClientSide {
     /// Each consumer's position after its last poll. A seek, an assignment or a rebalance clears it.
-    stands: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
+    positions: Arc<BTreeMap<(NodeId, TopicPartition), Offset>>,
     /// The highest position that any consumer has reached in each partition.
     read_to: Arc<BTreeMap<TopicPartition, Offset>>,
     found: Arc<BTreeSet<(Kind, TopicPartition, Offset)>>,
@@ -144,7 +144,7 @@ impl ClientSide {
         }
     }
 
-    pub(super) fn on_life(&mut self, node: NodeId, life: LifeEvent) {
+    pub(super) fn on_process_event(&mut self, node: NodeId, life: LifeEvent) {
         if life != LifeEvent::DiskDamaged {
             self.forget(node, |_| true);
         }
@@ -152,14 +152,14 @@ impl ClientSide {
 
     /// Forgets a deleted partition, so that its offsets are not compared with those of a new topic with the same name.
     pub(super) fn topic_is_deleted(&mut self, partition: TopicPartition) {
-        Arc::make_mut(&mut self.stands).retain(|(_, of), _| *of != partition);
+        Arc::make_mut(&mut self.positions).retain(|(_, of), _| *of != partition);
         Arc::make_mut(&mut self.read_to).remove(&partition);
     }
 
     fn forget(&mut self, node: NodeId, is_it: impl Fn(&TopicPartition) -> bool) {
         let is_gone = |(by, of): &(NodeId, TopicPartition)| *by == node && is_it(of);
-        if self.stands.keys().any(is_gone) {
-            Arc::make_mut(&mut self.stands).retain(|key, _| !is_gone(key));
+        if self.positions.keys().any(is_gone) {
+            Arc::make_mut(&mut self.positions).retain(|key, _| !is_gone(key));
         }
     }
 
@@ -169,15 +169,15 @@ impl ClientSide {
             Delivery::Polled { partition, from, position, batches, .. } => {
                 let read_to = Arc::make_mut(&mut self.read_to).entry(*partition).or_insert(*position);
                 *read_to = (*read_to).max(*position);
-                let stood = Arc::make_mut(&mut self.stands).insert((node, *partition), *position);
+                let previous = Arc::make_mut(&mut self.positions).insert((node, *partition), *position);
                 let mut found =
                     |kind, offset| Arc::make_mut(&mut self.found).insert((kind, *partition, offset));
                 if let Some(offset) = differs {
                     found(Kind::InconsistentOffsets, offset);
                 }
-                match stood {
-                    Some(stood) if *from > stood => drop(found(Kind::PollSkip, stood)),
-                    Some(stood) if *from < stood => drop(found(Kind::NonmonotonicPoll, *from)),
+                match previous {
+                    Some(previous) if *from > previous => drop(found(Kind::PollSkip, previous)),
+                    Some(previous) if *from < previous => drop(found(Kind::NonmonotonicPoll, *from)),
                     _ => {}
                 }
                 let mut next = *from;
@@ -233,7 +233,7 @@ pub fn anomalies(checks: &Checks) -> Vec<Anomaly> {
             }
         }
     }
-    let mut gone = Gone { history, dropped: BTreeMap::new() };
+    let mut gone = LostBatches { history, dropped: BTreeMap::new() };
     let mut last: BTreeMap<(NodeId, TopicPartition, bool), (Offset, &Send)> = BTreeMap::new();
     for send in ledger.sends() {
         let Outcome::Acked(_, Some(offset)) = send.outcome else { continue };
@@ -285,12 +285,12 @@ pub fn duplicates_and_disorder(checks: &Checks) -> (u64, u64) {
 
 /// Finds lost batches: those that the leader lacks although they were not deleted or, without a leader, that some
 /// replica has dropped.
-struct Gone<'a> {
+struct LostBatches<'a> {
     history: &'a History,
     dropped: BTreeMap<TopicPartition, BTreeSet<(Offset, u32)>>,
 }
 
-impl Gone<'_> {
+impl LostBatches<'_> {
     fn has(&mut self, send: &Send) -> bool {
         let (Some(batch), Some(ghost)) = (send.batch, self.history.get(send.partition)) else { return false };
         if let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) {

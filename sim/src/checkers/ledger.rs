@@ -83,7 +83,7 @@ pub struct Order {
 }
 
 /// The number of recent sends that are searched for an equal `Order` to share: about one for each producer.
-const NEAR: usize = 8;
+const LOOKBACK: usize = 8;
 
 impl Deref for Send {
     type Target = Order;
@@ -188,7 +188,7 @@ struct ProducerTerms {
     acks: Acks,
     keeps_order: bool,
     /// Whether the producer is idempotent.
-    numbers: bool,
+    is_idempotent: bool,
     /// The producer's `max.block.ms`.
     max_block: Micros,
 }
@@ -202,10 +202,10 @@ impl Ledger {
                 // records.
                 let keeps_order =
                     order_asked || config.max_in_flight == 1 || config.retries == 0 || config.idempotence;
-                let (acks, numbers) = (config.acks, config.idempotence);
+                let (acks, is_idempotent) = (config.acks, config.idempotence);
                 Some((
                     NodeId(index as u16),
-                    ProducerTerms { acks, keeps_order, numbers, max_block: config.max_block },
+                    ProducerTerms { acks, keeps_order, is_idempotent, max_block: config.max_block },
                 ))
             }
             _ => None,
@@ -238,7 +238,7 @@ impl Ledger {
         let Handed::Records { send, partition, ref record, count } = *handed else { return };
         let acks = self.producers.get(&producer).map_or(Acks::All, |terms| terms.acks);
         let order = Order { producer, record: record.clone(), count, sends, acks };
-        let alike = self.sends.iter().rev().take(NEAR).find(|known| *known.order == order);
+        let alike = self.sends.iter().rev().take(LOOKBACK).find(|known| *known.order == order);
         let entry = Send {
             id: send,
             partition,
@@ -284,7 +284,7 @@ impl Ledger {
                         other.is_none_or(|other| other.id == *send || shares(other))
                     };
                     let repeats = seen.role == Role::Leader
-                        && self.get(*send).is_some_and(|entry| self.numbers(entry.producer));
+                        && self.get(*send).is_some_and(|entry| self.is_idempotent(entry.producer));
                     if let Some(batch) = there.filter(|batch| repeats && is_free(batch)) {
                         return Some(batch);
                     }
@@ -301,7 +301,7 @@ impl Ledger {
                 for batch in batch.iter().chain(&rest) {
                     self.became(*partition, batch, *send);
                 }
-                self.is_told(*send, *partition, Outcome::Acked(at, *base_offset));
+                self.record_outcome(*send, *partition, Outcome::Acked(at, *base_offset));
                 if let Some(entry) = self.get_mut(*send)
                     && base_offset.is_some()
                 {
@@ -310,14 +310,14 @@ impl Ledger {
                 }
             }
             Delivery::Failed { send, partition, error, may_have_been_appended } => {
-                self.is_told(*send, *partition, Outcome::Failed(at, *error, *may_have_been_appended));
+                self.record_outcome(*send, *partition, Outcome::Failed(at, *error, *may_have_been_appended));
             }
             _ => {}
         }
     }
 
     /// Records the result that an application has received for a send.
-    fn is_told(&mut self, send: SendId, partition: TopicPartition, outcome: Outcome) {
+    fn record_outcome(&mut self, send: SendId, partition: TopicPartition, outcome: Outcome) {
         let Some(entry) = self.get_mut(send) else { return };
         entry.partition = partition;
         entry.outcome = outcome;
@@ -330,7 +330,7 @@ impl Ledger {
 
     /// Records that a producer has sent a produce request with `acks=0`.
     pub(crate) fn leaves_unanswered(&mut self, request: &ProduceRequest) {
-        self.unanswered.leaves(request);
+        self.unanswered.on_request(request);
     }
 
     /// Records that a producer has reported a send as complete without an offset, as it does with `acks=0`.
@@ -399,7 +399,7 @@ impl Ledger {
     }
 
     /// Returns whether an `acks=0` send was never appended by a leader and is not in flight either.
-    pub(super) fn went_nowhere(&self, send: &Send) -> bool {
+    pub(super) fn was_never_appended(&self, send: &Send) -> bool {
         let is_done = send.acks == Acks::None && matches!(send.outcome, Outcome::Acked(_, None));
         is_done && send.batch.is_none() && !self.under_way.contains(&send.id)
     }
@@ -456,7 +456,7 @@ impl Ledger {
         partition: TopicPartition,
         outcome: Outcome,
     ) {
-        self.is_told(send, partition, outcome);
+        self.record_outcome(send, partition, outcome);
         if let Some(entry) = self.get_mut(send) {
             entry.is_deleted = true;
         }
@@ -545,8 +545,8 @@ impl Ledger {
         self.producers.get(&send.producer).is_some_and(|terms| send.waited(now) <= terms.max_block)
     }
 
-    pub(super) fn numbers(&self, producer: NodeId) -> bool {
-        self.producers.get(&producer).is_some_and(|terms| terms.numbers)
+    pub(super) fn is_idempotent(&self, producer: NodeId) -> bool {
+        self.producers.get(&producer).is_some_and(|terms| terms.is_idempotent)
     }
 
     /// Returns whether a producer's settings guarantee the order of its records.

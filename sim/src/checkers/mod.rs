@@ -94,7 +94,7 @@ macro_rules! properties {
 
         /// The index of each property in `PROPERTIES`, by the name of its module.
         #[allow(non_camel_case_types, reason = "the variants are named after modules")]
-        enum Place { $($module,)* }
+        enum PropertyIndex { $($module,)* }
     };
 }
 
@@ -268,7 +268,7 @@ pub struct Checks {
     client_side: client_side::ClientSide,
     stable_offset_monotone: stable_offset_monotone::StableOffsetMonotone,
     moved_clocks: Arc<isr_shrinks::Moved>,
-    obeyed: one_active_controller::Obeyed,
+    accepted_requests: one_active_controller::AcceptedRequests,
     quorum: quorum_seen::QuorumSeen,
     unfenced_isr: unfenced_isr::UnfencedIsr,
     found: Arc<BTreeSet<(&'static str, TopicPartition, Offset)>>,
@@ -297,7 +297,7 @@ impl Default for Checks {
             client_side: Default::default(),
             stable_offset_monotone: Default::default(),
             moved_clocks: Arc::default(),
-            obeyed: Default::default(),
+            accepted_requests: Default::default(),
             quorum: Default::default(),
             unfenced_isr: Default::default(),
             found: Arc::default(),
@@ -370,7 +370,7 @@ impl Checks {
             }
             return;
         }
-        let leading = observed.controller.and_then(|node| self.quorum.look(node, nodes));
+        let leading = observed.controller.and_then(|node| self.quorum.observe(node, nodes));
         let quiet = leading.is_none()
             && !(observed.controller.is_some() && self.unfenced_isr.is_behind(nodes))
             && observed.marks.is_empty()
@@ -383,15 +383,15 @@ impl Checks {
             return;
         }
         let mut findings = Vec::new();
-        self.watch(observed, nodes, &mut findings);
-        self.watch_quorum(observed, leading.as_ref(), nodes, &mut findings);
+        self.check_event(observed, nodes, &mut findings);
+        self.check_quorum(observed, leading.as_ref(), nodes, &mut findings);
         if let Some(mut full) = self.full.take() {
             let fresh = findings.clone();
-            self.keep(findings, observed.at, observed.event);
+            self.record_violations(findings, observed.at, observed.event);
             full.compare(self, nodes, &observed, &fresh);
             self.full = Some(full);
         } else if !findings.is_empty() {
-            self.keep(findings, observed.at, observed.event);
+            self.record_violations(findings, observed.at, observed.event);
         }
     }
 
@@ -401,7 +401,7 @@ impl Checks {
         if self.on { !self.turned.is_empty() } else { !observed.marks.is_empty() }
     }
 
-    fn watch(&mut self, observed: Observed<'_>, nodes: &Nodes, findings: &mut Vec<Finding>) {
+    fn check_event(&mut self, observed: Observed<'_>, nodes: &Nodes, findings: &mut Vec<Finding>) {
         for (client, handed) in observed.handed {
             self.no_silent_gap.on_handed(*client, handed);
             self.reset_for_cause.on_handed(*client, handed);
@@ -422,14 +422,14 @@ impl Checks {
             }
         }
         for (node, life) in observed.lives {
-            self.history.on_life(*node, *life, nodes);
-            self.client_side.on_life(*node, *life);
+            self.history.on_process_event(*node, *life, nodes);
+            self.client_side.on_process_event(*node, *life);
             if matches!(life, LifeEvent::Ended | LifeEvent::LostPower) {
                 self.ledger.on_end(*node);
             }
             if *life != LifeEvent::DiskDamaged {
-                self.no_silent_gap.on_life(*node);
-                self.reset_for_cause.on_life(*node);
+                self.no_silent_gap.on_process_event(*node);
+                self.reset_for_cause.on_process_event(*node);
             }
         }
         let (at, event) = (observed.at, observed.event);
@@ -445,13 +445,13 @@ impl Checks {
             at_least_once,
             stable_offset_monotone,
             moved_clocks,
-            obeyed,
+            accepted_requests,
             ..
         } = self;
-        obeyed.look(history, &mut Context { at, event, nodes, ledger, force, findings });
+        accepted_requests.observe(history, &mut Context { at, event, nodes, ledger, force, findings });
         for (node, life) in observed.lives {
             let mut context = Context { at, event, nodes, ledger, force, findings };
-            at_least_once.on_life(*node, *life, groups, history, &mut context);
+            at_least_once.on_process_event(*node, *life, groups, history, &mut context);
         }
 
         if history.states_version != nodes.control_plane().partition_states_version()
@@ -471,7 +471,7 @@ impl Checks {
                 let lost_before = ghost.lost.len();
                 let missing = leader_completeness::on_state(ghost, &mut context);
                 consistent_read::on_leader_without(&missing, ghost, &mut context);
-                look_again(lost_before, ghost, &mut context);
+                recheck_isr_members(lost_before, ghost, &mut context);
             }
         }
         if let Some((node, turns)) = observed.spun {
@@ -546,7 +546,7 @@ impl Checks {
         }
     }
 
-    fn watch_quorum(
+    fn check_quorum(
         &mut self,
         observed: Observed<'_>,
         leading: Option<&quorum_seen::Leading<'_>>,
@@ -555,7 +555,7 @@ impl Checks {
     ) {
         let Checks { force, history, ledger, quorum, unfenced_isr, .. } = self;
         for (node, life) in observed.lives {
-            quorum.on_life(*node, *life, nodes);
+            quorum.on_process_event(*node, *life, nodes);
         }
         if observed.controller.is_none() {
             return;
@@ -563,13 +563,13 @@ impl Checks {
         let (at, event) = (observed.at, observed.event);
         let mut context = Context { at, event, nodes, ledger, force, findings };
         if unfenced_isr.is_behind(nodes) {
-            unfenced_isr.look(history, &mut context);
+            unfenced_isr.observe(history, &mut context);
         }
         if let Some(leading) = leading {
             one_quorum_leader::on_leading(leading, quorum, &mut context);
             committed_metadata::on_leading(leading, quorum, &mut context);
             quorum_high_watermark::on_leading(leading, quorum, &mut context);
-            quorum.take_in(leading);
+            quorum.record(leading);
         }
     }
 
@@ -594,7 +594,7 @@ impl Checks {
         stable_offset_arrives::finish(history, &mut context);
         committed_read::finish(&audit.written, &mut context);
         exactly_one_result::finish(&audit.written, history, &mut context);
-        self.keep(findings, at, event);
+        self.record_violations(findings, at, event);
         if let Some(full) = &self.full {
             full.finish(self);
         }
@@ -607,7 +607,7 @@ impl Checks {
         }
     }
 
-    fn keep(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
+    fn record_violations(&mut self, findings: Vec<Finding>, at: Time, event: EventId) {
         for finding in findings {
             let Finding { property, partition, offset, report } = finding;
             if Arc::make_mut(&mut self.found).insert((property, partition, offset)) {
@@ -639,12 +639,12 @@ fn check_change(change: &Change, view: &ReplicaView<'_>, ghost: &mut Ghost, cont
     consistent_read::on_leader_without(&missing, ghost, context);
     acked_durable::on_change(change, ghost, context);
     exactly_once_append::on_change(change, ghost, context);
-    look_again(lost_before, ghost, context);
+    recheck_isr_members(lost_before, ghost, context);
 }
 
 /// Checks the ISR members again if the committed log has lost records, or if a replica that had lost records is
 /// complete again, so that its loss no longer excuses other replicas.
-fn look_again(lost_before: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn recheck_isr_members(lost_before: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {
         for index in 0..ghost.replicas.len() {

@@ -28,7 +28,7 @@ pub(super) struct Unanswered {
 
 impl Unanswered {
     /// Records the batches of an `acks=0` request that a producer sends.
-    pub fn leaves(&mut self, request: &ProduceRequest) {
+    pub fn on_request(&mut self, request: &ProduceRequest) {
         let crcs = |(partition, set): &(TopicPartition, RecordSet)| {
             (*partition, set.entries().iter().map(|batch| batch.header.crc).collect(), 0)
         };

@@ -16,7 +16,7 @@
 //! that a leader's high watermark has passed. `prefix-per-epoch` remembers batches that have left all logs, so it may
 //! find more than the recomputation.
 
-use super::full_clients::Told;
+use super::full_clients::ClientResults;
 use super::full_mechanisms::Mechanisms;
 use super::full_quorum::Quorum;
 use super::full_states::States;
@@ -41,7 +41,7 @@ type Broken = BTreeSet<(&'static str, Offset)>;
 /// The state that the recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub struct Full {
-    looks: u64,
+    comparisons: u64,
     before: BTreeMap<(TopicPartition, NodeId), Before>,
     /// The leader that appended in each epoch. Keyed by topic id too, because in KRaft mode a new topic can reuse a
     /// name before the old replicas are gone.
@@ -50,7 +50,7 @@ pub struct Full {
     excused: BTreeSet<TopicPartition>,
     /// The partitions in which a loss was allowed at any time.
     ever_excused: BTreeSet<TopicPartition>,
-    told: Told,
+    told: ClientResults,
     states: States,
     mechanisms: Mechanisms,
     quorum: Quorum,
@@ -79,11 +79,11 @@ impl Full {
         observed: &Observed<'_>,
         fresh: &[Finding],
     ) {
-        self.looks += 1;
+        self.comparisons += 1;
         let mut partitions: BTreeSet<TopicPartition> =
             observed.marks.iter().map(|(_, partition)| *partition).collect();
         partitions.extend(fresh.iter().map(|finding| finding.partition));
-        if self.looks.is_multiple_of(ALL_EVERY) || !observed.lives.is_empty() {
+        if self.comparisons.is_multiple_of(ALL_EVERY) || !observed.lives.is_empty() {
             partitions.extend(checks.history.partitions());
         }
         for &partition in &checks.deletions.partitions {
@@ -93,15 +93,15 @@ impl Full {
             self.states.topic_is_deleted(partition);
             self.mechanisms.topic_is_deleted(partition);
         }
-        self.told.listen(observed, checks, nodes);
+        self.told.record_event(observed, checks, nodes);
         self.states.compare(checks, nodes, fresh);
         self.quorum.compare(checks, nodes, fresh);
         self.mechanisms.compare(checks, nodes, observed, fresh);
-        self.told.look_at_leaders(checks, nodes);
-        self.told.look_for_uncommitted(observed, checks, nodes);
+        self.told.check_leaders(checks, nodes);
+        self.told.find_uncommitted(observed, checks, nodes);
         for partition in partitions {
             let Some(ghost) = checks.history.get(partition) else { continue };
-            mirror(ghost, nodes);
+            assert_matches_cluster(ghost, nodes);
             let mut broken = Broken::new();
             self.steps(ghost, nodes, &mut broken);
             broken_now(ghost, checks, nodes, &mut broken);
@@ -186,7 +186,9 @@ impl Full {
             let same =
                 (before.life, before.role, before.leader_epoch) == (now.life, now.role, now.leader_epoch);
             let shorter = before.life == now.life && now.batches < before.batches && now.end < before.end;
-            if shorter && let (Role::Follower(_), Some((offset, _))) = (now.role, epoch_monotone::left(&view))
+            if shorter
+                && let (Role::Follower(_), Some((offset, _))) =
+                    (now.role, epoch_monotone::entry_at_log_end(&view))
             {
                 broken.insert((epoch_monotone::INFO.name, offset));
             }
@@ -242,7 +244,7 @@ fn describe(ghost: &Ghost) -> String {
 }
 
 /// Panics unless the observed state of a partition equals the real state of the cluster.
-fn mirror(ghost: &Ghost, nodes: &Nodes) {
+fn assert_matches_cluster(ghost: &Ghost, nodes: &Nodes) {
     let partition = ghost.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
     if let (Some(state), Some(seen)) = (state, &ghost.state) {
@@ -283,7 +285,7 @@ fn mirror(ghost: &Ghost, nodes: &Nodes) {
 }
 
 /// Returns a checker context for the current time that belongs to no event.
-pub(in crate::checkers) fn looking<'a>(
+pub(in crate::checkers) fn context_without_event<'a>(
     checks: &'a Checks,
     nodes: &'a Nodes,
     findings: &'a mut Vec<Finding>,
@@ -295,7 +297,7 @@ pub(in crate::checkers) fn looking<'a>(
 /// Adds the violations that the current logs of one partition show to `broken`.
 fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
     let mut findings = Vec::new();
-    let context = looking(checks, nodes, &mut findings);
+    let context = context_without_event(checks, nodes, &mut findings);
     let alive: Vec<usize> = (0..ghost.replicas.len()).filter(|index| ghost.replicas[*index].alive).collect();
     for &index in &alive {
         let seen = &ghost.replicas[index];

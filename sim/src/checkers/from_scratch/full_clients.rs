@@ -23,14 +23,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A consumer's position, the base offset and CRC of its last batch, and whether some leader has lacked that batch
 /// since.
-type Stand = (Offset, (Offset, u32), bool);
+type ReaderState = (Offset, (Offset, u32), bool);
 
 /// All results that clients have received, and the violations found in them.
 #[derive(Clone, Default)]
-pub(in crate::checkers) struct Told {
+pub(in crate::checkers) struct ClientResults {
     deliveries: Vec<(NodeId, Delivery)>,
     /// The reads of each consumer in each partition since its last seek, assignment or reset.
-    given: BTreeMap<(NodeId, TopicPartition), Given>,
+    given: BTreeMap<(NodeId, TopicPartition), ReadHistory>,
     /// The offsets at which a consumer skipped a committed record.
     gaps: BTreeSet<(TopicPartition, Offset)>,
     /// The offsets at which a consumer read a record whose send had definitely failed.
@@ -38,17 +38,17 @@ pub(in crate::checkers) struct Told {
     /// The offsets at which a `read_committed` consumer read a record that was not committed.
     uncommitted: BTreeSet<(TopicPartition, Offset)>,
     /// The position and last batch of every consumer that has received records.
-    stands: BTreeMap<(NodeId, TopicPartition), Stand>,
+    positions: BTreeMap<(NodeId, TopicPartition), ReaderState>,
     /// The initial positions that were above every replica's log start offset.
-    begun_late: BTreeSet<(TopicPartition, Offset)>,
+    late_starts: BTreeSet<(TopicPartition, Offset)>,
     /// The positions that were reset although they were valid on every leader.
-    sent_away: BTreeSet<(TopicPartition, Offset)>,
+    unjustified_resets: BTreeSet<(TopicPartition, Offset)>,
     /// The findings in topics that have since been deleted, whose logs cannot be checked again.
     of_deleted_topics: BTreeSet<(&'static str, TopicPartition, Offset)>,
 }
 
 #[derive(Clone, Default)]
-struct Given {
+struct ReadHistory {
     start: Offset,
     position: Offset,
     batches: Vec<(Offset, Offset, u32)>,
@@ -61,19 +61,19 @@ struct Given {
 /// Every batch that consumers have read: its partition, first offset, last offset and CRC.
 type Reads = Vec<(TopicPartition, Offset, Offset, u32)>;
 
-impl Told {
+impl ClientResults {
     /// Forgets the results from a deleted partition, so that they are not compared with a new topic.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition, checks: &Checks) {
         self.deliveries.retain(|(_, delivery)| partition_of(delivery) != Some(partition));
-        self.stands.retain(|(_, of), _| *of != partition);
+        self.positions.retain(|(_, of), _| *of != partition);
         let given = self.given.iter_mut().filter(|((_, of), _)| *of == partition);
         given.for_each(|(_, given)| given.is_of_deleted_topic = true);
         self.of_deleted_topics.extend(checks.found.iter().filter(|(_, of, _)| *of == partition));
     }
 
-    fn listen_to_deleted_topic(&mut self, node: NodeId, delivery: &Delivery) {
+    fn record_deleted_topic_delivery(&mut self, node: NodeId, delivery: &Delivery) {
         let Some(partition) = partition_of(delivery) else { return };
-        self.stands.remove(&(node, partition));
+        self.positions.remove(&(node, partition));
         match delivery {
             Delivery::Polled { .. } => {
                 self.given.entry((node, partition)).or_default().is_of_deleted_topic = true
@@ -83,13 +83,18 @@ impl Told {
         }
     }
 
-    pub(in crate::checkers) fn listen(&mut self, observed: &Observed<'_>, checks: &Checks, nodes: &Nodes) {
+    pub(in crate::checkers) fn record_event(
+        &mut self,
+        observed: &Observed<'_>,
+        checks: &Checks,
+        nodes: &Nodes,
+    ) {
         for (node, handed) in observed.handed {
             match handed {
                 Handed::Assignment => self.forget(*node),
                 Handed::Position(partition) => {
                     self.given.remove(&(*node, *partition));
-                    self.stands.remove(&(*node, *partition));
+                    self.positions.remove(&(*node, *partition));
                 }
                 Handed::Records { .. }
                 | Handed::Deletion(..)
@@ -103,7 +108,7 @@ impl Told {
         }
         for (index, (node, delivery)) in observed.deliveries.iter().enumerate() {
             if checks.deletions.deliveries.contains(&index) {
-                self.listen_to_deleted_topic(*node, delivery);
+                self.record_deleted_topic_delivery(*node, delivery);
                 continue;
             }
             match delivery {
@@ -112,24 +117,24 @@ impl Told {
                         && let Some(last) = batches.last()
                     {
                         let last = (last.header.base_offset, last.header.crc);
-                        self.stands.insert((*node, *partition), (*position, last, false));
+                        self.positions.insert((*node, *partition), (*position, last, false));
                     }
                     if !no_silent_gap::reads_committed(nodes, *node) {
-                        self.look_for_gaps(*node, delivery, checks);
+                        self.find_gaps(*node, delivery, checks);
                     }
-                    self.look_for_refused(delivery, checks);
+                    self.find_refused(delivery, checks);
                 }
                 Delivery::PositionReset { partition, .. }
                 | Delivery::LogTruncated { partition, .. }
                 | Delivery::OffsetOutOfRange { partition, .. } => {
                     self.given.remove(&(*node, *partition));
-                    self.is_sent_away(*node, delivery, *partition);
+                    self.check_reset(*node, delivery, *partition);
                     self.begins(*node, delivery, checks);
                 }
                 Delivery::Rebalanced(event) => {
                     for partition in event.partitions() {
                         self.given.remove(&(*node, *partition));
-                        self.stands.remove(&(*node, *partition));
+                        self.positions.remove(&(*node, *partition));
                     }
                 }
                 _ => {}
@@ -140,7 +145,7 @@ impl Told {
 
     fn forget(&mut self, node: NodeId) {
         self.given.retain(|(by, _), _| *by != node);
-        self.stands.retain(|(by, _), _| *by != node);
+        self.positions.retain(|(by, _), _| *by != node);
     }
 
     /// Records an initial position that is above every log start offset and is not the last end offset that was
@@ -156,49 +161,49 @@ impl Told {
         let Some(ghost) = checks.history.get(*partition).filter(|ghost| !ghost.is_made_anew) else { return };
         let starts = ghost.replicas.iter().map(|seen| seen.start).chain([ghost.deleted]);
         if told != Some(*to) && starts.into_iter().all(|start| start < *to) {
-            self.begun_late.insert((*partition, *to));
+            self.late_starts.insert((*partition, *to));
         }
     }
 
-    fn is_sent_away(&mut self, node: NodeId, delivery: &Delivery, partition: TopicPartition) {
+    fn check_reset(&mut self, node: NodeId, delivery: &Delivery, partition: TopicPartition) {
         let from = match delivery {
             Delivery::PositionReset { from, .. } => *from,
             Delivery::OffsetOutOfRange { position, .. } => Some(*position),
             _ => None,
         };
-        let stood = match delivery {
+        let previous = match delivery {
             Delivery::PositionReset { from: None, .. } => return,
-            _ => self.stands.remove(&(node, partition)),
+            _ => self.positions.remove(&(node, partition)),
         };
-        if let (Some(from), Some((position, _, false))) = (from, stood)
+        if let (Some(from), Some((position, _, false))) = (from, previous)
             && from == position
         {
-            self.sent_away.insert((partition, from));
+            self.unjustified_resets.insert((partition, from));
         }
     }
 
     /// Checks whether every current or former leader has each consumer's last batch. Called after every event.
-    pub(in crate::checkers) fn look_at_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
-        for ((_, partition), (position, last, left)) in self.stands.iter_mut().filter(|(_, of)| !of.2) {
+    pub(in crate::checkers) fn check_leaders(&mut self, checks: &Checks, nodes: &Nodes) {
+        for ((_, partition), (position, last, left)) in self.positions.iter_mut().filter(|(_, of)| !of.2) {
             let Some(ghost) = checks.history.get(*partition) else { continue };
             let replicas =
                 nodes.brokers().filter_map(|(node, of)| Some((node, nodes.replica(of, *partition)?)));
             *left = replicas.into_iter().any(|(node, view)| {
                 let leads = view.role == Role::Leader || ghost.appenders.iter().any(|(_, by)| *by == node);
                 let holds = |batch: &BatchInfo| (batch.base_offset, batch.crc) == *last;
-                let goes_on = view.log.start_offset() <= last.0
+                let has_position = view.log.start_offset() <= last.0
                     && view.log.end_offset() >= *position
                     && view.log.batches().iter().any(holds);
-                leads && !goes_on
+                leads && !has_position
             });
         }
     }
 
     /// Records the committed records that a consumer has skipped in this poll.
-    fn look_for_gaps(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
+    fn find_gaps(&mut self, node: NodeId, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, position, batches, .. } = delivery else { return };
         let Some(ghost) = checks.history.get(*partition) else { return };
-        let begin = || Given { start: *from, position: *from, ..Given::default() };
+        let begin = || ReadHistory { start: *from, position: *from, ..ReadHistory::default() };
         let given = self.given.entry((node, *partition)).or_insert_with(begin);
         if given.is_of_deleted_topic {
             *given = begin();
@@ -252,7 +257,7 @@ impl Told {
     }
 
     /// Records the uncommitted records that `read_committed` consumers have received in this event.
-    pub(in crate::checkers) fn look_for_uncommitted(
+    pub(in crate::checkers) fn find_uncommitted(
         &mut self,
         observed: &Observed<'_>,
         checks: &Checks,
@@ -281,7 +286,7 @@ impl Told {
     }
 
     /// Records the batches in a poll that contain a record whose send had definitely failed.
-    fn look_for_refused(&mut self, delivery: &Delivery, checks: &Checks) {
+    fn find_refused(&mut self, delivery: &Delivery, checks: &Checks) {
         let Delivery::Polled { partition, from, batches, .. } = delivery else { return };
         let failed = self.deliveries.iter().filter_map(|(_, delivery)| match delivery {
             Delivery::Failed { send, partition: of, may_have_been_appended: false, .. }
@@ -318,10 +323,10 @@ impl Told {
                     .map(|(_, _, offset)| *offset)
                     .filter(is_current)
                     .collect();
-                let as_it_should = if exactly { found == again } else { found.is_subset(&again) };
-                let as_it_should = as_it_should || !checks.in_force(property);
+                let agrees = if exactly { found == again } else { found.is_subset(&again) };
+                let agrees = agrees || !checks.in_force(property);
                 assert!(
-                    as_it_should,
+                    agrees,
                     "{property} of {partition}: the checker found {found:?}, the recomputation {again:?}"
                 );
                 found.is_empty()
@@ -334,8 +339,8 @@ impl Told {
                 all.iter().filter(|(of, _)| *of == partition).map(|(_, offset)| *offset).collect()
             };
             agree(no_silent_gap::INFO.name, of_this(&self.gaps), true);
-            agree(start_is_told::INFO.name, of_this(&self.begun_late), true);
-            agree(reset_for_cause::INFO.name, of_this(&self.sent_away), true);
+            agree(start_is_told::INFO.name, of_this(&self.late_starts), true);
+            agree(reset_for_cause::INFO.name, of_this(&self.unjustified_resets), true);
             // The recomputation ignores unnamed records, which only the checker identifies, by their batch.
             let told =
                 |offset: &Offset| checks.found.contains(&(committed_read::INFO.name, partition, *offset));
@@ -467,7 +472,7 @@ fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Sen
 }
 
 /// Returns whether a batch, or a duplicate of it, is in any replica's log or below its log start offset.
-fn stands(ghost: &Ghost, batch: BatchInfo) -> bool {
+fn is_in_any_log(ghost: &Ghost, batch: BatchInfo) -> bool {
     let holds = |seen: &Seen| seen.batches.iter().any(|other| other.crc == batch.crc);
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
@@ -480,7 +485,7 @@ fn acked_and_gone(ghost: &Ghost, checks: &Checks) {
         let is_declared = lost.is_some_and(|(_, declared)| declared.is_some()) || !ghost.lossy.is_empty();
         let key = (acked_durable::INFO.name, ghost.partition, batch.base_offset);
         assert!(
-            stands(ghost, batch) || is_declared || checks.found.contains(&key),
+            is_in_any_log(ghost, batch) || is_declared || checks.found.contains(&key),
             "{} ({} offset {}) was acknowledged and is gone, but no checker reported it",
             send.name(),
             ghost.partition,

@@ -1,7 +1,7 @@
 //! A recomputation of the properties of single transitions (a restart, a controller request, an ISR change, an append)
 //! from a copy of every replica's previous state, for tests.
 
-use super::full::looking;
+use super::full::context_without_event;
 use super::history::Deletion;
 use super::{
     Checks, Finding, LifeEvent, Observed, appended_once, isr_entry, isr_shrinks, own_orders, restart_keeps,
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The state that the recomputation keeps from one event to the next.
 #[derive(Clone, Default)]
 pub(in crate::checkers) struct Mechanisms {
-    held: BTreeMap<(TopicPartition, NodeId), Held>,
+    held: BTreeMap<(TopicPartition, NodeId), ReplicaCopy>,
     /// For each broker, its incarnation and the number of controller requests that it has applied.
     orders: BTreeMap<NodeId, (u32, u64)>,
     /// The last leader epoch in which each broker was unassigned or being removed.
@@ -26,7 +26,7 @@ pub(in crate::checkers) struct Mechanisms {
 
 /// A replica's state after its last change.
 #[derive(Clone)]
-struct Held {
+struct ReplicaCopy {
     life: u32,
     role: Role,
     epoch: LeaderEpoch,
@@ -63,7 +63,7 @@ impl Mechanisms {
         }
         let mut broken = Broken::new();
         self.orders(nodes, &mut broken);
-        self.who_is_out(nodes);
+        self.record_unassigned(nodes);
         for &(node, partition) in observed.marks {
             let Some(broker) = nodes.broker(node) else { continue };
             match nodes.replica(broker, partition) {
@@ -89,7 +89,7 @@ impl Mechanisms {
         }
     }
 
-    fn who_is_out(&mut self, nodes: &Nodes) {
+    fn record_unassigned(&mut self, nodes: &Nodes) {
         let agreed = nodes.control_plane();
         for partition in agreed.partitions() {
             let (assigned, leaving) = (agreed.assignment(partition), agreed.leaving(partition));
@@ -116,7 +116,7 @@ impl Mechanisms {
         let (partition, node) = key;
         let ghost = checks.history.get(partition).expect("a marked partition is known");
         let (start, end, batches) = (view.log.start_offset(), view.log.end_offset(), view.log.batches());
-        let mut now = Held {
+        let mut now = ReplicaCopy {
             life: nodes.slot(node).life,
             role: view.role,
             epoch: view.leader_epoch,
@@ -157,7 +157,7 @@ impl Mechanisms {
             if now.grown.last().is_none_or(|(_, known)| *known < end) {
                 now.grown.push((nodes.now, end));
             }
-            self.twice(partition, batches, checks, nodes, broken);
+            self.find_duplicates(partition, batches, checks, nodes, broken);
             if nodes.broker(node).is_some_and(|broker| broker.has_ripe_produce(partition)) {
                 broken.insert((ripe_produce::INFO.name, Some(partition), None));
             }
@@ -166,7 +166,7 @@ impl Mechanisms {
     }
 
     /// Finds batches that are in the log more often than they were sent, however far apart the copies are.
-    fn twice(
+    fn find_duplicates(
         &self,
         partition: TopicPartition,
         batches: &[BatchInfo],
@@ -180,7 +180,7 @@ impl Mechanisms {
         }
         let ghost = checks.history.get(partition).expect("a marked partition is known");
         let mut nothing = Vec::new();
-        let context = looking(checks, nodes, &mut nothing);
+        let context = context_without_event(checks, nodes, &mut nothing);
         for copies in bytes.into_values().filter(|copies| copies.len() > 1) {
             let last = *copies.last().expect("there are several copies");
             let log = copies.into_iter().collect();
@@ -235,7 +235,7 @@ impl Mechanisms {
             };
             let is_shown = match finding.property {
                 name if looked_at.contains(&name) => broken.iter().any(shows),
-                name if name == isr_shrinks::INFO.name => self.somebody_lags(finding.partition, nodes),
+                name if name == isr_shrinks::INFO.name => self.any_member_lags(finding.partition, nodes),
                 _ => true,
             };
             assert!(
@@ -247,7 +247,7 @@ impl Mechanisms {
     }
 
     /// Returns whether some member of a leader's ISR has lagged for longer than allowed.
-    fn somebody_lags(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
+    fn any_member_lags(&self, partition: TopicPartition, nodes: &Nodes) -> bool {
         nodes.brokers().any(|(node, broker)| {
             let (Some(view), Some((looked, most))) =
                 (nodes.replica(broker, partition), broker.lag_check(partition))

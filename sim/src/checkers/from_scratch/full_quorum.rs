@@ -18,7 +18,7 @@ pub(in crate::checkers) struct Quorum {
     committed: BTreeMap<Offset, (LeaderEpoch, u32)>,
     /// The epoch and high watermark of the latest leader that has committed records.
     newest: (LeaderEpoch, Offset),
-    strange: BTreeSet<(TopicPartition, BrokerId)>,
+    fenced_in_isr: BTreeSet<(TopicPartition, BrokerId)>,
 }
 
 impl Quorum {
@@ -29,16 +29,19 @@ impl Quorum {
         }
         let mut broken = BTreeSet::new();
         for (node, _) in nodes.controllers() {
-            self.look_at(node, nodes, &mut broken);
+            self.observe_controller(node, nodes, &mut broken);
         }
         if checks.quorum.is_excused(nodes) {
             broken.clear();
         }
-        let strange = self.fenced_members(nodes);
-        if strange.difference(&self.strange).any(|(partition, _)| checks.history.get(*partition).is_some()) {
+        let fenced_in_isr = self.fenced_members(nodes);
+        if fenced_in_isr
+            .difference(&self.fenced_in_isr)
+            .any(|(partition, _)| checks.history.get(*partition).is_some())
+        {
             broken.insert(unfenced_isr::INFO.name);
         }
-        self.strange = strange;
+        self.fenced_in_isr = fenced_in_isr;
         let all = [
             one_quorum_leader::INFO.name,
             committed_metadata::INFO.name,
@@ -51,7 +54,7 @@ impl Quorum {
         }
     }
 
-    fn look_at(&mut self, node: NodeId, nodes: &Nodes, broken: &mut BTreeSet<&'static str>) {
+    fn observe_controller(&mut self, node: NodeId, nodes: &Nodes, broken: &mut BTreeSet<&'static str>) {
         let Some(raft) = nodes.quorum_controller(node).map(|(_, raft)| raft) else { return };
         let Some(log) = quorum_seen::leads(raft) else { return };
         let epoch = raft.election().epoch;
@@ -83,21 +86,21 @@ impl Quorum {
     fn fenced_members(&self, nodes: &Nodes) -> BTreeSet<(TopicPartition, BrokerId)> {
         let known = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
         let Some(newest) = known.map(|(controller, _)| controller).max_by_key(|it| it.committed_to()) else {
-            return self.strange.clone();
+            return self.fenced_in_isr.clone();
         };
         // If all controllers have just restarted, none has read all committed metadata yet, so keep the last result.
         let agreed = nodes.agreed.as_ref().expect("there is a quorum");
         if newest.committed_to() < agreed.committed_to() {
-            return self.strange.clone();
+            return self.fenced_in_isr.clone();
         }
         let image: &MetadataImage = newest.committed();
         let fenced = |member: &BrokerId| image.brokers.get(member).is_none_or(|broker| broker.fenced);
-        let mut strange = BTreeSet::new();
+        let mut fenced_in_isr = BTreeSet::new();
         for (_, partition, state) in image.partitions() {
             let is_last = state.isr.len() == 1 && !state.has_leader();
             let members = state.isr.iter().copied().filter(|member| !is_last && fenced(member));
-            strange.extend(members.map(|member| (partition, member)));
+            fenced_in_isr.extend(members.map(|member| (partition, member)));
         }
-        strange
+        fenced_in_isr
     }
 }

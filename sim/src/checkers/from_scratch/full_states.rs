@@ -28,7 +28,7 @@ impl States {
         let mut broken = BTreeSet::new();
         for partition in agreed.partitions() {
             let (now, _) = agreed.partition_state(partition).expect("the partition is listed");
-            if is_strange(partition, now, self.added.entry(partition).or_default(), nodes) {
+            if violates_isr_subset(partition, now, self.added.entry(partition).or_default(), nodes) {
                 let told = checks.found.iter().any(|(name, of, _)| (*name, *of) == (SUBSET, partition));
                 assert!(told || !checks.in_force(SUBSET), "{SUBSET} is violated for {partition}: {now:?}");
                 broken.insert((SUBSET, partition));
@@ -72,7 +72,7 @@ const ELIGIBLE: &str = eligible_isr::INFO.name;
 const SUBSET: &str = isr_subset::INFO.name;
 
 /// Returns whether the ISR contains an unassigned broker or lacks the leader. Updates `added` from the assignment.
-fn is_strange(
+fn violates_isr_subset(
     partition: TopicPartition,
     state: &PartitionState,
     added: &mut Vec<BrokerId>,

@@ -611,7 +611,7 @@ impl Ghost {
     ///
     /// The target of a reassignment counts only while the controller has it among the replicas: `/admin/reassign_partitions` still
     /// names the target of a cancelled reassignment while its replicas are deleted.
-    pub(in crate::checkers) fn note_who_is_out(
+    pub(in crate::checkers) fn record_unassigned(
         &mut self,
         replicas: &[BrokerId],
         brokers: impl Iterator<Item = BrokerId>,

@@ -28,17 +28,17 @@ pub(in crate::checkers) struct GroupSeen {
     /// The committed offset of each partition, and the time of its last change.
     pub committed: BTreeMap<TopicPartition, (Offset, Time)>,
     /// The committed offset of each partition according to the group's latest coordinator.
-    pub stands: BTreeMap<TopicPartition, Stands>,
+    pub stored: BTreeMap<TopicPartition, StoredOffset>,
     /// The owners of each partition in the latest generation that has an assignment.
     pub owners: BTreeMap<TopicPartition, Vec<Owner>>,
     /// The offset in `__consumer_offsets` at which that assignment took effect.
     pub owners_from: Offset,
     /// The version of the group's assignment from which `owners` was computed.
-    dealt_out: Option<DealtOut>,
+    assignment_version: Option<AssignmentVersion>,
     /// The coordinator and its count of offset changes when `committed` was last updated. The next field is for
-    /// `stands`.
-    looked_at: Option<(Coordinator, u64)>,
-    stood_at: Option<(Coordinator, u64)>,
+    /// `stored`.
+    committed_version: Option<(Coordinator, u64)>,
+    stored_version: Option<(Coordinator, u64)>,
 }
 
 /// The member that a partition is assigned to.
@@ -60,11 +60,11 @@ impl Owner {
 
 /// The version of a group's assignment, which is unchanged while this tuple is: the coordinator, the generation, the
 /// group's state, the time of the last state change, and the coordinator's count of assignment changes.
-type DealtOut = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
+type AssignmentVersion = (Coordinator, i32, GroupState, Option<Timestamp>, u64);
 
 /// A committed offset, and the offset of its commit record in `__consumer_offsets`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(in crate::checkers) struct Stands {
+pub(in crate::checkers) struct StoredOffset {
     pub offset: Offset,
     pub appended_at: Offset,
 }
@@ -77,24 +77,26 @@ impl GroupSeen {
             generation: -1,
             since: at,
             committed: BTreeMap::new(),
-            stands: BTreeMap::new(),
+            stored: BTreeMap::new(),
             owners: BTreeMap::new(),
             owners_from: Offset::ZERO,
-            dealt_out: None,
-            looked_at: None,
-            stood_at: None,
+            assignment_version: None,
+            committed_version: None,
+            stored_version: None,
         }
     }
 
     /// Updates the state from a coordinator's group. Returns the partitions whose committed offset may have changed.
-    fn look(&mut self, group: &Group, by: Coordinator, log_end: Offset, at: Time) -> Vec<TopicPartition> {
-        let dealt_out = (by, group.generation, group.state, group.state_since, group.changes.shares);
+    fn observe(&mut self, group: &Group, by: Coordinator, log_end: Offset, at: Time) -> Vec<TopicPartition> {
+        let assignment_version = (by, group.generation, group.state, group.state_since, group.changes.shares);
         if self.generation != group.generation {
-            self.dealt_out = None;
+            self.assignment_version = None;
             (self.generation, self.since) = (group.generation, at);
             (self.owners, self.owners_from) = (BTreeMap::new(), Offset(i64::MAX));
         }
-        if group.state == GroupState::Stable && self.dealt_out.replace(dealt_out) != Some(dealt_out) {
+        if group.state == GroupState::Stable
+            && self.assignment_version.replace(assignment_version) != Some(assignment_version)
+        {
             let mut owners = BTreeMap::<_, Vec<_>>::new();
             for member in &group.members {
                 let owner = Owner::of(member.instance.as_ref(), &member.client);
@@ -110,7 +112,7 @@ impl GroupSeen {
                 (self.owners, self.owners_from) = (owners, log_end);
             }
         }
-        let changed = changed(group, by, &mut self.looked_at);
+        let changed = changed(group, by, &mut self.committed_version);
         for partition in &changed {
             let Some(record) = group.offsets.get(partition) else { continue };
             let offset = record.committed.offset;
@@ -123,17 +125,17 @@ impl GroupSeen {
     }
 
     /// Copies the committed offsets, and the positions of their commit records, from the group's latest coordinator.
-    fn stand(&mut self, group: &Group, by: Coordinator) {
-        if self.stood_at.is_none_or(|(before, _)| before != by) {
-            self.stands.clear();
+    fn update_stored(&mut self, group: &Group, by: Coordinator) {
+        if self.stored_version.is_none_or(|(before, _)| before != by) {
+            self.stored.clear();
         }
-        for partition in changed(group, by, &mut self.stood_at) {
+        for partition in changed(group, by, &mut self.stored_version) {
             match group.offsets.get(&partition) {
                 Some(record) => {
                     let (offset, appended_at) = (record.committed.offset, record.appended_at);
-                    self.stands.insert(partition, Stands { offset, appended_at });
+                    self.stored.insert(partition, StoredOffset { offset, appended_at });
                 }
-                None => drop(self.stands.remove(&partition)),
+                None => drop(self.stored.remove(&partition)),
             }
         }
     }
@@ -157,7 +159,7 @@ pub(in crate::checkers) struct GroupsSeen {
     groups: Arc<BTreeMap<Arc<str>, GroupSeen>>,
     coordinators: Arc<BTreeMap<i32, Coordinator>>,
     /// The groups and partitions whose committed offset may have changed in the last update.
-    news: Arc<Vec<(Arc<str>, TopicPartition)>>,
+    changed_offsets: Arc<Vec<(Arc<str>, TopicPartition)>>,
 }
 
 /// Returns a broker's group coordinator and its identity, if it has loaded this partition of `__consumer_offsets`.
@@ -196,8 +198,8 @@ impl GroupsSeen {
         nodes: &Nodes,
         at: Time,
     ) {
-        let news = Arc::make_mut(&mut self.news);
-        news.clear();
+        let changed_offsets = Arc::make_mut(&mut self.changed_offsets);
+        changed_offsets.clear();
         let Some((coordinator, now)) = coordinator(nodes, node, partition) else { return };
         let before = self.coordinators.get(&partition.partition);
         let is_newest = before.is_none_or(|before| before.0 <= now.0);
@@ -210,26 +212,27 @@ impl GroupsSeen {
         let groups = Arc::make_mut(&mut self.groups);
         for group in coordinator.groups().filter(|group| of_partition(&group.name)) {
             let seen = groups.entry(group.name.clone()).or_insert_with(|| GroupSeen::new(at));
-            let changed = seen.look(group, now, log_end, at);
-            news.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
+            let changed = seen.observe(group, now, log_end, at);
+            changed_offsets.extend(changed.into_iter().map(|partition| (group.name.clone(), partition)));
         }
         if !is_newest {
             return;
         }
         for (name, seen) in groups.iter_mut().filter(|(name, _)| of_partition(name)) {
             match coordinator.group(name) {
-                Some(group) => seen.stand(group, now),
+                Some(group) => seen.update_stored(group, now),
                 None => {
-                    (seen.dealt_out, seen.looked_at, seen.stood_at) = (None, None, None);
-                    seen.stands.clear();
+                    (seen.assignment_version, seen.committed_version, seen.stored_version) =
+                        (None, None, None);
+                    seen.stored.clear();
                 }
             }
         }
     }
 
     /// Returns the groups and partitions whose committed offset may have changed in the last update.
-    pub(in crate::checkers) fn news(&self) -> &[(Arc<str>, TopicPartition)] {
-        &self.news
+    pub(in crate::checkers) fn changed_offsets(&self) -> &[(Arc<str>, TopicPartition)] {
+        &self.changed_offsets
     }
 
     /// Returns all groups, sorted by name.
@@ -260,7 +263,11 @@ pub(in crate::checkers) fn members<'a>(nodes: &'a Nodes, group: &str) -> Vec<(No
 }
 
 /// Returns a group's partition of `__consumer_offsets`. Violations about the group are reported for that partition.
-pub(in crate::checkers) fn home<'a>(history: &'a History, nodes: &Nodes, group: &str) -> Option<&'a Ghost> {
+pub(in crate::checkers) fn offsets_partition<'a>(
+    history: &'a History,
+    nodes: &Nodes,
+    group: &str,
+) -> Option<&'a Ghost> {
     let (_, broker) = nodes.brokers().next()?;
     let topic = broker.groups().topic();
     // A broker that has had no group request may not know the number of partitions, so count them here.
@@ -268,11 +275,11 @@ pub(in crate::checkers) fn home<'a>(history: &'a History, nodes: &Nodes, group: 
     history.get(TopicPartition { topic, partition: partition_for(group, count.max(1) as i32) })
 }
 
-/// Like `home`, but returns `None` if the partition has no leader, so that the group has no coordinator.
-pub(in crate::checkers) fn coordinated_home<'a>(
+/// Like `offsets_partition`, but returns `None` if the partition has no leader, so that the group has no coordinator.
+pub(in crate::checkers) fn led_offsets_partition<'a>(
     history: &'a History,
     nodes: &Nodes,
     group: &str,
 ) -> Option<&'a Ghost> {
-    home(history, nodes, group).filter(|ghost| ghost.current_leader().is_some())
+    offsets_partition(history, nodes, group).filter(|ghost| ghost.current_leader().is_some())
 }

@@ -203,7 +203,7 @@ impl History {
                 assigned,
                 leaving,
             });
-            ghost.note_who_is_out(
+            ghost.record_unassigned(
                 agreed.assignment(partition),
                 nodes.broker_nodes().map(|(broker, _)| broker),
             );
@@ -240,7 +240,7 @@ impl History {
     }
 
     /// Updates a node's replicas after its process started or ended, its machine lost power, or its disk was damaged.
-    pub(in crate::checkers) fn on_life(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
+    pub(in crate::checkers) fn on_process_event(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
         let alive = nodes.slot(node).status != Status::Down;
         for ghost in self.ghosts.values_mut() {
             if !ghost.replicas.iter().any(|seen| seen.node == node) {
@@ -274,11 +274,11 @@ impl History {
         nodes: &'nodes Nodes,
         at: Time,
     ) -> Option<(Change, ReplicaView<'nodes>, &mut Ghost)> {
-        self.look_at(node, partition, nodes.broker(node)?, nodes, at)
+        self.observe_replica(node, partition, nodes.broker(node)?, nodes, at)
     }
 
     /// Observes a replica after the step in which its broker ended. That step may have committed records and sent
-    /// responses. Must be called before [`History::on_life`] records the end of the process.
+    /// responses. Must be called before [`History::on_process_event`] records the end of the process.
     pub(in crate::checkers) fn on_last_mark(
         &mut self,
         node: NodeId,
@@ -288,7 +288,7 @@ impl History {
         at: Time,
     ) {
         if broker.replica(partition).is_some() {
-            self.look_at(node, partition, broker, nodes, at);
+            self.observe_replica(node, partition, broker, nodes, at);
         }
     }
 
@@ -314,7 +314,7 @@ impl History {
             let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
             ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }
-        ghost.note_who_is_out(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
+        ghost.record_unassigned(nodes.control_plane().assignment(partition), [broker.id()].into_iter());
         ghost.forget(node, at);
     }
 
@@ -340,7 +340,7 @@ impl History {
         }
     }
 
-    fn look_at<'nodes>(
+    fn observe_replica<'nodes>(
         &mut self,
         node: NodeId,
         partition: TopicPartition,
@@ -359,7 +359,7 @@ impl History {
             Some(index) => index,
             None => {
                 let place = ghost.replicas.partition_point(|seen| seen.node < node);
-                ghost.replicas.insert(place, Seen::nothing(node, broker.id()));
+                ghost.replicas.insert(place, Seen::empty(node, broker.id()));
                 place
             }
         };
@@ -382,7 +382,7 @@ impl History {
         let leads_on = !role_changed && view.role == Role::Leader;
         let came = view.maximal_isr.iter().copied().filter(|member| !seen.maximal_isr.contains(member));
         let admitted = came.filter(|_| leads_on).collect();
-        let (isr_changed, epochs_changed) = seen.look(&view, slot.life);
+        let (isr_changed, epochs_changed) = seen.observe(&view, slot.life);
         ghost.deleted = ghost.deleted.max(seen.start.min(ghost.ordered));
         let cut = restarted || !dropped.is_empty();
         if cut {
@@ -393,7 +393,7 @@ impl History {
             ghost.weakly_matched.cut(node, kept_to);
         }
         if !dropped.is_empty() {
-            let (why, by_loss) = cut_by(ghost, node, &view);
+            let (why, by_loss) = drop_cause(ghost, node, &view);
             let drop = |batch| Drop { batch, node, at, why: why.clone(), by_loss };
             ghost.drops.extend(dropped.into_iter().map(drop));
         }
@@ -451,7 +451,7 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
 }
 
 /// Returns why a replica dropped batches, and whether the cause was a power loss or disk damage.
-fn cut_by(ghost: &Ghost, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
+fn drop_cause(ghost: &Ghost, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
     match view.last_cut {
         Some(decided) if view.role != Role::Idle => {
             (format!("rule {} {}", decided.rule, decided.value).into(), false)

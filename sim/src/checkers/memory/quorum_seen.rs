@@ -29,11 +29,11 @@ pub(in crate::checkers) struct QuorumSeen {
     /// The controllers whose disk was damaged, and that have not replicated all committed records again.
     damaged: Arc<BTreeSet<NodeId>>,
     /// The last observed state of each leader.
-    last: Arc<BTreeMap<NodeId, Looked>>,
+    last: Arc<BTreeMap<NodeId, LeaderState>>,
 }
 
 /// The last observed state of a quorum leader: the incarnation of its process, its epoch and its high watermark.
-type Looked = (u32, LeaderEpoch, Option<Offset>);
+type LeaderState = (u32, LeaderEpoch, Option<Offset>);
 
 /// A quorum leader that has just been elected, or whose high watermark has changed.
 #[derive(Copy, Clone, Debug)]
@@ -62,7 +62,7 @@ pub(in crate::checkers) fn leads(raft: &RaftClient) -> Option<&PartitionLog> {
 
 impl QuorumSeen {
     /// Observes a controller after a step. Returns `None` if it is not the leader, or its state has not changed.
-    pub fn look<'a>(&mut self, node: NodeId, nodes: &'a Nodes) -> Option<Leading<'a>> {
+    pub fn observe<'a>(&mut self, node: NodeId, nodes: &'a Nodes) -> Option<Leading<'a>> {
         let raft = nodes.quorum_controller(node)?.1;
         if !self.damaged.is_empty() {
             self.heal(node, raft);
@@ -80,7 +80,7 @@ impl QuorumSeen {
     }
 
     /// Adopts a leader's log and high watermark as the committed state, even if they contradict earlier leaders.
-    pub fn take_in(&mut self, leading: &Leading<'_>) {
+    pub fn record(&mut self, leading: &Leading<'_>) {
         let Leading { node, epoch, start, batches, .. } = leading;
         if !self.leaders.contains_key(epoch) {
             Arc::make_mut(&mut self.leaders).insert(*epoch, *node);
@@ -111,7 +111,7 @@ impl QuorumSeen {
     }
 
     /// Records that a controller has started or ended, or that its disk was damaged.
-    pub fn on_life(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
+    pub fn on_process_event(&mut self, node: NodeId, life: LifeEvent, nodes: &Nodes) {
         if nodes.has_zookeeper() || !nodes.controllers().any(|(controller, _)| controller == node) {
             return;
         }

@@ -16,7 +16,7 @@ pub(in crate::checkers) fn share_log(replicas: &mut [Seen], index: usize, kept: 
 }
 
 impl Seen {
-    pub(in crate::checkers) fn nothing(node: NodeId, broker: BrokerId) -> Seen {
+    pub(in crate::checkers) fn empty(node: NodeId, broker: BrokerId) -> Seen {
         Seen {
             node,
             broker,
@@ -39,7 +39,7 @@ impl Seen {
 
     /// Copies everything except the log from `view`. Returns whether the ISR changed and whether the epoch cache
     /// changed.
-    pub(in crate::checkers) fn look(&mut self, view: &ReplicaView<'_>, life: u32) -> (bool, bool) {
+    pub(in crate::checkers) fn observe(&mut self, view: &ReplicaView<'_>, life: u32) -> (bool, bool) {
         self.alive = true;
         self.flushed = view.log.recovery_point();
         self.lost_power = false;

@@ -64,7 +64,7 @@ pub struct Transaction {
     before: Option<usize>,
     state: Begun,
     /// Whether the application has ended, or its abort of the transaction failed.
-    is_left: bool,
+    is_abandoned: bool,
 }
 
 impl Transaction {
@@ -129,7 +129,7 @@ pub struct Transactions {
     /// The last transactional send for each topic and first record name.
     named: Arc<BTreeMap<(Topic, RecordName), SendId>>,
     /// The sends that were made after another producer took over the `transactional.id`, and that producer.
-    too_late: Arc<BTreeMap<SendId, NodeId>>,
+    sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
     /// Inputs that may have a result and need not have one, because their topic or the topic of their result was deleted. Each
     /// has the number of deletions so far, since a new topic can have the same record at the same offset.
@@ -207,7 +207,7 @@ impl Transactions {
             Handed::Records { send, partition, record, .. } => {
                 let application = &self.applications[&producer];
                 if let Some(successor) = application.successor {
-                    Arc::make_mut(&mut self.too_late).insert(*send, successor);
+                    Arc::make_mut(&mut self.sends_after_takeover).insert(*send, successor);
                 }
                 let Some(current) = application.current else { return };
                 Arc::make_mut(&mut self.of_send).insert(*send, current);
@@ -238,12 +238,12 @@ impl Transactions {
                     ended: None,
                     before: application.current,
                     state: Begun::NotYet,
-                    is_left: false,
+                    is_abandoned: false,
                 });
                 application.current = Some(all.len() - 1);
             }
             TransactionCommand::SendOffsets(group, offsets) => {
-                let current = application.current.map(|current| real(all, current));
+                let current = application.current.map(|current| effective_index(all, current));
                 let transaction = current.map(|current| &mut all[current]);
                 if let Some(transaction) = transaction.filter(|transaction| transaction.end == End::Open) {
                     let sent = offsets.iter().map(|one| ((group.group.clone(), one.partition), one.offset));
@@ -251,7 +251,7 @@ impl Transactions {
                 }
             }
             TransactionCommand::Commit => {
-                if let Some(current) = application.current.map(|current| real(all, current))
+                if let Some(current) = application.current.map(|current| effective_index(all, current))
                     && all[current].end == End::Open
                 {
                     all[current].end = End::Committing;
@@ -275,13 +275,13 @@ impl Transactions {
         let Some(place) = application.calls.iter().position(|(known, ..)| *known == call) else { return };
         let (_, asked, about) = application.calls.remove(place).expect("the call was just found");
         if call == TransactionCall::Init && result.is_ok() {
-            return self.takes_id(producer, asked);
+            return self.take_over_id(producer, asked);
         }
         let Some(about) = about else { return };
         let all = Arc::make_mut(&mut self.all);
         if call == TransactionCall::Begin {
             all[about].state = if result.is_ok() { Begun::Yes } else { Begun::Never };
-            let before = real(all, about);
+            let before = effective_index(all, about);
             if before != about {
                 let (end, offsets) = (all[about].end, std::mem::take(&mut all[about].offsets));
                 // Calls since the failed begin apply to the previous transaction, if that one is still open.
@@ -294,9 +294,9 @@ impl Transactions {
             }
             return;
         }
-        let about = real(all, about);
+        let about = effective_index(all, about);
         let transaction = &mut all[about];
-        transaction.is_left |= call == TransactionCall::Abort && result.is_err();
+        transaction.is_abandoned |= call == TransactionCall::Abort && result.is_err();
         transaction.end = match (call, result) {
             (TransactionCall::Commit, Ok(())) => End::Committed,
             (TransactionCall::Commit, Err(_)) if transaction.end == End::Committing => End::Unknown,
@@ -308,7 +308,7 @@ impl Transactions {
 
     /// Records that a producer now owns its `transactional.id`. Producers that owned it before time `asked` have lost
     /// it.
-    fn takes_id(&mut self, producer: NodeId, asked: Moment) {
+    fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);
         let id = applications[&producer].transactional_id.clone();
@@ -328,7 +328,7 @@ impl Transactions {
             let application = application.expect("the producer was just found");
             application.calls.clear();
             let all = Arc::make_mut(&mut self.all).iter_mut();
-            all.filter(|of| of.producer == producer).for_each(|of| of.is_left = true);
+            all.filter(|of| of.producer == producer).for_each(|of| of.is_abandoned = true);
             (application.current, application.since, application.successor) = (None, None, None);
         }
     }
@@ -410,7 +410,7 @@ impl Transactions {
     fn open(&self) -> impl Iterator<Item = usize> {
         let all = self.all.iter().enumerate().filter(|(_, transaction)| {
             let is_open = matches!(transaction.end, End::Open | End::Committing);
-            transaction.state == Begun::Yes && is_open && !transaction.is_left
+            transaction.state == Begun::Yes && is_open && !transaction.is_abandoned
         });
         all.map(|(index, _)| index)
     }
@@ -429,7 +429,7 @@ impl Transactions {
     #[inline]
     pub fn of(&self, send: SendId) -> Option<&Transaction> {
         let index = *self.of_send.get(&send)?;
-        self.all.get(real(&self.all, index))
+        self.all.get(effective_index(&self.all, index))
     }
 
     /// Returns the last transactional send to a topic whose first record has this name.
@@ -439,7 +439,7 @@ impl Transactions {
 
     /// Returns the producer that had taken over the sender's `transactional.id` at the time of this send, if any.
     pub fn successor_at(&self, send: SendId) -> Option<NodeId> {
-        self.too_late.get(&send).copied()
+        self.sends_after_takeover.get(&send).copied()
     }
 
     /// Returns all transactions that were started successfully.
@@ -459,7 +459,7 @@ impl Transactions {
 }
 
 /// Returns `index`, or, if that transaction's `beginTransaction()` threw, the earlier transaction that gets its sends.
-fn real(all: &[Transaction], mut index: usize) -> usize {
+fn effective_index(all: &[Transaction], mut index: usize) -> usize {
     while all[index].state == Begun::Never
         && let Some(before) = all[index].before
     {

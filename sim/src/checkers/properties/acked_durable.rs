@@ -16,7 +16,7 @@ use kafka::ids::{BrokerId, Offset, TopicPartition};
 use kafka::messages::produce::Acks;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::acked_durable as usize,
+    number: super::PropertyIndex::acked_durable as usize,
     name: "acked-durable",
     claim: "a record that was acknowledged with acks=all is never lost",
     broken: "an acknowledged record is lost",
@@ -29,7 +29,9 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, context: &mut Context<'_>) {
     let Delivery::Acked { send, partition, base_offset, broker } = delivery else { return };
-    let Some(offset) = base_offset else { return nowhere(*send, *partition, *broker, history, context) };
+    let Some(offset) = base_offset else {
+        return check_ack_without_offset(*send, *partition, *broker, history, context);
+    };
     let (Some(ghost), Some(entry)) = (history.get(*partition), context.ledger.get(*send)) else { return };
     if entry.acks != Acks::All
         || ghost.committed_at(*offset).is_some()
@@ -53,7 +55,7 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
 
 /// Checks an acknowledgement without an offset. That is valid only with `acks=0`, and in two releases for a duplicate
 /// (rule `forgotten-batch`).
-fn nowhere(
+fn check_ack_without_offset(
     send: SendId,
     partition: TopicPartition,
     broker: BrokerId,
@@ -62,8 +64,9 @@ fn nowhere(
 ) {
     let (Some(ghost), Some(entry)) = (history.get(partition), context.ledger.get(send)) else { return };
     let omits = |node| context.nodes.slot(node).era.rules.forgotten_batch.omits_offsets();
-    let may_be_duplicate =
-        || context.ledger.numbers(entry.producer) && context.nodes.broker_node(broker).is_some_and(omits);
+    let may_be_duplicate = || {
+        context.ledger.is_idempotent(entry.producer) && context.nodes.broker_node(broker).is_some_and(omits)
+    };
     if entry.acks == Acks::All && !may_be_duplicate() {
         let (name, producer) = (entry.name(), context.nodes.name(entry.producer).to_owned());
         context.find(&INFO, ghost, Offset::NONE, || {

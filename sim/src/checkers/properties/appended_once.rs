@@ -16,7 +16,7 @@ use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::appended_once as usize,
+    number: super::PropertyIndex::appended_once as usize,
     name: "appended-once",
     claim: "a leader's log does not contain a batch more often than its producer has sent it",
     broken: "a batch was appended more often than it was sent",
@@ -28,7 +28,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The number of preceding batches that a new batch is compared with.
-const NEAR: usize = 8;
+const LOOKBACK: usize = 8;
 
 pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
@@ -37,14 +37,14 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
     }
     for index in change.kept..seen.batches.len() {
         let Some(batch) = seen.batches.get(index) else { continue };
-        let near = (index.saturating_sub(NEAR)..index).rev().filter_map(|other| seen.batches.get(other));
+        let near = (index.saturating_sub(LOOKBACK)..index).rev().filter_map(|other| seen.batches.get(other));
         let Some(first) = near.into_iter().find(|other| is_same(other, batch)).copied() else { continue };
         let batch = *batch;
-        let Some((stands, sent)) = problem(&batch, &seen.batches, ghost, context) else { continue };
+        let Some((appended, sent)) = problem(&batch, &seen.batches, ghost, context) else { continue };
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, batch.base_offset, || {
             vec![format!(
-                "{}, {name}: the batch at offset {} is repeated at {}: it was appended {stands} \
+                "{}, {name}: the batch at offset {} is repeated at {}: it was appended {appended} \
                      times, but sent {sent} times.",
                 ghost.partition, first.base_offset, batch.base_offset
             )]
@@ -66,8 +66,8 @@ pub(in crate::checkers) fn problem(
     context: &Context<'_>,
 ) -> Option<(usize, usize)> {
     let sent = times_sent(batch, ghost, context)?;
-    let stands = log.iter().filter(|other| is_same(other, batch)).count();
-    (stands > sent).then_some((stands, sent))
+    let appended = log.iter().filter(|other| is_same(other, batch)).count();
+    (appended > sent).then_some((appended, sent))
 }
 
 /// Returns how often a batch was sent by the producers that still hold it. `None` if that cannot be determined.

@@ -18,7 +18,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::at_least_once as usize,
+    number: super::PropertyIndex::at_least_once as usize,
     name: "at-least-once",
     claim: "a consumer group does not commit past a record that no member has processed or is processing",
     broken: "a consumer group skips records, which are never processed",
@@ -36,9 +36,9 @@ type Held = (Key, Range<i64>);
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct AtLeastOnce {
     done: Arc<BTreeMap<Key, Done>>,
-    in_hand: Arc<BTreeMap<NodeId, Vec<Held>>>,
+    in_progress: Arc<BTreeMap<NodeId, Vec<Held>>>,
     /// The consumers and partitions with a seek that no poll has followed yet.
-    sought: Arc<BTreeSet<(NodeId, TopicPartition)>>,
+    pending_seeks: Arc<BTreeSet<(NodeId, TopicPartition)>>,
     /// The groups and partitions whose records were polled or processed since the last check of commits.
     touched: Arc<BTreeSet<Key>>,
     /// The partitions that have the name of a deleted one, and the highest position that each group has polled in them.
@@ -49,15 +49,15 @@ impl AtLeastOnce {
     /// Records that an application has called `seek`.
     pub(in crate::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         if let Handed::Position(partition) = handed {
-            Arc::make_mut(&mut self.sought).insert((node, *partition));
+            Arc::make_mut(&mut self.pending_seeks).insert((node, *partition));
         }
     }
 
     /// Forgets a deleted partition, whose records need not be processed.
     pub(in crate::checkers) fn topic_is_deleted(&mut self, partition: TopicPartition) {
         Arc::make_mut(&mut self.done).retain(|(_, of), _| *of != partition);
-        for in_hand in Arc::make_mut(&mut self.in_hand).values_mut() {
-            in_hand.retain(|((_, of), _)| *of != partition);
+        for in_progress in Arc::make_mut(&mut self.in_progress).values_mut() {
+            in_progress.retain(|((_, of), _)| *of != partition);
         }
         Arc::make_mut(&mut self.recreated).insert(partition, BTreeMap::new());
     }
@@ -73,7 +73,7 @@ impl AtLeastOnce {
         let Some(member) = consumer.member() else { return };
         let key = (member.membership.group().clone(), partition);
         if self.recreated.contains_key(&partition) {
-            let mut held = self.in_hand.get(&node).into_iter().flatten();
+            let mut held = self.in_progress.get(&node).into_iter().flatten();
             if matches!(delivery, Delivery::Polled { .. }) {
                 let groups = Arc::make_mut(&mut self.recreated).entry(partition).or_default();
                 let polled_to = groups.entry(key.0.clone()).or_default();
@@ -89,12 +89,12 @@ impl AtLeastOnce {
             Arc::make_mut(&mut self.touched).insert(key.clone());
         }
         let done = Arc::make_mut(&mut self.done).entry(key.clone()).or_default();
-        let in_hand = Arc::make_mut(&mut self.in_hand).entry(node).or_default();
+        let in_progress = Arc::make_mut(&mut self.in_progress).entry(node).or_default();
         if let Delivery::Polled { batches, .. } = delivery {
             let up_to = *done.up_to.get_or_insert(records.start);
-            if self.sought.contains(&(node, partition)) {
+            if self.pending_seeks.contains(&(node, partition)) {
                 // The application skipped these records on purpose, with a seek.
-                Arc::make_mut(&mut self.sought).remove(&(node, partition));
+                Arc::make_mut(&mut self.pending_seeks).remove(&(node, partition));
                 done.add(up_to..records.start.max(up_to));
             }
             // Transaction markers and aborted records need no processing.
@@ -108,9 +108,9 @@ impl AtLeastOnce {
                     done.add(next..given.start);
                 }
                 next = given.end;
-                match in_hand.last_mut() {
+                match in_progress.last_mut() {
                     Some((of, held)) if *of == key && held.end == given.start => held.end = given.end,
-                    _ => in_hand.push((key.clone(), given)),
+                    _ => in_progress.push((key.clone(), given)),
                 }
             }
             if next < records.end {
@@ -118,16 +118,16 @@ impl AtLeastOnce {
             }
             return;
         }
-        let left = in_hand.drain(..).flat_map(|(of, held)| {
+        let left = in_progress.drain(..).flat_map(|(of, held)| {
             let taken = if of == key { records.clone() } else { held.start..held.start };
             without(held, &taken).into_iter().map(move |left| (of.clone(), left))
         });
-        *in_hand = left.collect();
+        *in_progress = left.collect();
         done.add(records);
     }
 
     /// Handles the end of a process: the records that it was processing remain unprocessed.
-    pub(in crate::checkers) fn on_life(
+    pub(in crate::checkers) fn on_process_event(
         &mut self,
         node: NodeId,
         life: LifeEvent,
@@ -135,10 +135,10 @@ impl AtLeastOnce {
         history: &History,
         context: &mut Context<'_>,
     ) {
-        if life == LifeEvent::DiskDamaged || !self.in_hand.contains_key(&node) {
+        if life == LifeEvent::DiskDamaged || !self.in_progress.contains_key(&node) {
             return;
         }
-        let dropped = Arc::make_mut(&mut self.in_hand).remove(&node).unwrap_or_default();
+        let dropped = Arc::make_mut(&mut self.in_progress).remove(&node).unwrap_or_default();
         for (key, _) in dropped {
             self.check(&key, groups, history, context);
         }
@@ -155,7 +155,7 @@ impl AtLeastOnce {
             true => BTreeSet::new(),
             false => std::mem::take(Arc::make_mut(&mut self.touched)),
         };
-        touched.extend(groups.news().iter().cloned());
+        touched.extend(groups.changed_offsets().iter().cloned());
         let is_behind = |key: &Key| {
             let committed = groups.get(&key.0).and_then(|seen| seen.committed.get(&key.1));
             let up_to = self.done.get(key).and_then(|done| done.up_to);
@@ -168,7 +168,7 @@ impl AtLeastOnce {
     /// Excuses the records that a member has skipped with a seek, if it has not polled from its new position yet. It
     /// can commit that position before it does.
     fn excuse_skipped_records(&mut self, key: &Key, nodes: &Nodes) {
-        for (node, partition) in self.sought.iter().filter(|(_, partition)| *partition == key.1) {
+        for (node, partition) in self.pending_seeks.iter().filter(|(_, partition)| *partition == key.1) {
             let Process::Consumer(consumer) = &*nodes.slot(*node).process else { continue };
             let is_member = consumer.member().is_some_and(|member| *member.membership.group() == key.0);
             let Some(position) = consumer.position(*partition).filter(|_| is_member) else { continue };
@@ -188,21 +188,21 @@ impl AtLeastOnce {
         if let Some(polled_to) = self.recreated.get(partition) {
             // An offset of the deleted topic is either removed by the coordinator, or beyond what the group has polled
             // in the new topic.
-            let stands = groups.get(group).is_some_and(|seen| seen.stands.contains_key(partition));
-            if !stands || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
+            let stored = groups.get(group).is_some_and(|seen| seen.stored.contains_key(partition));
+            if !stored || polled_to.get(group).is_none_or(|polled_to| *polled_to < committed.0) {
                 return;
             }
         }
         self.excuse_skipped_records(key, context.nodes);
         let start = ghost.replicas.iter().map(|replica| replica.start.0).max().unwrap_or_default();
-        let mut open = self.done.get(key).map(|done| done.holes(start, committed.0)).unwrap_or_default();
-        for (of, held) in self.in_hand.values().flatten() {
+        let mut open = self.done.get(key).map(|done| done.gaps(start, committed.0)).unwrap_or_default();
+        for (of, held) in self.in_progress.values().flatten() {
             if of == key {
-                open = open.into_iter().flat_map(|hole| without(hole, held)).collect();
+                open = open.into_iter().flat_map(|gap| without(gap, held)).collect();
             }
         }
-        for hole in open {
-            let Range { start, end } = hole;
+        for gap in open {
+            let Range { start, end } = gap;
             let which = match end - start {
                 1 => format!("offset {start}"),
                 _ => format!("offsets {start} to {}", end - 1),
@@ -213,7 +213,7 @@ impl AtLeastOnce {
             );
             context.find(&INFO, ghost, Offset(start), || vec![line]);
             // Mark the gap as processed, so that it is reported only once.
-            Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(hole);
+            Arc::make_mut(&mut self.done).entry(key.clone()).or_default().add(gap);
         }
     }
 }
@@ -249,12 +249,12 @@ impl Done {
     }
 
     /// Returns the unprocessed ranges from `start` up to, but not including, `committed`.
-    fn holes(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
+    fn gaps(&self, start: i64, committed: i64) -> Vec<Range<i64>> {
         let Some(up_to) = self.up_to else { return Vec::new() };
         let all = up_to.max(start)..committed;
         let mut open: Vec<Range<i64>> = Some(all).filter(|all| !all.is_empty()).into_iter().collect();
         for (from, to) in &self.beyond {
-            open = open.into_iter().flat_map(|hole| without(hole, &(*from..*to))).collect();
+            open = open.into_iter().flat_map(|gap| without(gap, &(*from..*to))).collect();
         }
         open
     }
@@ -265,18 +265,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn holes_are_the_unprocessed_ranges() {
+    fn gaps_are_the_unprocessed_ranges() {
         let mut done = Done::default();
-        assert!(done.holes(0, 9).is_empty(), "the group has polled nothing yet");
+        assert!(done.gaps(0, 9).is_empty(), "the group has polled nothing yet");
         done.up_to = Some(2);
         done.add(5..7);
-        assert_eq!(done.holes(0, 9), [2..5, 7..9]);
-        assert_eq!(done.holes(4, 9), [4..5, 7..9], "the first records were deleted");
-        assert_eq!(done.holes(0, 2), []);
+        assert_eq!(done.gaps(0, 9), [2..5, 7..9]);
+        assert_eq!(done.gaps(4, 9), [4..5, 7..9], "the first records were deleted");
+        assert_eq!(done.gaps(0, 2), []);
         done.add(2..5);
         assert_eq!(done.up_to, Some(7));
         assert!(done.beyond.is_empty());
-        assert_eq!(done.holes(0, 7), []);
+        assert_eq!(done.gaps(0, 7), []);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! The checker therefore counts loop iterations without external input, not the application's calls. The simulator
 //! merges such iterations and reports their number.
 
-use super::groups_seen::home;
+use super::groups_seen::offsets_partition;
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::Process;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::bounded_poll_rate as usize,
+    number: super::PropertyIndex::bounded_poll_rate as usize,
     name: "bounded-poll-rate",
     claim: "the loop inside a consumer's `poll` runs at most 10000 times a second while no data arrives",
     broken: "a waiting consumer busy-loops and uses a whole CPU",
@@ -30,28 +30,28 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The limit on loop iterations per second, which costs a tenth of a CPU or more. A consumer that blocks correctly
 /// needs about ten. The limit tolerates a few milliseconds of spinning between the end of a wait and the awaited
 /// response.
-const MOST: u64 = 10_000;
+const MAX_ITERATIONS_PER_SECOND: u64 = 10_000;
 const SECOND: Micros = Micros(1_000_000);
 
 /// The number of idle loop iterations of each consumer.
 #[derive(Clone, Default, Debug)]
-pub(in crate::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Turns>>);
+pub(in crate::checkers) struct BoundedPollRate(Arc<BTreeMap<NodeId, Iterations>>);
 
 /// The iterations of one consumer's loop in a window that started less than a second ago.
 #[derive(Copy, Clone, Default, Debug)]
-struct Turns {
+struct Iterations {
     since: Time,
     count: u64,
 }
 
-impl Turns {
+impl Iterations {
     /// Adds `turns` iterations at time `now`. Returns whether the limit is exceeded.
     fn add(&mut self, turns: u64, now: Time) -> bool {
         if now >= self.since + SECOND {
-            *self = Turns { since: now, count: 0 };
+            *self = Iterations { since: now, count: 0 };
         }
         self.count += turns;
-        self.count > MOST
+        self.count > MAX_ITERATIONS_PER_SECOND
     }
 }
 
@@ -71,7 +71,9 @@ impl BoundedPollRate {
         if !counted.add(turns, context.at) {
             return;
         }
-        let Some(ghost) = home(history, context.nodes, member.membership.group()) else { return };
+        let Some(ghost) = offsets_partition(history, context.nodes, member.membership.group()) else {
+            return;
+        };
         let (count, during) = (counted.count, context.at.since(counted.since).millis());
         let (name, polls) = (slot.name.clone(), member.application.polls);
         context.find(&INFO, ghost, Offset(i64::from(node.0)), || {
@@ -95,7 +97,7 @@ mod tests {
 
     #[test]
     fn the_limit_is_ten_thousand_iterations_a_second() {
-        let mut turns = Turns::default();
+        let mut turns = Iterations::default();
         assert!(!turns.add(10_000, Time(10_000_000)));
         assert!(!turns.add(10_000, Time(11_000_000)), "a new one-second window has started");
         assert!(turns.add(1, Time(11_999_999)));

@@ -7,7 +7,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::bounds as usize,
+    number: super::PropertyIndex::bounds as usize,
     name: "bounds",
     claim: "on every replica 0 <= log start <= high watermark <= log end, and recovery point <= log end",
     broken: "log start, high watermark and log end are out of order",

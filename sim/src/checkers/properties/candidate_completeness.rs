@@ -13,7 +13,7 @@ use kafka::broker::view::Role;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::candidate_completeness as usize,
+    number: super::PropertyIndex::candidate_completeness as usize,
     name: "candidate-completeness",
     claim: "every running member of the controller's ISR has every committed record",
     broken: "a member of the ISR lacks a committed record",

@@ -10,7 +10,7 @@ use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::committed_metadata as usize,
+    number: super::PropertyIndex::committed_metadata as usize,
     name: "committed-metadata",
     claim: "the leader of the metadata quorum has every metadata record that was ever committed",
     broken: "committed metadata is lost",

@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::committed_offset_owner as usize,
+    number: super::PropertyIndex::committed_offset_owner as usize,
     name: "committed-offset-owner",
     claim: "a commit is accepted only if the member owns the partition in the current generation of the group",
     broken: "a consumer commits an offset for a partition that it does not own",
@@ -46,9 +46,9 @@ pub(in crate::checkers) fn on_delivery(
     };
     let committer = Owner::of(membership.instance(), membership.client());
     for (partition, offset) in offsets {
-        let stands = group.offsets.get(partition).filter(|record| record.committed.offset == *offset);
-        let Some(appended_at) = stands.map(|record| record.appended_at) else { continue };
-        if !is_foreign(seen, *partition, appended_at, &committer) {
+        let stored = group.offsets.get(partition).filter(|record| record.committed.offset == *offset);
+        let Some(appended_at) = stored.map(|record| record.appended_at) else { continue };
+        if !is_by_non_owner(seen, *partition, appended_at, &committer) {
             continue;
         }
         let Some(ghost) = history.get(*partition) else { continue };
@@ -62,7 +62,12 @@ pub(in crate::checkers) fn on_delivery(
 }
 
 /// Returns whether a stored commit was made in the latest generation by a member that does not own the partition.
-fn is_foreign(seen: &GroupSeen, partition: TopicPartition, appended_at: Offset, committer: &Owner) -> bool {
+fn is_by_non_owner(
+    seen: &GroupSeen,
+    partition: TopicPartition,
+    appended_at: Offset,
+    committer: &Owner,
+) -> bool {
     let owners = seen.owners.get(&partition);
     appended_at >= seen.owners_from && !owners.is_some_and(|owners| owners.contains(committer))
 }
@@ -86,7 +91,11 @@ mod tests {
             (TopicPartition::new("t", 1), 10, "consumer-2", true),
         ] {
             let committer = Owner::of(None, client);
-            assert_eq!(is_foreign(&seen, partition, Offset(appended_at), &committer), foreign, "{client}");
+            assert_eq!(
+                is_by_non_owner(&seen, partition, Offset(appended_at), &committer),
+                foreign,
+                "{client}"
+            );
         }
     }
 
@@ -99,7 +108,7 @@ mod tests {
             [(Some("pod-0"), "consumer-2", false), (Some("pod-1"), "consumer-1", true), (None, "pod-0", true)]
         {
             let committer = Owner::of(instance.map(Into::into).as_ref(), client);
-            assert_eq!(is_foreign(&seen, partition, Offset(10), &committer), foreign, "{committer:?}");
+            assert_eq!(is_by_non_owner(&seen, partition, Offset(10), &committer), foreign, "{committer:?}");
         }
     }
 }

@@ -23,7 +23,7 @@ use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::committed_read as usize,
+    number: super::PropertyIndex::committed_read as usize,
     name: "committed-read",
     claim: "a consumer with isolation.level=read_committed gets no record of a transaction that was aborted or is still open",
     broken: "a read_committed consumer receives a record that was never committed",

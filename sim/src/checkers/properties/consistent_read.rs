@@ -6,7 +6,7 @@ use kafka::command::Delivery;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::consistent_read as usize,
+    number: super::PropertyIndex::consistent_read as usize,
     name: "consistent-read",
     claim: "a record that a consumer has read stays in the current leader's log",
     broken: "a record that a consumer has read disappears from the log",

@@ -1,6 +1,6 @@
 //! `consumer-progress`: a consumer group keeps committing offsets while it has records to read.
 
-use super::groups_seen::{GroupsSeen, coordinated_home, members};
+use super::groups_seen::{GroupsSeen, led_offsets_partition, members};
 use super::history::{Ghost, History};
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -14,7 +14,7 @@ use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::consumer_progress as usize,
+    number: super::PropertyIndex::consumer_progress as usize,
     name: "consumer-progress",
     claim: "at the end of the run, every group with members has advanced its committed offset within the \
          last 30 seconds in each partition where it lags",
@@ -29,12 +29,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// How long a group may lag in a partition without committing a new offset.
-const PATIENCE: Micros = Micros(30_000_000);
+const MAX_STALL: Micros = Micros(30_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
     for (name, seen) in groups.all() {
         // A group without a coordinator cannot commit.
-        if coordinated_home(history, context.nodes, name).is_none() {
+        if led_offsets_partition(history, context.nodes, name).is_none() {
             continue;
         }
         if writes_to_deleted_topic(name, history, context) {
@@ -54,13 +54,13 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
                 continue;
             }
             let (offset, since) = seen.committed.get(&partition).copied().unwrap_or((Offset(0), seen.first));
-            let Some(waits_since) = first_behind(ghost, offset) else { continue };
-            if context.at < waits_since.max(since) + PATIENCE {
+            let Some(waits_since) = first_commit_time_from(ghost, offset) else { continue };
+            if context.at < waits_since.max(since) + MAX_STALL {
                 continue;
             }
             // The owner may have processed records without committing them. Since 2.3 a position is not committed while
             // it is being validated (KIP-320), and the next commit follows only after the next record.
-            if members.iter().any(|(node, member)| has_done_all(*node, member, ghost, context.nodes)) {
+            if members.iter().any(|(node, member)| has_processed_all(*node, member, ghost, context.nodes)) {
                 continue;
             }
             let line = line(name, partition, offset, context.at.since(since));
@@ -70,7 +70,7 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
 }
 
 /// Returns whether a member owns the partition, has processed every readable record, and is polling for more.
-fn has_done_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> bool {
+fn has_processed_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> bool {
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return false };
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
@@ -84,13 +84,13 @@ fn has_done_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> 
 }
 
 /// Returns when the first record at or after `offset` was committed, if there is such a record.
-fn first_behind(ghost: &Ghost, offset: Offset) -> Option<Time> {
+fn first_commit_time_from(ghost: &Ghost, offset: Offset) -> Option<Time> {
     let index = ghost.committed.partition_point(|old| old.batch.last_offset < offset);
     ghost.committed.get(index).map(|committed| committed.at)
 }
 
-fn line(group: &str, partition: TopicPartition, offset: Offset, stands: Micros) -> String {
-    let seconds = stands.millis() / 1000;
+fn line(group: &str, partition: TopicPartition, offset: Offset, stored: Micros) -> String {
+    let seconds = stored.millis() / 1000;
     format!(
         "group {group} has been stuck at offset {offset} of {partition} for {seconds} s, although \
              there are records to read."

@@ -1,7 +1,7 @@
 //! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
 
 use super::excuse::knows_nobody;
-use super::groups_seen::coordinated_home;
+use super::groups_seen::led_offsets_partition;
 use super::history::History;
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::NodeId;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::consumers_arrive as usize,
+    number: super::PropertyIndex::consumers_arrive as usize,
     name: "consumers-arrive",
     claim: "at the end of the run every running consumer has read all its partitions up to the high watermark",
     broken: "a consumer never reaches the high watermark",
@@ -34,7 +34,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         let stays = |member: &Member| {
             member.application.has_ended()
                 || writes_to_deleted_topic(member.membership.group(), history, context)
-                || coordinated_home(history, nodes, member.membership.group()).is_none()
+                || led_offsets_partition(history, nodes, member.membership.group()).is_none()
         };
         if consumer.member().is_some_and(stays) {
             continue;

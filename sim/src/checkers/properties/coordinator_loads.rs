@@ -10,7 +10,7 @@ use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::coordinator_loads as usize,
+    number: super::PropertyIndex::coordinator_loads as usize,
     name: "coordinator-loads",
     claim: "a new coordinator of a group knows every committed offset that is in its own log",
     broken: "a new group coordinator has not loaded a committed offset from its log",
@@ -35,26 +35,26 @@ pub(in crate::checkers) fn on_mark(
     for (name, seen) in groups.all().filter(|(name, _)| taken_over.partition_of(name) == partition.partition)
     {
         let group = taken_over.group(name);
-        for (of, stands) in &seen.stands {
+        for (of, stored) in &seen.stored {
             let known = group.and_then(|group| group.offsets.get(of)).map(|record| record.appended_at);
-            if !is_forgotten(known, stands.appended_at, log.start_offset(), log.end_offset()) {
+            if !is_forgotten(known, stored.appended_at, log.start_offset(), log.end_offset()) {
                 continue;
             }
-            let (who, offset) = (context.nodes.name(node), stands.offset);
+            let (who, offset) = (context.nodes.name(node), stored.offset);
             let line = format!(
                 "{who} has become the coordinator of group {name}, but does not know that {of} was \
                      committed at {offset}."
             );
-            let told = format!("The commit is in its log, at offset {} of {partition}.", stands.appended_at);
-            context.find(&INFO, ghost, stands.appended_at, || vec![line, told]);
+            let told = format!("The commit is in its log, at offset {} of {partition}.", stored.appended_at);
+            context.find(&INFO, ghost, stored.appended_at, || vec![line, told]);
         }
     }
 }
 
 /// Returns whether a commit is in the log, but the coordinator has loaded neither that commit nor a later one.
-fn is_forgotten(known: Option<Offset>, stands_at: Offset, start: Offset, end: Offset) -> bool {
-    let is_in_log = start <= stands_at && stands_at < end;
-    is_in_log && known.is_none_or(|known| known < stands_at)
+fn is_forgotten(known: Option<Offset>, stored_at: Offset, start: Offset, end: Offset) -> bool {
+    let is_in_log = start <= stored_at && stored_at < end;
+    is_in_log && known.is_none_or(|known| known < stored_at)
 }
 
 #[cfg(test)]
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn a_commit_in_the_log_must_be_loaded() {
-        for (known, stands_at, forgotten) in [
+        for (known, stored_at, forgotten) in [
             (None, 7, true),
             (Some(3), 7, true),
             (Some(7), 7, false),
@@ -72,8 +72,8 @@ mod tests {
             (None, 10, false),
             (None, 1, false),
         ] {
-            let is = is_forgotten(known.map(Offset), Offset(stands_at), Offset(2), Offset(10));
-            assert_eq!(is, forgotten, "{known:?} {stands_at}");
+            let is = is_forgotten(known.map(Offset), Offset(stored_at), Offset(2), Offset(10));
+            assert_eq!(is, forgotten, "{known:?} {stored_at}");
         }
     }
 }

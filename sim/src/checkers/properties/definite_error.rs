@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::definite_error as usize,
+    number: super::PropertyIndex::definite_error as usize,
     name: "definite-error",
     claim: "if a send fails with an error that guarantees that the record was not written, the record \
          never becomes visible",

@@ -13,7 +13,7 @@ use kafka::era::Release;
 use kafka::ids::BrokerId;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::eligible_isr as usize,
+    number: super::PropertyIndex::eligible_isr as usize,
     name: "eligible-isr",
     claim: "no broker enters the ISR if the controller knows that it is down or shutting down",
     broken: "a broker that is down or shutting down joins the ISR",

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::end_offset_monotone as usize,
+    number: super::PropertyIndex::end_offset_monotone as usize,
     name: "end-offset-monotone",
     claim: "the end offset that ListOffsets returns to a client never decreases, and never exceeds the end \
          of the committed records",

@@ -12,7 +12,7 @@ use kafka::rules::epoch_cache::enters_on_election;
 use kafka::rules::truncation::batches_carry_epochs;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::epoch_monotone as usize,
+    number: super::PropertyIndex::epoch_monotone as usize,
     name: "epoch-monotone",
     claim: "leader epochs never decrease along a log, and the leader epoch cache matches the log",
     broken: "leader epochs decrease along a log, or the leader epoch cache does not match the log",
@@ -29,11 +29,11 @@ pub(in crate::checkers) fn on_change(
     ghost: &mut Ghost,
     context: &mut Context<'_>,
 ) {
-    if let Some((offset, problem)) = unnoted(change, view, context) {
+    if let Some((offset, problem)) = missing_leader_epoch(change, view, context) {
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
     }
-    if let Some((offset, problem)) = left_by_cut(change, view) {
+    if let Some((offset, problem)) = entry_left_by_truncation(change, view) {
         let name = context.nodes.name(change.node).to_owned();
         context.find(&INFO, ghost, offset, || vec![format!("{}, {name}: {problem}.", ghost.partition)]);
     }
@@ -50,7 +50,11 @@ pub(in crate::checkers) fn on_change(
 }
 
 /// Describes a leader that did not add its epoch to its epoch cache when it was elected, in releases that do so.
-fn unnoted(change: &Change, view: &ReplicaView<'_>, context: &Context<'_>) -> Option<(Offset, String)> {
+fn missing_leader_epoch(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    context: &Context<'_>,
+) -> Option<(Offset, String)> {
     let era = &context.nodes.slot(change.node).era;
     let enters = enters_on_election(era.rules.epoch_cache) && batches_carry_epochs(era);
     let newest = view.log.latest_epoch().unwrap_or(LeaderEpoch::NONE);
@@ -64,13 +68,13 @@ fn unnoted(change: &Change, view: &ReplicaView<'_>, context: &Context<'_>) -> Op
 }
 
 /// Describes an epoch cache entry that remains at a follower's log end after a truncation to that offset.
-fn left_by_cut(change: &Change, view: &ReplicaView<'_>) -> Option<(Offset, String)> {
+fn entry_left_by_truncation(change: &Change, view: &ReplicaView<'_>) -> Option<(Offset, String)> {
     let is_cut = change.cut && change.high_watermark_before.is_some();
-    if is_cut && matches!(view.role, Role::Follower(_)) { left(view) } else { None }
+    if is_cut && matches!(view.role, Role::Follower(_)) { entry_at_log_end(view) } else { None }
 }
 
 /// Describes an epoch cache entry that starts at or beyond the log end, if there is one.
-pub(in crate::checkers) fn left(view: &ReplicaView<'_>) -> Option<(Offset, String)> {
+pub(in crate::checkers) fn entry_at_log_end(view: &ReplicaView<'_>) -> Option<(Offset, String)> {
     let end = view.log.end_offset();
     let entry = view.log.epochs().last().filter(|entry| entry.start >= end)?;
     Some((
@@ -91,11 +95,11 @@ pub(in crate::checkers) fn problem(
     let there = batches.partition_point(|batch| batch.base_offset < deleted);
     along_the_log(batches)
         .or_else(|| cache(view.log.epochs(), &batches[there..]))
-        .or_else(|| beyond(view.log.epochs(), view.log.end_offset()))
+        .or_else(|| entry_beyond_log_end(view.log.epochs(), view.log.end_offset()))
 }
 
 /// Describes an epoch cache entry that starts beyond the log end, if there is one.
-fn beyond(entries: &[EpochEntry], end: Offset) -> Option<(Offset, String)> {
+fn entry_beyond_log_end(entries: &[EpochEntry], end: Offset) -> Option<(Offset, String)> {
     let entry = entries.last().filter(|entry| entry.start > end)?;
     let what =
         format!("epoch cache: epoch {} starts at {}, but the log ends at {end}", entry.epoch, entry.start);

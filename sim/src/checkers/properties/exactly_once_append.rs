@@ -16,7 +16,7 @@ use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::exactly_once_append as usize,
+    number: super::PropertyIndex::exactly_once_append as usize,
     name: "exactly-once-append",
     claim: "each batch of a producer is committed at most once, even if it is retried",
     broken: "a batch is committed twice",

@@ -4,7 +4,7 @@
 //! must have a result once its group has committed past it, although the result's transaction marker may still be in
 //! flight. Inputs whose results have the same value are counted together.
 
-use super::groups_seen::coordinated_home;
+use super::groups_seen::led_offsets_partition;
 use super::history::{Ghost, History};
 use super::transactions::{Decided, Input, Written};
 use super::whole_transaction::has_lost_anything;
@@ -16,7 +16,7 @@ use kafka::ids::{Offset, Topic, TopicPartition};
 use std::collections::BTreeMap;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::exactly_one_result as usize,
+    number: super::PropertyIndex::exactly_one_result as usize,
     name: "exactly-one-result",
     claim: "a `transform` commits at most one result for each input record, and never commits an input's \
          offset without its result",
@@ -58,7 +58,7 @@ pub(in crate::checkers) fn finish(written: &Written, history: &History, context:
             context.find_in(&INFO, *of, *again, || vec![line]);
         } else if let Some(Input { group, partition, offset }) =
             inputs.iter().filter(is_done).nth(committed.len() + open)
-            && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(is_whole)
+            && history.ghosts().filter(|ghost| ghost.partition.topic == *topic).all(has_all_records)
         {
             let line = format!(
                 "group {group} has committed past offset {offset} of {partition}, but that record's \
@@ -87,14 +87,15 @@ fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
 }
 
 /// Returns whether the partition has a leader that has every record that was ever committed.
-fn is_whole(ghost: &Ghost) -> bool {
+fn has_all_records(ghost: &Ghost) -> bool {
     let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
     has_start && ghost.lost.is_empty() && ghost.declared().is_none()
 }
 
 /// Returns the offset that the input's group has committed for the input's partition.
 fn committed_offset(input: &Input, history: &History, nodes: &Nodes) -> Option<Offset> {
-    let home = coordinated_home(history, nodes, &input.group)?;
-    let coordinator = nodes.broker(home.replicas[home.current_leader()?].node)?.groups();
+    let offsets_partition = led_offsets_partition(history, nodes, &input.group)?;
+    let coordinator =
+        nodes.broker(offsets_partition.replicas[offsets_partition.current_leader()?].node)?.groups();
     Some(coordinator.group(&input.group)?.offsets.get(&input.partition)?.committed.offset)
 }

@@ -11,7 +11,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::fenced_producer as usize,
+    number: super::PropertyIndex::fenced_producer as usize,
     name: "fenced-producer",
     claim: "once another producer has taken over a transactional.id, no new send of the previous owner is acknowledged",
     broken: "a producer keeps writing after another producer has taken over its transactional.id",

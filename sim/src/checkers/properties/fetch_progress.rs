@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::fetch_progress as usize,
+    number: super::PropertyIndex::fetch_progress as usize,
     name: "fetch-progress",
     claim: "at the end of the run no running consumer has fetched the same readable offset three times without success",
     broken: "a consumer fetches the same offset forever",
@@ -25,11 +25,11 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The number of failed fetches that counts as stuck. One or two can result from a killed broker or a broken
 /// connection.
-const TOO_OFTEN: u32 = 3;
+const STUCK_AFTER_FETCHES: u32 = 3;
 
 /// Returns whether a consumer at `position` is stuck, given the number of its failed fetches of that offset.
-pub(in crate::checkers) fn is_stuck(position: Offset, high_watermark: Offset, in_vain: u32) -> bool {
-    position < high_watermark && in_vain >= TOO_OFTEN
+pub(in crate::checkers) fn is_stuck(position: Offset, high_watermark: Offset, failed_fetches: u32) -> bool {
+    position < high_watermark && failed_fetches >= STUCK_AFTER_FETCHES
 }
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
@@ -39,11 +39,11 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         for partition in history.partitions() {
             let Some(ghost) = history.get(partition) else { continue };
             let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
-            let Some((position, in_vain)) = consumer.fetched_in_vain(partition) else { continue };
+            let Some((position, failed_fetches)) = consumer.fetched_in_vain(partition) else { continue };
             let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
-            if is_stuck(position, stable.unwrap_or(leader.high_watermark), in_vain) {
+            if is_stuck(position, stable.unwrap_or(leader.high_watermark), failed_fetches) {
                 let line = format!(
-                    "{} has fetched {partition} at offset {position} {in_vain} times without a \
+                    "{} has fetched {partition} at offset {position} {failed_fetches} times without a \
                          response; the high watermark is {}.",
                     slot.name, leader.high_watermark
                 );

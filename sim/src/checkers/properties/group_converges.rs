@@ -1,6 +1,6 @@
 //! `group-converges`: a consumer group becomes stable once no member joins or leaves.
 
-use super::groups_seen::{GroupsSeen, coordinated_home, current};
+use super::groups_seen::{GroupsSeen, current, led_offsets_partition};
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::checkers::deletion::writes_to_deleted_topic;
@@ -10,7 +10,7 @@ use kafka::ids::Offset;
 use kafka::time::{Micros, Time};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::group_converges as usize,
+    number: super::PropertyIndex::group_converges as usize,
     name: "group-converges",
     claim: "at the end of the run every group with members is stable, and has had the same generation for 15 seconds",
     broken: "a consumer group never stops rebalancing",
@@ -22,7 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// How long the last generation must have lasted at the end of the run.
-const CALM: Micros = Micros(15_000_000);
+const MIN_STABLE_TIME: Micros = Micros(15_000_000);
 
 pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, context: &mut Context<'_>) {
     for (name, seen) in groups.all() {
@@ -34,18 +34,18 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
         {
             continue;
         }
-        let Some(ghost) = coordinated_home(history, context.nodes, name) else { continue };
+        let Some(ghost) = led_offsets_partition(history, context.nodes, name) else { continue };
         let (generation, state) = (group.generation, group.state);
         let line = format!(
             "group {name} is {state:?} in generation {generation}, and has not been stable for the last {} s of the run.",
-            CALM.millis() / 1000
+            MIN_STABLE_TIME.millis() / 1000
         );
         context.find(&INFO, ghost, Offset(i64::from(generation)), || vec![line]);
     }
 }
 
 fn has_converged(state: GroupState, since: Time, now: Time) -> bool {
-    state == GroupState::Stable && now >= since + CALM
+    state == GroupState::Stable && now >= since + MIN_STABLE_TIME
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use kafka::ids::Offset;
 use kafka::time::Micros;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::high_watermark_arrives as usize,
+    number: super::PropertyIndex::high_watermark_arrives as usize,
     name: "high-watermark-arrives",
     claim: "at the end of the run the leader and every member of the ISR have a high watermark at the end of the shortest log in the ISR",
     broken: "the high watermark never reaches records that the whole ISR has",
@@ -25,7 +25,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The time allowed for followers to learn the high watermark. A follower learns it from its next fetch response, which
 /// the leader sends after at most `replica.fetch.wait.max.ms`.
-const ON_ITS_WAY: Micros = Micros(2_000_000);
+const PROPAGATION_TIME: Micros = Micros(2_000_000);
 
 /// The interval at which groups append commits to `__consumer_offsets` (`auto.commit.interval.ms`).
 const BETWEEN_COMMITS: Micros = Micros(5_000_000);
@@ -36,10 +36,10 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         // If a partition is still being written to, as by offset commits, its latest high watermark is still
         // propagating.
         let next = if partition.topic.name() == OFFSETS_TOPIC { BETWEEN_COMMITS } else { Micros::ZERO };
-        if ghost.committed.last().is_some_and(|last| context.at < last.at + next + ON_ITS_WAY) {
+        if ghost.committed.last().is_some_and(|last| context.at < last.at + next + PROPAGATION_TIME) {
             continue;
         }
-        if let Some((leader, follower)) = untold(ghost) {
+        if let Some((leader, follower)) = lagging_follower(ghost) {
             let name = context.nodes.name(follower.node).to_owned();
             let line = format!(
                 "{partition}: {name} is in the ISR, but its high watermark stays at {}, while its leader's is {}.",
@@ -47,7 +47,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
             );
             context.find(&INFO, ghost, follower.high_watermark, || vec![line]);
         }
-        let Some((leader, end)) = behind(ghost) else { continue };
+        let Some((leader, end)) = stalled_leader(ghost) else { continue };
         // In releases that check `min-isr-high-watermark`, an ISR below the minimum stops the high watermark.
         let is_too_small = is_below_minimum(ghost, context.nodes);
         if is_too_small && context.in_force(&min_isr_high_watermark::INFO) {
@@ -63,7 +63,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
 }
 
 /// Returns the current leader and an ISR follower that has all committed records but a lower high watermark, if any.
-fn untold(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
+fn lagging_follower(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| {
         seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
     })
@@ -71,7 +71,7 @@ fn untold(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
 
 /// Returns the current leader and the lowest log end offset in the ISR, if the leader's high watermark is below that
 /// offset.
-fn behind(ghost: &Ghost) -> Option<(&Seen, Offset)> {
+fn stalled_leader(ghost: &Ghost) -> Option<(&Seen, Offset)> {
     let leader = &ghost.replicas[ghost.current_leader()?];
     let members = ghost.replicas.iter().filter(|seen| ghost.in_controller_isr(seen));
     let end = members.map(|seen| if seen.alive { seen.end } else { Offset::NONE }).min()?;

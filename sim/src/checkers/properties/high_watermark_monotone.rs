@@ -10,7 +10,7 @@ use kafka::broker::view::Role;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::high_watermark_monotone as usize,
+    number: super::PropertyIndex::high_watermark_monotone as usize,
     name: "high-watermark-monotone",
     claim: "a leader's high watermark never decreases within one leader epoch",
     broken: "a leader's high watermark decreases",

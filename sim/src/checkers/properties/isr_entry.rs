@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::isr_entry as usize,
+    number: super::PropertyIndex::isr_entry as usize,
     name: "isr-entry",
     claim: "a leader adds a follower to the ISR only if the follower has reached the leader's high \
          watermark and the start of the leader's epoch",

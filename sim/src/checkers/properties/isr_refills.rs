@@ -11,7 +11,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::isr_refills as usize,
+    number: super::PropertyIndex::isr_refills as usize,
     name: "isr-refills",
     claim: "at the end of the run every replica on a running broker is in the ISR",
     broken: "a running replica never rejoins the ISR",

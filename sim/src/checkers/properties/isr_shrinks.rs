@@ -17,7 +17,7 @@ use kafka::time::{Micros, Time};
 use std::collections::BTreeSet;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::isr_shrinks as usize,
+    number: super::PropertyIndex::isr_shrinks as usize,
     name: "isr-shrinks",
     claim: "a leader requests the removal of an ISR member that has lagged for longer than replica.lag.time.max.ms",
     broken: "a lagging replica stays in the ISR",

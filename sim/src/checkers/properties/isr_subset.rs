@@ -15,7 +15,7 @@ use kafka::era::Release;
 use kafka::ids::BrokerId;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::isr_subset as usize,
+    number: super::PropertyIndex::isr_subset as usize,
     name: "isr-subset",
     claim: "the controller's ISR contains only assigned replicas, and the leader if there is one",
     broken: "the ISR contains a broker that is not a replica, or lacks the leader",
@@ -43,11 +43,11 @@ pub(in crate::checkers) fn problem(
 ) -> Option<(BrokerId, &'static str)> {
     let StateSeen { leader, isr, assigned, .. } = state;
     // A topic that is being deleted loses its assignment before its partition states.
-    let stranger = isr
+    let unassigned = isr
         .iter()
         .find(|member| !assigned.is_empty() && !assigned.contains(member) && !added.contains(member));
     let outside = (*leader != BrokerId::NONE && !isr.contains(leader)).then_some(*leader);
-    stranger
+    unassigned
         .map(|member| (*member, "is in the ISR but not assigned to the partition"))
         .or_else(|| outside.map(|leader| (leader, "is the leader but not in the ISR")))
 }

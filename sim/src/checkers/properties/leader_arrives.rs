@@ -7,7 +7,7 @@ use kafka::era::Release;
 use kafka::ids::{BrokerId, Offset};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::leader_arrives as usize,
+    number: super::PropertyIndex::leader_arrives as usize,
     name: "leader-arrives",
     claim: "at the end of the run every partition has an elected leader that acts as leader in the current leader epoch",
     broken: "a partition never gets an active leader",

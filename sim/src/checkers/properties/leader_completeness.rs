@@ -9,7 +9,7 @@ use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::leader_completeness as usize,
+    number: super::PropertyIndex::leader_completeness as usize,
     name: "leader-completeness",
     claim: "the current leader's log has every committed record at its offset",
     broken: "the leader lacks a committed record",

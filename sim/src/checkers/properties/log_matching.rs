@@ -6,7 +6,7 @@ use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::log_matching as usize,
+    number: super::PropertyIndex::log_matching as usize,
     name: "log-matching",
     claim: "two replicas have the same records at every offset below both their high watermarks",
     broken: "two replicas have different committed records at the same offset",

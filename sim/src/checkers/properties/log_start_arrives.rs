@@ -9,7 +9,7 @@ use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::log_start_arrives as usize,
+    number: super::PropertyIndex::log_start_arrives as usize,
     name: "log-start-arrives",
     claim: "at the end of the run every member of the ISR has deleted the records that its leader has deleted",
     broken: "a follower keeps records that its leader has deleted",
@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     for partition in history.partitions() {
         let Some(ghost) = history.get(partition) else { continue };
-        let Some((leader, follower)) = untold(ghost) else { continue };
+        let Some((leader, follower)) = lagging_follower(ghost) else { continue };
         if excuse(ghost, context.nodes).is_some() {
             continue;
         }
@@ -37,6 +37,6 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
 }
 
 /// Returns the current leader and an ISR follower with a lower log start offset, if there is one.
-fn untold(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
+fn lagging_follower(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| seen.start < leader.start)
 }

@@ -10,7 +10,7 @@ use kafka::raft::metadata_log::MetadataLog;
 use kafka::time::{Micros, Time};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::metadata_arrives as usize,
+    number: super::PropertyIndex::metadata_arrives as usize,
     name: "metadata-arrives",
     claim: "at the end of the run the quorum has an active controller, and every broker has read all committed metadata",
     broken: "the metadata quorum has no leader, or a broker's metadata stays out of date",
@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 /// The time allowed for a metadata change to reach the brokers. Until 4.0 a change reaches them only with the next
 /// record, up to half a second later.
-const ON_ITS_WAY: Micros = Micros::from_millis(2000);
+const PROPAGATION_TIME: Micros = Micros::from_millis(2000);
 
 pub(in crate::checkers) fn finish(context: &mut Context<'_>) {
     for line in problems(context.nodes, context.at) {
@@ -43,7 +43,7 @@ pub(in crate::checkers) fn problems(nodes: &Nodes, now: Time) -> Vec<String> {
     let Some(controller) = active.map(|(controller, _)| controller) else {
         return vec!["A majority of the controllers is running, but none is active.".to_owned()];
     };
-    if now.since(agreed.changed_at()) < ON_ITS_WAY {
+    if now.since(agreed.changed_at()) < PROPAGATION_TIME {
         return Vec::new();
     }
     let is_behind = |(node, broker): &(_, &kafka::broker::Broker)| {

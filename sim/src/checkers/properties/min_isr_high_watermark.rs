@@ -8,7 +8,7 @@ use kafka::broker::view::Role;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::min_isr_high_watermark as usize,
+    number: super::PropertyIndex::min_isr_high_watermark as usize,
     name: "min-isr-high-watermark",
     claim: "the high watermark does not advance while the ISR is smaller than min.insync.replicas",
     broken: "the high watermark advances while the ISR is smaller than min.insync.replicas",

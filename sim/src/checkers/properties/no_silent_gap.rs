@@ -33,7 +33,7 @@ use std::sync::Arc;
 pub(crate) const KEPT_POSITION: &str = "kept its position from a deleted topic with the same name.";
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::no_silent_gap as usize,
+    number: super::PropertyIndex::no_silent_gap as usize,
     name: "no-silent-gap",
     claim: "a consumer receives every committed record from its position on, unless it gets an error or a \
          position reset",
@@ -82,7 +82,7 @@ impl NoSilentGap {
     }
 
     /// Forgets the positions of a process that has started or ended.
-    pub(in crate::checkers) fn on_life(&mut self, node: NodeId) {
+    pub(in crate::checkers) fn on_process_event(&mut self, node: NodeId) {
         self.forget(node, None);
     }
 
@@ -263,7 +263,7 @@ pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> b
 
 /// Returns whether the record at `gap` replaced a record of the same leader epoch after an allowed power loss. A
 /// consumer cannot tell the two records apart by offset and epoch.
-fn is_again_in_its_epoch(gap: Offset, ghost: &Ghost) -> bool {
+fn is_reused_in_same_epoch(gap: Offset, ghost: &Ghost) -> bool {
     let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
     ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
@@ -283,7 +283,7 @@ fn report(
     ghost: &Ghost,
     context: &mut Context<'_>,
 ) {
-    if is_again_in_its_epoch(gap, ghost) || reads_committed(context.nodes, node) {
+    if is_reused_in_same_epoch(gap, ghost) || reads_committed(context.nodes, node) {
         return;
     }
     let client = context.nodes.name(node).to_owned();

@@ -9,7 +9,7 @@ use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::offset_unique as usize,
+    number: super::PropertyIndex::offset_unique as usize,
     name: "offset-unique",
     claim: "every consumer that reads an offset of a partition receives the same record",
     broken: "two reads of the same offset return different records",

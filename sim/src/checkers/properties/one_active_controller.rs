@@ -15,7 +15,7 @@ use kafka::ids::{ControllerEpoch, NodeId};
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::one_active_controller as usize,
+    number: super::PropertyIndex::one_active_controller as usize,
     name: "one-active-controller",
     claim: "after a controller is elected, no earlier controller changes a partition's leader or leader \
          epoch, and no broker that knows the new controller accepts a request from an earlier one",
@@ -42,7 +42,7 @@ pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context
 
 /// The last controller request that a broker has accepted.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
-struct Listened {
+struct AcceptedRequest {
     /// The incarnation of the broker's process.
     life: u32,
     /// The number of controller requests that the broker has applied.
@@ -53,21 +53,21 @@ struct Listened {
 
 /// The last controller request that each broker has accepted, indexed by node.
 #[derive(Clone, Default, Debug)]
-pub(in crate::checkers) struct Obeyed(Arc<Vec<Listened>>);
+pub(in crate::checkers) struct AcceptedRequests(Arc<Vec<AcceptedRequest>>);
 
-impl Obeyed {
+impl AcceptedRequests {
     /// Checks whether a broker has accepted a request from a controller that it knows to be deposed.
-    pub(in crate::checkers) fn look(&mut self, history: &History, context: &mut Context<'_>) {
+    pub(in crate::checkers) fn observe(&mut self, history: &History, context: &mut Context<'_>) {
         for (index, slot) in context.nodes.slots.iter().enumerate() {
             let node = NodeId(index as u16);
             let Some(broker) = context.nodes.broker(node) else { continue };
             let (life, count) = (slot.life, broker.carried_out().count);
-            let now = Listened { life, count, to: broker.obeyed_controller() };
+            let now = AcceptedRequest { life, count, to: broker.obeyed_controller() };
             if self.0.get(index) == Some(&now) {
                 continue;
             }
             let all = Arc::make_mut(&mut self.0);
-            all.resize(all.len().max(index + 1), Listened::default());
+            all.resize(all.len().max(index + 1), AcceptedRequest::default());
             let before = std::mem::replace(&mut all[index], now);
             let partition = history.partitions().next();
             let Some(ghost) = partition.and_then(|partition| history.get(partition)) else { continue };

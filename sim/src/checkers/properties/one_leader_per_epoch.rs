@@ -6,7 +6,7 @@ use kafka::broker::view::Role;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::one_leader_per_epoch as usize,
+    number: super::PropertyIndex::one_leader_per_epoch as usize,
     name: "one-leader-per-epoch",
     claim: "in one leader epoch at most one broker appends to a partition as its leader",
     broken: "two brokers append as leader in the same leader epoch",

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::one_member_per_instance as usize,
+    number: super::PropertyIndex::one_member_per_instance as usize,
     name: "one-member-per-instance",
     claim: "of all processes with the same group.instance.id, only the one that joined last is a group member",
     broken: "the coordinator accepts the wrong process as a static member",
@@ -74,7 +74,7 @@ impl OneMemberPerInstance {
             _ => None,
         };
         let Some((other, _)) = wrong else { return };
-        let Some(ghost) = super::groups_seen::home(history, nodes, &group.name) else { return };
+        let Some(ghost) = super::groups_seen::offsets_partition(history, nodes, &group.name) else { return };
         // The record of the latest member id may have been lost in an unclean election or a power loss.
         if ghost.lost.iter().any(|(_, declared)| declared.is_some()) {
             return;

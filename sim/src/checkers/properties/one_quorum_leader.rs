@@ -10,7 +10,7 @@ use kafka::ids::{NodeId, Offset};
 use kafka::raft::metadata_log::MetadataLog;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::one_quorum_leader as usize,
+    number: super::PropertyIndex::one_quorum_leader as usize,
     name: "one-quorum-leader",
     claim: "in each epoch of the metadata quorum at most one controller leads",
     broken: "two controllers lead the metadata quorum in the same epoch",
@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, context: &mut Context<'_>) {
-    let Some(other) = rival(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };
+    let Some(other) = other_leader(leading, seen).filter(|_| !seen.is_excused(context.nodes)) else { return };
     let name = |node| context.nodes.name(node).to_owned();
     let line = format!(
         "{} leads the quorum in epoch {}, in which {} has already led.",
@@ -36,6 +36,6 @@ pub(in crate::checkers) fn on_leading(leading: &Leading<'_>, seen: &QuorumSeen, 
 }
 
 /// Returns another controller that has led in the epoch in which this leader has just started, if there is one.
-pub(in crate::checkers) fn rival(leading: &Leading<'_>, seen: &QuorumSeen) -> Option<NodeId> {
+pub(in crate::checkers) fn other_leader(leading: &Leading<'_>, seen: &QuorumSeen) -> Option<NodeId> {
     seen.leaders.get(&leading.epoch).copied().filter(|first| leading.begins && *first != leading.node)
 }

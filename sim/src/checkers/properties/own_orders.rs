@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::NodeId;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::own_orders as usize,
+    number: super::PropertyIndex::own_orders as usize,
     name: "own-orders",
     claim: "a broker does not apply a controller request that was meant for an earlier incarnation of the broker",
     broken: "a broker applies a controller request that was meant for its previous incarnation",

@@ -11,7 +11,7 @@ use kafka::ids::{NodeId, Offset};
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::prefix_per_epoch as usize,
+    number: super::PropertyIndex::prefix_per_epoch as usize,
     name: "prefix-per-epoch",
     claim: "if two replicas have the same leader epoch at the same offset, their logs are equal up to that offset",
     broken: "two replicas have the same leader epoch at an offset, but their logs differ up to it",

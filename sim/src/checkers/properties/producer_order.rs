@@ -12,7 +12,7 @@ use kafka::log::partition_log::BatchInfo;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::producer_order as usize,
+    number: super::PropertyIndex::producer_order as usize,
     name: "producer-order",
     claim: "a partition stores the acknowledged records of one producer in the order in which they were sent",
     broken: "acknowledged records are stored in a different order than they were sent",
@@ -41,15 +41,15 @@ pub(in crate::checkers) fn on_delivery(
     let before = (0..place).rev().filter_map(|index| ghost.sent.get(index).copied()).find(same);
     let after = ghost.sent.iter_from(place).copied().find(same);
     ghost.sent.insert(place, (node, *send, *offset));
-    if ghost.sent.len().is_multiple_of(MANY) {
-        forget_settled(ghost, context.ledger);
+    if ghost.sent.len().is_multiple_of(PRUNE_EVERY) {
+        prune_sent(ghost, context.ledger);
     }
     let ghost = &*ghost;
     for (neighbour, is_earlier) in [(before, true), (after, false)] {
         let Some((_, other, at)) = neighbour else { continue };
         let in_order = if is_earlier { at < *offset } else { at > *offset };
         // A record that a deposed leader acknowledged and then lost never shares a log with later records.
-        if in_order || !stand_together(other, *send, ghost, context) {
+        if in_order || !are_in_one_log(other, *send, ghost, context) {
             continue;
         }
         let (earlier, later) = if is_earlier { (other, *send) } else { (*send, other) };
@@ -65,11 +65,11 @@ pub(in crate::checkers) fn on_delivery(
 }
 
 /// `Ghost::sent` is pruned whenever its length reaches a multiple of this number.
-const MANY: usize = 128;
+const PRUNE_EVERY: usize = 128;
 
 /// Prunes `Ghost::sent`. Any future acknowledgement is for a producer's oldest pending send or a later one, so of the
 /// sends before that only the last can still be compared with it.
-fn forget_settled(ghost: &mut Ghost, ledger: &Ledger) {
+fn prune_sent(ghost: &mut Ghost, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
@@ -92,7 +92,7 @@ fn forget_settled(ghost: &mut Ghost, ledger: &Ledger) {
 }
 
 /// Returns whether some replica's log contains the batches of both sends.
-fn stand_together(one: SendId, two: SendId, ghost: &Ghost, context: &Context<'_>) -> bool {
+fn are_in_one_log(one: SendId, two: SendId, ghost: &Ghost, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
     let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
@@ -123,7 +123,7 @@ mod tests {
                 ghost.sent.push((producer, send, Offset(id as i64)));
             }
         }
-        forget_settled(&mut ghost, &ledger);
+        prune_sent(&mut ghost, &ledger);
         assert!(ghost.sent.iter().map(|(_, send, _)| send.0).eq([4, 8, 9]));
     }
 }

@@ -9,7 +9,7 @@ use kafka::era::Release;
 use kafka::raft::metadata_log::MetadataLog;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::quorum_high_watermark as usize,
+    number: super::PropertyIndex::quorum_high_watermark as usize,
     name: "quorum-high-watermark",
     claim: "the high watermark of the metadata quorum never decreases, even across a leader change",
     broken: "the high watermark of the metadata quorum decreases",

@@ -9,7 +9,7 @@ use kafka::broker::view::ReplicaView;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::quorum_superset as usize,
+    number: super::PropertyIndex::quorum_superset as usize,
     name: "quorum-superset",
     claim: "the current leader's maximal ISR contains the controller's ISR, whenever the leader's ISR has \
          at least min.insync.replicas members",

@@ -8,7 +8,7 @@ use kafka::era::Release;
 use kafka::ids::NodeId;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::read_below_high_watermark as usize,
+    number: super::PropertyIndex::read_below_high_watermark as usize,
     name: "read-below-high-watermark",
     claim: "a consumer receives only records below the high watermark that the replica had when it responded",
     broken: "a consumer receives a record that is not committed",

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::reset_for_cause as usize,
+    number: super::PropertyIndex::reset_for_cause as usize,
     name: "reset-for-cause",
     claim: "a consumer's position is reset only if some leader's log lacked that position or the last \
          batch that the consumer read",
@@ -47,7 +47,7 @@ pub(in crate::checkers) struct Reader {
 impl ResetForCause {
     pub(in crate::checkers) fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         match handed {
-            Handed::Assignment => self.on_life(node),
+            Handed::Assignment => self.on_process_event(node),
             Handed::Position(partition) => self.forget(node, *partition),
             Handed::Records { .. }
             | Handed::Deletion(..)
@@ -57,7 +57,7 @@ impl ResetForCause {
     }
 
     /// Forgets the positions of a process that has started or ended.
-    pub(in crate::checkers) fn on_life(&mut self, node: NodeId) {
+    pub(in crate::checkers) fn on_process_event(&mut self, node: NodeId) {
         if self.readers.keys().any(|(by, _)| *by == node) {
             Arc::make_mut(&mut self.readers).retain(|(by, _), _| *by != node);
         }
@@ -84,13 +84,15 @@ impl ResetForCause {
             return;
         }
         let seen = &ghost.replicas[change.index];
-        if !may_answer(seen, ghost) {
+        if !may_be_leader(seen, ghost) {
             return;
         }
         let of_this = |reader: &((NodeId, TopicPartition), Reader)| reader.0.1 == ghost.partition;
         let all = self.readers.iter().map(|(key, reader)| (*key, *reader));
-        let left: Vec<_> =
-            all.filter(of_this).filter(|(_, reader)| !reader.has_cause && !goes_on(seen, reader)).collect();
+        let left: Vec<_> = all
+            .filter(of_this)
+            .filter(|(_, reader)| !reader.has_cause && !has_position(seen, reader))
+            .collect();
         for (key, reader) in left {
             Arc::make_mut(&mut self.readers).insert(key, Reader { has_cause: true, ..reader });
         }
@@ -142,17 +144,17 @@ pub(in crate::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
 
 /// Returns whether some possible leader lacks the consumer's position or the last batch that it read.
 pub(in crate::checkers) fn has_cause(reader: &Reader, ghost: &Ghost) -> bool {
-    ghost.replicas.iter().any(|seen| may_answer(seen, ghost) && !goes_on(seen, reader))
+    ghost.replicas.iter().any(|seen| may_be_leader(seen, ghost) && !has_position(seen, reader))
 }
 
 /// Returns whether a consumer may treat this replica as the leader.
-fn may_answer(seen: &Seen, ghost: &Ghost) -> bool {
+fn may_be_leader(seen: &Seen, ghost: &Ghost) -> bool {
     seen.alive
         && (seen.role == Role::Leader || ghost.appenders.iter().any(|(_, appender)| *appender == seen.node))
 }
 
 /// Returns whether a replica's log has the last batch that the consumer read, and reaches the consumer's position.
-fn goes_on(seen: &Seen, reader: &Reader) -> bool {
+fn has_position(seen: &Seen, reader: &Reader) -> bool {
     let (offset, crc) = reader.last;
     reader.position <= seen.end
         && seen.start <= offset

@@ -14,7 +14,7 @@ use kafka::ids::Offset;
 use kafka::log::partition_log::BatchInfo;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::restart_keeps as usize,
+    number: super::PropertyIndex::restart_keeps as usize,
     name: "restart-keeps",
     claim: "after a restart a log has every record that it had before, or every flushed record if its \
          machine lost power",

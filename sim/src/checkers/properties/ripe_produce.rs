@@ -10,7 +10,7 @@ use kafka::broker::view::Role;
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::ripe_produce as usize,
+    number: super::PropertyIndex::ripe_produce as usize,
     name: "ripe-produce",
     claim: "a produce request that waits for the high watermark completes as soon as the high watermark \
          has passed all its batches",

@@ -14,7 +14,7 @@ use kafka::time::Micros;
 use std::collections::BTreeSet;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::sends_are_answered as usize,
+    number: super::PropertyIndex::sends_are_answered as usize,
     name: "sends-are-answered",
     claim: "at the end of the run every send of a running producer is acknowledged or has failed",
     broken: "a send never completes",

@@ -14,7 +14,7 @@ use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::single_owner as usize,
+    number: super::PropertyIndex::single_owner as usize,
     name: "single-owner",
     claim: "no partition is assigned to two members of a group's latest generation",
     broken: "two consumers of one group own the same partition",

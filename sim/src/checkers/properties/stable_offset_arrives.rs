@@ -12,7 +12,7 @@ use kafka::ids::Offset;
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::stable_offset_arrives as usize,
+    number: super::PropertyIndex::stable_offset_arrives as usize,
     name: "stable-offset-arrives",
     claim: "at the end of the run every leader's last stable offset equals its high watermark",
     broken: "a hanging transaction blocks read_committed consumers",

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::stable_offset_monotone as usize,
+    number: super::PropertyIndex::stable_offset_monotone as usize,
     name: "stable-offset-monotone",
     claim: "a leader's last stable offset never decreases within one leader epoch",
     broken: "a leader's last stable offset decreases",

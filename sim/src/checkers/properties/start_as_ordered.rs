@@ -8,7 +8,7 @@ use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::start_as_ordered as usize,
+    number: super::PropertyIndex::start_as_ordered as usize,
     name: "start-as-ordered",
     claim: "no log start offset exceeds the offset up to which an operator has deleted records",
     broken: "a log start offset exceeds the offset that DeleteRecords requested",

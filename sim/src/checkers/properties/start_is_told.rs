@@ -12,7 +12,7 @@ use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::start_is_told as usize,
+    number: super::PropertyIndex::start_is_told as usize,
     name: "start-is-told",
     claim: "a consumer that starts at the earliest offset is positioned at or below some replica's log start offset",
     broken: "a consumer that requests the earliest offset receives a later one",

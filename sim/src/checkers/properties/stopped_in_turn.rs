@@ -11,7 +11,7 @@ use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId};
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::stopped_in_turn as usize,
+    number: super::PropertyIndex::stopped_in_turn as usize,
     name: "stopped-in-turn",
     claim: "no replica is deleted by a StopReplica request that is older than its current assignment",
     broken: "a replica is deleted by a stale StopReplica request",

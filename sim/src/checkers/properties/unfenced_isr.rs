@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::unfenced_isr as usize,
+    number: super::PropertyIndex::unfenced_isr as usize,
     name: "unfenced-isr",
     claim: "a broker that the KRaft controller has fenced is in no ISR, unless it is the last member and \
          the partition has no leader",
@@ -30,37 +30,37 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The fenced brokers that were in an ISR at the last check.
 #[derive(Clone, Default, Debug)]
 pub(in crate::checkers) struct UnfencedIsr {
-    looked_at: Offset,
+    checked_offset: Offset,
     /// The versions of the partition states and of the set of unfenced brokers at the last check.
     states_version: u64,
     unfenced_version: u64,
-    strange: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
+    violations: Arc<BTreeSet<(TopicPartition, BrokerId)>>,
 }
 
 impl UnfencedIsr {
     /// Returns whether the cluster's metadata has changed since the last check.
     pub(in crate::checkers) fn is_behind(&self, nodes: &Nodes) -> bool {
-        nodes.agreed.as_ref().is_some_and(|agreed| agreed.changed_to() != self.looked_at)
+        nodes.agreed.as_ref().is_some_and(|agreed| agreed.changed_to() != self.checked_offset)
     }
 
-    pub(in crate::checkers) fn look(&mut self, history: &History, context: &mut Context<'_>) {
+    pub(in crate::checkers) fn observe(&mut self, history: &History, context: &mut Context<'_>) {
         let Some(agreed) = &context.nodes.agreed else { return };
-        self.looked_at = agreed.changed_to();
+        self.checked_offset = agreed.changed_to();
         let same_brokers = agreed.unfenced_version() == self.unfenced_version;
-        let strange = match agreed.partitions_changed_since(self.states_version).filter(|_| same_brokers) {
+        let violations = match agreed.partitions_changed_since(self.states_version).filter(|_| same_brokers) {
             Some(changed) => {
                 let is_unchanged = |(of, _): &&(TopicPartition, BrokerId)| changed.binary_search(of).is_err();
-                let unchanged = self.strange.iter().filter(is_unchanged).copied();
+                let unchanged = self.violations.iter().filter(is_unchanged).copied();
                 unchanged.chain(fenced_in_isrs(&**agreed, &changed)).collect()
             }
-            None => strangers(&**agreed),
+            None => all_fenced_in_isrs(&**agreed),
         };
         self.states_version = agreed.partition_states_version();
         self.unfenced_version = agreed.unfenced_version();
-        if strange == *self.strange {
+        if violations == *self.violations {
             return;
         }
-        for (partition, member) in strange.difference(&self.strange) {
+        for (partition, member) in violations.difference(&self.violations) {
             let Some(ghost) = history.get(*partition) else { continue };
             let node = context.nodes.broker_node(*member);
             let name = node.map_or(format!("broker {member}"), |node| context.nodes.name(node).to_owned());
@@ -70,12 +70,14 @@ impl UnfencedIsr {
                 vec![format!("{partition}: {name} is fenced, but is still in the ISR.")]
             });
         }
-        self.strange = Arc::new(strange);
+        self.violations = Arc::new(violations);
     }
 }
 
 /// Returns the fenced brokers that are in the ISR of a partition that has a leader or other ISR members.
-pub(in crate::checkers) fn strangers(agreed: &dyn ControlPlane) -> BTreeSet<(TopicPartition, BrokerId)> {
+pub(in crate::checkers) fn all_fenced_in_isrs(
+    agreed: &dyn ControlPlane,
+) -> BTreeSet<(TopicPartition, BrokerId)> {
     fenced_in_isrs(agreed, &agreed.partitions())
 }
 
@@ -84,13 +86,13 @@ fn fenced_in_isrs(
     agreed: &dyn ControlPlane,
     partitions: &[TopicPartition],
 ) -> BTreeSet<(TopicPartition, BrokerId)> {
-    let mut strange = BTreeSet::new();
+    let mut violations = BTreeSet::new();
     for &partition in partitions {
         let Some((state, _)) = agreed.partition_state(partition) else { continue };
         let fenced = fenced_members(state.leader, &state.isr, |member| !agreed.is_registered(member));
-        strange.extend(fenced.into_iter().map(|member| (partition, member)));
+        violations.extend(fenced.into_iter().map(|member| (partition, member)));
     }
-    strange
+    violations
 }
 
 /// Returns the fenced members of an ISR, unless the ISR has only one member and the partition has no leader.

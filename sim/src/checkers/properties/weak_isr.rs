@@ -8,7 +8,7 @@ use kafka::era::Release;
 use kafka::ids::Offset;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::weak_isr as usize,
+    number: super::PropertyIndex::weak_isr as usize,
     name: "weak-isr",
     claim: "a broker that acts as leader has the same records below its high watermark as every running \
          member of its ISR",

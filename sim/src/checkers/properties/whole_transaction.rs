@@ -10,7 +10,7 @@
 
 use super::audit::{Audit, Fate};
 use super::consumed::Consumed;
-use super::groups_seen::coordinated_home;
+use super::groups_seen::led_offsets_partition;
 use super::history::{Ghost, History};
 use super::transactions::{End, Transaction};
 use super::{Context, PropertyInfo, PropertyKind};
@@ -22,7 +22,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
-    number: super::Place::whole_transaction as usize,
+    number: super::PropertyIndex::whole_transaction as usize,
     name: "whole-transaction",
     claim: "if an application is told that its transaction is committed, all its records and offsets are \
          committed; no offset of an aborted transaction is committed",
@@ -74,34 +74,34 @@ fn offsets(history: &History, context: &mut Context<'_>) {
         transactions.all().flat_map(|transaction| transaction.offsets.keys()).collect();
     for key in sent {
         let (name, partition) = key;
-        let Some(home) = coordinated_home(history, nodes, name) else { continue };
-        let leader = home.current_leader().map(|index| home.replicas[index].node);
+        let Some(offsets_partition) = led_offsets_partition(history, nodes, name) else { continue };
+        let leader = offsets_partition.current_leader().map(|index| offsets_partition.replicas[index].node);
         let Some(coordinator) = leader.and_then(|node| nodes.broker(node)).map(|broker| broker.groups())
         else {
             continue;
         };
         let group = coordinator.group(name);
-        if !coordinator.coordinates(home.partition.partition)
+        if !coordinator.coordinates(offsets_partition.partition.partition)
             || group.is_some_and(|group| waits(group, *partition))
         {
             continue;
         }
         let own: Vec<(&Transaction, Offset)> =
             transactions.all().filter_map(|of| Some((of, *of.offsets.get(key)?))).collect();
-        let stands = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
+        let stored = group.and_then(|group| group.offsets.get(partition)).map(|known| known.committed.offset);
         let is_for_current_topic = |(of, _): &(&Transaction, Offset)| {
             of.end == End::Committed && !transactions.began_before_recreation(of, *partition)
         };
         let is_required =
             own.iter().any(is_for_current_topic) && !history.is_being_deleted(partition.topic, nodes);
-        if let Some(wanted) = missing(&own, stands).filter(|_| is_required) {
-            report(key, wanted, stands, home, context);
-        } else if let Some(stands) = stands.filter(|stands| is_unwanted(&own, *stands)) {
+        if let Some(wanted) = missing(&own, stored).filter(|_| is_required) {
+            report(key, wanted, stored, offsets_partition, context);
+        } else if let Some(stored) = stored.filter(|stored| is_unwanted(&own, *stored)) {
             let line = format!(
-                "group {name}: the committed offset of {partition} is {stands}, but the transaction \
+                "group {name}: the committed offset of {partition} is {stored}, but the transaction \
                      that sent it was never committed."
             );
-            context.find(&INFO, home, stands, || vec![line]);
+            context.find(&INFO, offsets_partition, stored, || vec![line]);
         }
     }
 }
@@ -112,33 +112,33 @@ fn waits(group: &Group, partition: TopicPartition) -> bool {
 }
 
 /// Returns the offset of the last committed transaction, if the group's stored offset is not a possible outcome.
-pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stands: Option<Offset>) -> Option<Offset> {
+pub(in crate::checkers) fn missing(all: &[(&Transaction, Offset)], stored: Option<Offset>) -> Option<Offset> {
     let committed = || all.iter().filter(|(transaction, _)| transaction.end == End::Committed);
     let is_over = |(transaction, _): &(&Transaction, Offset)| {
         committed().any(|(later, _)| transaction.is_before(later))
     };
     let (_, last) = committed().find(|one| !is_over(one))?;
-    let mut may_stand = all.iter().filter(|one| one.0.may_count() && !is_over(one));
-    (!may_stand.any(|(_, offset)| Some(*offset) == stands)).then_some(*last)
+    let mut may_be_stored = all.iter().filter(|one| one.0.may_count() && !is_over(one));
+    (!may_be_stored.any(|(_, offset)| Some(*offset) == stored)).then_some(*last)
 }
 
 /// Returns whether an offset was sent only in transactions that the application did not try to commit.
-pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stands: Offset) -> bool {
-    let mut own = all.iter().filter(|(_, offset)| *offset == stands).peekable();
+pub(in crate::checkers) fn is_unwanted(all: &[(&Transaction, Offset)], stored: Offset) -> bool {
+    let mut own = all.iter().filter(|(_, offset)| *offset == stored).peekable();
     own.peek().is_some() && own.all(|(transaction, _)| !transaction.may_count())
 }
 
 fn report(
     (group, partition): &(Arc<str>, TopicPartition),
     wanted: Offset,
-    stands: Option<Offset>,
-    home: &Ghost,
+    stored: Option<Offset>,
+    offsets_partition: &Ghost,
     context: &mut Context<'_>,
 ) {
-    let stands = stands.map_or("none".to_owned(), |offset| offset.to_string());
+    let stored = stored.map_or("none".to_owned(), |offset| offset.to_string());
     let line = format!(
         "group {group}: offset {wanted} of {partition} was reported as committed in a transaction, \
-             but the committed offset is {stands}."
+             but the committed offset is {stored}."
     );
-    context.find(&INFO, home, wanted, || vec![line]);
+    context.find(&INFO, offsets_partition, wanted, || vec![line]);
 }

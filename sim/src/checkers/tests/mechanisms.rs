@@ -61,11 +61,11 @@ fn the_last_epoch_in_which_a_broker_was_unassigned_is_recorded() {
     let replicas = [1, 2, 3].map(BrokerId);
     // `/admin/reassign_partitions` still names broker 4, the target of a cancelled reassignment.
     ghost.state.as_mut().expect("a state").assigned.push(BrokerId(4));
-    ghost.note_who_is_out(&replicas, all());
+    ghost.record_unassigned(&replicas, all());
     assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(5))]);
     let state = ghost.state.as_mut().expect("a state");
     (state.leader_epoch, state.leaving) = (LeaderEpoch(6), vec![BrokerId(3)]);
-    ghost.note_who_is_out(&replicas, all());
+    ghost.record_unassigned(&replicas, all());
     assert_eq!(ghost.out, [(BrokerId(4), LeaderEpoch(6)), (BrokerId(3), LeaderEpoch(6))]);
 }
 

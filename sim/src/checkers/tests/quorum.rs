@@ -40,7 +40,7 @@ impl Quorum {
         one_quorum_leader::on_leading(&leading, &self.seen, &mut context);
         committed_metadata::on_leading(&leading, &self.seen, &mut context);
         quorum_high_watermark::on_leading(&leading, &self.seen, &mut context);
-        self.seen.take_in(&leading);
+        self.seen.record(&leading);
         self.small.found()
     }
 }

@@ -22,7 +22,7 @@ impl Small {
         self.ledger.on_handed(node, &Handed::Transaction(command), Time(0));
     }
 
-    fn is_told(&mut self, node: NodeId, call: TransactionCall, works: bool) {
+    fn call_returns(&mut self, node: NodeId, call: TransactionCall, works: bool) {
         let result = if works { Ok(()) } else { Err(ClientError::Kafka(KafkaError::ProducerFenced)) };
         self.ledger.transactions.on_told(node, call, result);
     }
@@ -30,7 +30,7 @@ impl Small {
     fn calls(&mut self, node: NodeId, command: TransactionCommand, works: bool) {
         let call = command.call();
         self.asks(node, command);
-        self.is_told(node, call, works);
+        self.call_returns(node, call, works);
     }
 
     fn end_of(&self, send: u64) -> Option<End> {
@@ -50,8 +50,8 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.asks(PRODUCER, TransactionCommand::Begin);
     small.send(3, "m3");
     assert_eq!((small.end_of(2), small.end_of(3)), (Some(End::Committing), Some(End::Open)));
-    small.is_told(PRODUCER, TransactionCall::Commit, true);
-    small.is_told(PRODUCER, TransactionCall::Begin, true);
+    small.call_returns(PRODUCER, TransactionCall::Commit, true);
+    small.call_returns(PRODUCER, TransactionCall::Begin, true);
     small.calls(PRODUCER, TransactionCommand::Abort, true);
     assert_eq!((small.end_of(2), small.end_of(3)), (Some(End::Committed), Some(End::Aborted)));
     // A `beginTransaction()` that throws starts no transaction, so the next send belongs to the previous one.
@@ -66,7 +66,7 @@ fn a_send_belongs_to_the_transaction_that_was_begun_before_it() {
     small.asks(PRODUCER, TransactionCommand::Abort);
     small.asks(PRODUCER, TransactionCommand::Begin);
     assert_eq!(small.ledger.transactions.with_open().count(), 1);
-    small.is_told(PRODUCER, TransactionCall::Abort, false);
+    small.call_returns(PRODUCER, TransactionCall::Abort, false);
     assert_eq!(small.ledger.transactions.with_open().count(), 0);
 }
 
@@ -142,13 +142,13 @@ fn the_offsets_of_the_last_committed_transaction_must_be_stored() {
     let transactions = &small.ledger.transactions;
     let all: Vec<_> = transactions.all().filter_map(|of| Some((of, *of.offsets.get(&key)?))).collect();
     assert_eq!(all.iter().map(|(_, offset)| offset.0).collect::<Vec<_>>(), [10, 20, 30, 40]);
-    for (stands, is_missing) in
+    for (stored, is_missing) in
         [(Some(10), true), (Some(20), false), (Some(30), true), (Some(40), false), (None, true)]
     {
-        let missing = whole_transaction::missing(&all, stands.map(Offset));
-        assert_eq!(missing, is_missing.then_some(Offset(20)), "{stands:?}");
+        let missing = whole_transaction::missing(&all, stored.map(Offset));
+        assert_eq!(missing, is_missing.then_some(Offset(20)), "{stored:?}");
     }
-    let unwanted = [20, 30, 40, 77].map(|stands| whole_transaction::is_unwanted(&all, Offset(stands)));
+    let unwanted = [20, 30, 40, 77].map(|stored| whole_transaction::is_unwanted(&all, Offset(stored)));
     assert_eq!(unwanted, [false, true, false, false]);
 }
 
