@@ -1,7 +1,7 @@
 //! How the checkers treat a topic that an operator deletes.
 //!
-//! 1. A topic is checked until it is gone from ZooKeeper or from the metadata log. Then every checker forgets its partitions, and a
-//!    new topic with the same name is checked from an empty log.
+//! 1. A topic is checked until it is gone from ZooKeeper or from the metadata log. Then every checker forgets its
+//!    partitions, and a new topic with the same name is checked from an empty log.
 //! 2. A replica that still has the id of the deleted topic is not a replica of the new topic ([`Nodes::replica`]).
 //! 3. Clients receive no topic id with their records. A response belongs to the deleted topic if it matches a log of
 //!    that topic and not the log of the new topic. For such a response, only the properties that need no log are

@@ -1,7 +1,7 @@
 //! The batches of deleted topics, kept so that a late response is not compared with a new topic of the same name.
 //!
-//! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the deleted topic
-//! until it has read the deletion from the metadata log.
+//! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the
+//! deleted topic until it has read the deletion from the metadata log.
 
 use super::ghost::Ghost;
 use kafka::ids::{Offset, TopicPartition};

@@ -609,8 +609,8 @@ impl Ghost {
 
     /// Records which of these brokers are not among the `replicas`, or are being removed, in the current leader epoch.
     ///
-    /// The target of a reassignment counts only while the controller has it among the replicas: `/admin/reassign_partitions` still
-    /// names the target of a cancelled reassignment while its replicas are deleted.
+    /// The target of a reassignment counts only while the controller has it among the replicas:
+    /// `/admin/reassign_partitions` still names the target of a cancelled reassignment while its replicas are deleted.
     pub(in crate::checkers) fn record_unassigned(
         &mut self,
         replicas: &[BrokerId],

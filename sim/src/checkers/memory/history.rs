@@ -115,8 +115,8 @@ impl History {
             && (agreed.is_being_deleted(topic) || agreed.topic_id(topic).is_none())
     }
 
-    /// Forgets the partitions that are gone from ZooKeeper or from the metadata log because an operator deleted their topic.
-    /// Returns them. A partition with the same name belongs to another topic from now on.
+    /// Forgets the partitions that are gone from ZooKeeper or from the metadata log because an operator deleted their
+    /// topic. Returns them. A partition with the same name belongs to another topic from now on.
     pub(in crate::checkers) fn end_deleted(&mut self, nodes: &Nodes) -> Vec<TopicPartition> {
         if self.to_delete.is_empty() {
             return Vec::new();
@@ -309,8 +309,8 @@ impl History {
         let is_being_deleted = self.is_being_deleted(partition.topic, nodes);
         let ghost = self.ghost_mut(partition);
         if ghost.deletion != Deletion::Begun {
-            // The operator's request may have been refused, or be older than the partition. In KRaft mode replicas are removed only
-            // after the topic is gone.
+            // The operator's request may have been refused, or be older than the partition. In KRaft mode replicas are
+            // removed only after the topic is gone.
             let is_marked = nodes.has_zookeeper() && is_being_deleted && ghost.state.is_some();
             ghost.deletion = if is_marked { Deletion::Ordered } else { Deletion::NotOrdered };
         }

@@ -44,8 +44,7 @@ pub(in crate::checkers) struct Leading<'a> {
     pub epoch: LeaderEpoch,
     /// Whether the leader has just started to lead this epoch.
     pub begins: bool,
-    /// Whether no leader of a later epoch has committed anything. If false, this leader is deposed and does not know
-    /// it.
+    /// Whether no leader of a later epoch has committed anything. If false, this leader has been deposed.
     pub is_newest: bool,
     /// The leader's high watermark, if it has one yet.
     pub high_watermark: Option<Offset>,

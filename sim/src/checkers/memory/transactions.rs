@@ -131,8 +131,8 @@ pub struct Transactions {
     /// The sends that were made after another producer took over the `transactional.id`, and that producer.
     sends_after_takeover: Arc<BTreeMap<SendId, NodeId>>,
     pub(in crate::checkers) inputs: Arc<Inputs>,
-    /// Inputs that may have a result and need not have one, because their topic or the topic of their result was deleted. Each
-    /// has the number of deletions so far, since a new topic can have the same record at the same offset.
+    /// Inputs that may have a result and need not have one, because their topic or the topic of their result was
+    /// deleted. Each has the number of deletions so far, since a new topic can have the same record at the same offset.
     pub(in crate::checkers) deleted_inputs: Arc<BTreeMap<ResultKey, BTreeSet<(u64, Input)>>>,
     /// The number of partitions that have been deleted.
     deletions: u64,
@@ -306,8 +306,7 @@ impl Transactions {
         transaction.ended = matches!(transaction.end, End::Committed | End::Aborted).then_some(now);
     }
 
-    /// Records that a producer now owns its `transactional.id`. Producers that owned it before time `asked` have lost
-    /// it.
+    /// Records that a producer now owns its `transactional.id`. Its owners before time `asked` have lost it.
     fn take_over_id(&mut self, producer: NodeId, asked: Moment) {
         let now = self.now;
         let applications = Arc::make_mut(&mut self.applications);

@@ -26,7 +26,8 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
     for partition in history.partitions() {
         let Some(ghost) = history.get(partition) else { continue };
         let mut outside = missing(ghost);
-        // The last state that was read can still name the target of a cancelled reassignment, whose broker may keep its log.
+        // The last state that was read can still name the target of a cancelled reassignment, whose broker may keep its
+        // log.
         let assigned = context.nodes.control_plane().assigned(partition);
         outside.retain(|index| assigned.is_empty() || assigned.contains(&ghost.replicas[*index].broker));
         if outside.is_empty() || excuse(ghost, context.nodes).is_some() {

@@ -1,7 +1,7 @@
 //! `isr-subset`: the controller's ISR contains only assigned replicas, and includes the leader.
 //!
-//! While a reassignment is under way a replica that is being removed may still be in the ISR (KAFKA-9672): both sides of
-//! the move count as assigned until it is over. When a reassignment is cancelled or replaced, a ZooKeeper controller
+//! During a reassignment, a replica that is being removed may still be in the ISR (KAFKA-9672): both sides
+//! of the move count as assigned until it ends. When a reassignment is cancelled or replaced, a ZooKeeper controller
 //! first writes the new assignment and then removes the added replicas from the ISR (`updateCurrentReassignment` in
 //! `KafkaController`). Such a replica counts as assigned until it has left the ISR.
 //!

@@ -1,5 +1,4 @@
-//! `read-below-high-watermark`: a consumer receives only records below the high watermark of the replica that serves
-//! it.
+//! `read-below-high-watermark`: a consumer receives only records below the high watermark of the serving replica.
 
 use super::history::History;
 use super::{Context, PropertyInfo, PropertyKind};

@@ -12,7 +12,7 @@ fn a_position_jump_is_a_gap_unless_it_follows_a_reset_or_seek() {
     let mut jumps = small();
     assert_eq!(jumps.deliver(5, &polled(0, "a0", 4)), [""; 0]);
     assert_eq!(jumps.deliver(5, &polled(2, "a0 b0 c0", 4)), ["no-silent-gap"]);
-    assert_eq!(jumps.deliver(5, &polled(3, "the gap is reported once", 4)), [""; 0], "told once");
+    assert_eq!(jumps.deliver(5, &polled(3, "a0 b0 c0 d0", 4)), [""; 0], "the gap is reported once");
 
     let mut hole = small();
     let Delivery::Polled { partition, from, position, mut batches, broker, high_watermark } =
