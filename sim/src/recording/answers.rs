@@ -1,4 +1,4 @@
-//! What callers are told, in words that are the same for a recording and for ours.
+//! Formats the results of operations, in the same way for a recording and for the simulated cluster.
 
 use super::facts::{self, NOTHING};
 use super::groups;
@@ -7,7 +7,7 @@ use super::reader::At;
 use crate::scenario::source::Found;
 use kafka::ids::Offset;
 
-/// What an operation was answered, if that was written down.
+/// Returns the recorded result of an operation, if the recording has one.
 pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> Result<Option<String>, Found> {
     let told = || of.get("told").or_else(|| beside.get("told"));
     Ok(match operation {
@@ -62,7 +62,7 @@ pub(super) fn recorded(operation: &Operation, of: &At<'_>, beside: &At<'_>) -> R
     })
 }
 
-/// `"ok"`, an error, or one of these for each partition: then the first error counts.
+/// Reads a result that is `"ok"`, an error, or one of these per partition. With several errors, the first is used.
 fn outcome(at: &At<'_>) -> Result<String, Found> {
     if at.value.is_string() {
         return match at.text()? {
@@ -106,7 +106,7 @@ fn epoch_ends(at: &At<'_>) -> Result<String, Found> {
     Ok(at.list()?.iter().map(one).collect::<Result<Vec<String>, Found>>()?.join("; "))
 }
 
-/// The answer to a question where an epoch ended. Version 0 (up to 1.1) tells no epoch; a client then has -1.
+/// Formats an OffsetsForLeaderEpoch result. Version 0 (up to 1.1) has no epoch field, so clients report -1.
 pub(super) fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
     let epoch = match epoch {
         _ if end_offset < 0 => "-1".to_owned(),
@@ -119,37 +119,38 @@ pub(super) fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> Stri
     }
 }
 
-/// What a reader was given, and where the log ended for it.
+/// Formats the values that a consumer received and the end offset that it saw.
 pub(super) fn read(values: &[String], end: Option<Offset>) -> String {
     let end = end.map_or(String::new(), |end| format!(" (end offset {end})"));
     format!("{}{end}", values.join(" "))
 }
 
-/// The replicas on the disk of each broker.
+/// Formats the replica directories on each broker's disk.
 pub(super) fn directories(mut brokers: Vec<(String, Vec<String>)>) -> String {
     brokers.iter_mut().for_each(|(_, list)| list.sort_unstable());
     by_node(brokers, |list| format!("[{}]", list.join(", ")))
 }
 
-/// How far the metadata log of each node goes, against the longest: it grows all the time, and began before the story.
+/// Formats each node's metadata log end relative to the longest log. Absolute offsets cannot be compared, because the
+/// log grows constantly and is older than the recording.
 pub(super) fn log_ends(nodes: Vec<(String, i64)>) -> String {
-    /// Reading takes a while, and something is written twice a second.
+    /// The tolerance in offsets: reading all nodes takes time, and a record is appended twice a second.
     const SAME: i64 = 3;
     let longest = nodes.iter().map(|(_, end)| *end).max().unwrap_or(0);
     by_node(nodes, |end| match *end {
         0 => "empty".to_owned(),
-        end if end + SAME >= longest => "all".to_owned(),
-        _ => "a part".to_owned(),
+        end if end + SAME >= longest => "complete".to_owned(),
+        _ => "partial".to_owned(),
     })
 }
 
-/// A partition that moves.
+/// Formats an ongoing partition reassignment.
 pub(super) fn reassignment(of: &str, replicas: Vec<i32>, adding: Vec<i32>, removing: Vec<i32>) -> String {
     let (replicas, adding, removing) = (facts::list(replicas), facts::list(adding), facts::list(removing));
     format!("{of}: replicas {replicas}, adding {adding}, removing {removing}")
 }
 
-/// A topic's settings, as each broker knows them.
+/// Formats a topic's settings as each broker reports them.
 pub(super) fn settings(mut brokers: Vec<(String, Vec<(String, String)>)>) -> String {
     brokers.iter_mut().for_each(|(_, own)| own.sort_unstable());
     by_node(brokers, |own| {
@@ -158,7 +159,7 @@ pub(super) fn settings(mut brokers: Vec<(String, Vec<(String, String)>)>) -> Str
     })
 }
 
-/// Lines, or that there are none.
+/// Joins items with semicolons, or returns [`NOTHING`] if there are none.
 pub(super) fn or_nothing(all: Vec<String>) -> String {
     if all.is_empty() { NOTHING.to_owned() } else { all.join("; ") }
 }
@@ -169,7 +170,7 @@ fn by_node<T>(mut nodes: Vec<(String, T)>, words: impl Fn(&T) -> String) -> Stri
     all.join("; ")
 }
 
-/// Whether two answers are the same; code 6 has two names.
+/// Returns whether two results are equal, treating the old and new exception names of error code 6 as equal.
 pub(super) fn same(recorded: &str, ours: &str) -> bool {
     let newest = |text: &str| text.replace("NotLeaderForPartitionException", "NotLeaderOrFollowerException");
     newest(recorded) == newest(ours)
@@ -183,6 +184,6 @@ mod tests {
     fn the_end_of_a_metadata_log_is_told_against_the_longest() {
         let ends = [("101", 1500), ("3", 1499), ("102", 0), ("103", 1400)];
         let ends = ends.into_iter().map(|(id, end)| (id.to_owned(), end)).collect();
-        assert_eq!(log_ends(ends), "3: all; 101: all; 102: empty; 103: a part");
+        assert_eq!(log_ends(ends), "3: complete; 101: complete; 102: empty; 103: partial");
     }
 }

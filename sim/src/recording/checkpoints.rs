@@ -1,10 +1,11 @@
 //! A race of the recorder: it may read a follower's `replication-offset-checkpoint` just before the follower rewrites
 //! it.
 //!
-//! A recorder looks one second after the last change that it can observe. A follower learns the final high watermark
-//! from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it up to
-//! `replica.high.watermark.checkpoint.interval.ms` later. If these two add up to a second or more, the recording may
-//! show the value that the file had before that write. No other value is accepted, and none for a leader.
+//! A recorder reads the cluster state one second after the last change that it can observe. A follower learns the final
+//! high watermark from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it
+//! up to `replica.high.watermark.checkpoint.interval.ms` later. If these two add up to a second or more, the recording
+//! may show the value that the file had before that write. No other value is accepted, and a leader's checkpoint must
+//! match exactly.
 
 use super::facts::About;
 use super::look::checkpointed_high_watermarks;
@@ -51,7 +52,7 @@ impl LateCheckpoints {
             self.previous.get(&(of, broker)).is_some_and(|offset| offset.to_string() == recorded);
         (may_be_late && is_follower && is_previous).then(|| {
             format!(
-                "looked at before follower broker-{broker} had checkpointed the last high watermark of {of}"
+                "state read before follower broker-{broker} had checkpointed the last high watermark of {of}"
             )
         })
     }

@@ -1,4 +1,4 @@
-//! The simulated cluster on which a recording is played: its nodes, and how fast they are.
+//! Builds the simulated cluster on which a recording is replayed: its nodes and their timing.
 
 use super::facts::NOTHING;
 use super::file::Recording;
@@ -15,49 +15,50 @@ use kafka::metadata::version::MetadataVersion;
 use kafka::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// Real clusters on loopback.
+/// The network latency. The recorded clusters ran on the loopback interface.
 const LATENCY: Micros = Micros(100);
-/// The same for clusters with controllers: who looks for a leader of the quorum asks again as soon as it is answered.
+/// The network latency in KRaft clusters. It is higher because nodes retry without backoff to find the quorum leader.
 const LATENCY_OF_QUORUM: Micros = Micros(1000);
 
-/// How long a message takes.
+/// Returns the network latency for a recording.
 pub(super) fn latency(recording: &Recording) -> Micros {
     if recording.controllers.is_empty() { LATENCY } else { LATENCY_OF_QUORUM }
 }
-/// What a step costs, in CPU time.
+/// The CPU time that a node spends on each event.
 const STEP_COST: Micros = Micros(20);
 const FIRST_START: Time = Time(10_000);
 const BROKERS_START: Time = Time(1_000_000);
-/// The first to start times out after one to two seconds, and then the others must be there to elect it.
+/// When the other controllers start. They must be up when the first controller's election timeout (1 to 2 s) expires.
 const CONTROLLERS_START: Time = Time(900_000);
-/// When a leader is elected, as a rule: who looks for one asks all the time.
+/// When KRaft brokers start. The quorum usually has a leader by then, so brokers do not have to keep retrying.
 const BROKERS_OF_QUORUM_START: Time = Time(3_000_000);
 const OTHERS_START: Time = Time(2_000_000);
 const EPOCH_MILLIS: i64 = 1_600_000_000_000;
 
-/// The name of the node that is the producer with these settings.
+/// Returns the node name of the unnamed producer with these settings.
 pub(super) fn producer_name(settings: &[(String, String)]) -> String {
     let settings: Vec<String> = settings.iter().map(|(name, value)| format!("{name}={value}")).collect();
     format!("producer {}", settings.join(" "))
 }
 
-/// The name of the node that is the producer of this name.
+/// Returns the node name of a named producer.
 pub(super) fn named_producer(name: &str, settings: &[(String, String)]) -> String {
     format!("{name}, {}", producer_name(settings))
 }
 
-/// The name of the consumer that reads all by this isolation level.
+/// Returns the node name of the consumer that reads all partitions with this isolation level.
 pub(super) fn reader_name(isolation: &str) -> String {
     format!("reader {isolation}")
 }
 
-/// The name of the operator whose tools ask this broker first: a tool of a recorder found one that answered.
+/// Returns the node name of the operator that bootstraps from this broker. The recorder's tools used a live broker.
 pub(super) fn operator_name(broker: i32) -> String {
     format!("operator at broker-{broker}")
 }
 
-/// The world: ZooKeeper or controllers, brokers, an operator, a consumer that reads all, producers by their settings, members of groups.
-/// With ZooKeeper, `first` starts before the other brokers. Returns the operator and the reader, too.
+/// Describes the simulated world: ZooKeeper or controllers, brokers, an operator, a consumer that reads whole
+/// partitions, one producer per set of settings, and group members. With ZooKeeper, broker `first` starts before the
+/// others. Also returns the node ids of the operator and the consumer.
 pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, NodeId) {
     const CHECKED: &str = "settings of a recording are checked when it is read";
     let (brokers, clients) = (&recording.era, &recording.client_era);
@@ -77,7 +78,7 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
         let (kind, starts_at) = match has_zookeeper {
             true if *id == first => (NodeKind::Broker(config), FIRST_START),
             true => (NodeKind::Broker(config), BROKERS_START),
-            // One id is one process.
+            // A node that is listed as both broker and controller runs in combined mode.
             false if recording.controllers.contains(id) => {
                 (NodeKind::Combined(config), controller_starts(*id))
             }
@@ -114,12 +115,14 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
         nodes.push(node(name, clients, NodeKind::Producer(config), OTHERS_START));
     }
     for (member, settings) in groups::members(recording) {
-        let config = ConsumerConfig::new(clients, &settings).expect("members have settings that there are");
+        let config =
+            ConsumerConfig::new(clients, &settings).expect("the settings of group members are valid");
         nodes.push(node(groups::node_name(&member), clients, NodeKind::Consumer(config), OTHERS_START));
     }
     for isolation in ISOLATION_LEVELS.iter().filter(|_| recording.coordinators.is_some()) {
         let settings = [("isolation.level".to_owned(), (*isolation).to_owned())];
-        let config = ConsumerConfig::new(clients, &settings).expect("clients with transactions know it");
+        let config = ConsumerConfig::new(clients, &settings)
+            .expect("releases with transactions have `isolation.level`");
         nodes.push(node(reader_name(isolation), clients, NodeKind::Consumer(config), OTHERS_START));
     }
     let network = NetworkSpec { latency: latency(recording), jitter: Micros::ZERO, bytes_per_second: None };
@@ -136,7 +139,7 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
     (spec, operator, reader)
 }
 
-/// The controllers that vote from the beginning: all but those that an operator makes voters later, with success.
+/// Returns the initial voters: all controllers except those that an operator successfully adds as voters later.
 fn first_voters(recording: &Recording) -> Vec<BrokerId> {
     let operations = || recording.steps.iter().flat_map(|step| &step.operations);
     let is_added = |id: &i32| {
@@ -152,7 +155,7 @@ fn first_voters(recording: &Recording) -> Vec<BrokerId> {
     recording.controllers.iter().filter(|id| !is_added(id)).map(|id| BrokerId(*id)).collect()
 }
 
-/// The levels of features with which the recorded cluster was formatted; what it does not name is off.
+/// Returns the feature levels with which the recorded cluster was formatted. Features that are not listed get level 0.
 fn levels(recording: &Recording) -> Levels {
     if recording.features.is_empty() {
         return Levels::new();

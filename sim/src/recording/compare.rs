@@ -1,13 +1,13 @@
-//! A recording, held against what the simulated cluster does.
+//! Compares a recording with the behaviour of the simulated cluster.
 //!
-//! 1. Each step is played plainly first. If what it shows differs, the races that are open in it are decided otherwise,
-//!    one way after another, until all is equal; if none helps, an earlier step may have gone another way that looked
-//!    the same.
-//! 2. What decides a step may have happened in an earlier one, without a trace there. So once no race has helped a step, it is
-//!    only played plainly, each time that an earlier step went another way; the second half of the search leaves nothing out.
-//! 3. The search has a budget of steps and a budget of work. If either is spent, the difference told is that of the
-//!    deepest step reached, played in the way that comes closest. Work is counted in events and looks, so it is the
-//!    same on any machine.
+//! 1. Each step is first played with default timing. If the result differs from the recording, the step's other race
+//!    outcomes are tried one by one until everything is equal. If none matches, the search backtracks, because an
+//!    earlier step may have had a different outcome that looked the same.
+//! 2. The cause of a mismatch may lie in an earlier step and be invisible there. Once no race outcome has matched a
+//!    step, it is therefore played only with default timing after backtracking. The second half of the search tries
+//!    everything.
+//! 3. The search has a budget of steps and a budget of work. If either runs out, it reports the closest attempt at the
+//!    furthest step reached. Work is counted in events and observations, so it is the same on every machine.
 
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
@@ -25,52 +25,52 @@ use kafka::ids::TopicPartition;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-/// Steps that may be played for one recording.
+/// The maximum number of step attempts for one recording.
 pub const BUDGET: u32 = 1500;
-/// The same where the cluster has controllers: there are more processes, and less is left to chance.
+/// The maximum number of step attempts for a KRaft recording, which has more processes but fewer races.
 pub const BUDGET_OF_QUORUM: u32 = 300;
 /// The work that the search may do for one recording: events, plus facts collected while the cluster settles. This much
 /// takes a few seconds.
 const WORK: u64 = 3_000_000;
 
-/// What a comparison came to.
+/// The result of comparing a recording with the simulated cluster.
 #[derive(Clone, Debug)]
 pub struct Comparison {
-    /// Facts that were compared and are equal.
+    /// The number of facts that were compared and are equal.
     pub equal: usize,
-    /// What was forced: step (from 1) and how.
+    /// The race outcomes that had to be forced: the step number (from 1) and a description.
     pub forced: Vec<(usize, String)>,
-    /// Where it differs, if it does.
+    /// The step that could not be matched, if any.
     pub difference: Option<Difference>,
-    /// A part that the simulated cluster does not have: then nothing was played.
+    /// A feature that the recording needs and the simulator lacks. If set, the recording was not played.
     pub needs: Option<String>,
 }
 
-/// A step in which ours and the recording differ.
+/// A step in which the simulated cluster differs from the recording.
 #[derive(Clone, Debug)]
 pub struct Difference {
-    /// Which step, from 1; one more than there are for the end.
+    /// The step number, from 1. The final shutdown of all brokers counts as one more step.
     pub step: usize,
-    /// The recording's words for it.
+    /// The recording's description of the step.
     pub words: String,
-    /// Where it stands: `file:line`.
+    /// The location of the step, as `file:line`.
     pub place: String,
-    /// Each fact that differs: what about, the recording's side, ours, where it stands.
+    /// Each differing fact: its subject, the recorded value, the simulated value, and its location in the file.
     pub facts: Vec<(String, String, String, String)>,
 }
 
-/// Plays a recording and compares.
+/// Replays a recording on a simulated cluster and compares the two.
 pub fn compare(recording: &Recording) -> Comparison {
     let budget = if recording.controllers.is_empty() { BUDGET } else { BUDGET_OF_QUORUM };
     compare_within(recording, budget)
 }
 
-/// The same, with so many steps to play at most.
+/// Like [`compare`], but with at most `budget` step attempts.
 ///
 /// # Panics
-/// If it may play none.
+/// If `budget` is 0.
 pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
-    assert!(budget > 0, "nothing is compared without playing");
+    assert!(budget > 0, "the budget must allow at least one step");
     let needs = missing::part(recording).map(str::to_owned);
     if needs.is_some() {
         return Comparison { equal: 0, forced: Vec::new(), difference: None, needs };
@@ -92,27 +92,27 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
             });
             if let Some((equal, mut forced)) = found {
                 if *first != firsts[0] {
-                    forced.push((1, format!("broker-{first} is the controller when it begins")));
+                    forced.push((1, format!("broker-{first} is the initial controller")));
                 }
                 forced.reverse();
                 return Comparison { equal, forced, difference: None, needs: None };
             }
             deepest = search.deepest;
         }
-        let ((equal, forced), difference) = deepest.expect("what fails has a first difference");
+        let ((equal, forced), difference) = deepest.expect("a failed search has recorded a difference");
         Comparison { equal, forced, difference: Some(difference), needs: None }
     })
 }
 
-/// What ours shows after a step.
+/// The state of the simulated cluster after a step.
 pub struct Shown {
-    /// The recording's words for the step.
+    /// The recording's description of the step.
     pub words: String,
-    /// What callers were told, and what the cluster shows.
+    /// The results of the step's operations, and the state of the cluster.
     pub facts: Facts,
 }
 
-/// Plays a recording plainly, whatever it shows.
+/// Replays a recording with default timing, without comparing, and returns the state after each step.
 pub fn show(recording: &Recording) -> Vec<Shown> {
     crate::kernel::host::host(0, || {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
@@ -131,19 +131,19 @@ pub fn show(recording: &Recording) -> Vec<Shown> {
     })
 }
 
-/// A recording that was played plainly, with its story.
+/// The result of replaying a recording with default timing and with its story recorded.
 pub struct Played {
-    /// The world at the end. It has kept its moments.
+    /// The world at the end of the replay, including its timeline.
     pub world: World,
 }
 
-/// Plays a recording plainly, tells its story and keeps every moment of it.
+/// Replays a recording with default timing, and records its story and its timeline.
 ///
 /// # Errors
-/// If the cluster needs a part that the simulated one does not have.
+/// If the recording needs a feature that the simulator lacks.
 pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
     if let Some(part) = missing::part(recording) {
-        return Err(Problem::new(format!("{} cannot be played: it needs {part}", recording.source.name)));
+        return Err(Problem::new(format!("{} cannot be replayed: it needs {part}", recording.source.name)));
     }
     Ok(crate::kernel::host::host(0, || {
         let mut player = Player::new(recording, first_controllers(recording)[0]);
@@ -165,15 +165,15 @@ pub fn play_kept(recording: &Recording) -> Result<Played, Problem> {
 struct Search<'a> {
     recording: &'a Recording,
     budget: u32,
-    /// The work that is left for races.
+    /// The remaining work budget for trying race outcomes.
     work: u64,
-    /// Of the deepest step that failed: what was equal before it, what was forced, what differs.
+    /// The furthest step that failed: the equal facts and forced races before it, and its difference.
     deepest: Option<(Found, Difference)>,
-    /// Steps that no race has helped: they are only played plainly. `None`: nothing is left out.
+    /// Steps that no race outcome has matched, which are then played only with default timing. `None` disables this.
     in_vain: Option<BTreeSet<usize>>,
 }
 
-/// Facts that were equal, and what was forced, last step first.
+/// The number of equal facts, and the forced race outcomes with the last step first.
 type Found = (usize, Vec<(usize, String)>);
 
 impl<'a> Search<'a> {
@@ -213,7 +213,7 @@ impl<'a> Search<'a> {
                     player.stop(&race);
                     difference(last, &player.facts())
                 }
-                (None, None) => unreachable!("then there is nothing to play"),
+                (None, None) => unreachable!("the function returned earlier if there is no step to play"),
             };
             let looks = player.world.now().since(began).0 / LOOK.0;
             let work = player.world.events() - events + looks * (equal + differs.len()) as u64;
@@ -250,7 +250,7 @@ impl<'a> Search<'a> {
         None
     }
 
-    /// Keeps the difference of the deepest step, played in the way that comes closest.
+    /// Records a difference if it is in a later step than the recorded one, or in the same step with fewer facts.
     fn note(&mut self, index: usize, equal: usize, trail: &[(usize, String)], differs: Vec<Differs>) {
         let is_worse = |deepest: &Difference| match deepest.step.cmp(&(index + 1)) {
             Ordering::Equal => deepest.facts.len() <= differs.len(),
@@ -284,7 +284,7 @@ struct Differs {
     place: Option<Path>,
 }
 
-/// Plays a step: how many facts are equal, and those that differ.
+/// Plays a step. Returns the number of equal facts and the facts that differ.
 fn played(player: &mut Player<'_>, step: &Step, race: &Race) -> (usize, Vec<Differs>) {
     let told = player.step(step, race);
     let mut differs = Vec::new();
@@ -308,7 +308,7 @@ fn played(player: &mut Player<'_>, step: &Step, race: &Race) -> (usize, Vec<Diff
     (equal, differs)
 }
 
-/// How many facts are equal, and those that differ.
+/// Compares recorded and simulated facts. Returns the number of equal facts and the facts that differ.
 fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
     let mut equal = 0;
     let mut differs = Vec::new();
@@ -331,7 +331,7 @@ fn difference(seen: &Seen, ours: &Facts) -> (usize, Vec<Differs>) {
     (equal, differs)
 }
 
-/// Whether a recording that lists so much would have listed this.
+/// Returns whether this fact belongs to a section that the recording lists completely.
 fn must_be_seen(about: &About, whole: &[Whole]) -> bool {
     let topic = |of: &TopicPartition| of.topic;
     let all = |kind| whole.contains(&Whole::All(kind));

@@ -1,76 +1,76 @@
-//! What a cluster shows, fact by fact, in words that are the same for a recording and for ours.
+//! Facts: the observable state of a cluster, formatted in the same way for a recording and for the simulated cluster.
 
 use kafka::ids::TopicPartition;
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What a fact is about.
+/// The subject of a fact.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum About {
-    /// Brokers that run and are not paused.
+    /// The brokers that are running and not paused.
     Alive,
     /// Brokers that are paused.
     Paused,
     /// The broker that `/controller` names.
     Controller,
-    /// `/controller_epoch`.
+    /// The value of the `/controller_epoch` znode.
     ControllerEpoch,
     /// The children of `/brokers/ids`.
     BrokerIds,
     /// The state znode of a partition.
     State(TopicPartition),
-    /// Its version.
+    /// The version of a partition's state znode.
     StateVersion(TopicPartition),
-    /// What live brokers answer to Metadata about a partition.
+    /// A partition as the Metadata responses of live brokers describe it.
     Metadata(TopicPartition),
     /// The batches of a replica.
     Log(TopicPartition, i32),
-    /// Its log end offset.
+    /// The log end offset of a replica.
     LogEndOffset(TopicPartition, i32),
-    /// The lines of its `leader-epoch-checkpoint`.
+    /// The lines of a replica's `leader-epoch-checkpoint`.
     Epochs(TopicPartition, i32),
-    /// Its line in `replication-offset-checkpoint`.
+    /// A replica's line in `replication-offset-checkpoint`.
     HighWatermark(TopicPartition, i32),
-    /// What the caller of an operation was told: which operation of the step.
+    /// The result of the operation with this index in the step.
     Told(usize),
-    /// What one broker answers to Metadata about a partition.
+    /// A partition as the Metadata response of one broker describes it.
     MetadataOf(TopicPartition, i32),
     /// The active controller of a quorum.
     ActiveController,
-    /// A controller's process, and its `quorum-state`.
+    /// A controller's process status and its `quorum-state` file.
     QuorumState(i32),
     /// A broker's registration with the controllers.
     Registration(i32),
-    /// A partition as the metadata log adds up to it.
+    /// The state of a partition after replaying the metadata log.
     Agreed(TopicPartition),
     /// What a step has appended to the metadata log about a partition, a topic, a broker.
     Appended(String),
-    /// Who leads a partition.
+    /// The leader of a partition.
     Leader(TopicPartition),
-    /// The batches of its leader, with their producers.
+    /// The batches in the leader's log of a partition, with their producers.
     Batches(TopicPartition),
-    /// The logs of its other replicas that differ.
+    /// The logs of a partition's followers that differ from the leader's.
     OtherReplicas(TopicPartition),
-    /// Its leader's `.txnindex`.
+    /// The `.txnindex` of a partition's leader.
     AbortedIndex(TopicPartition),
-    /// Those of its other replicas that differ.
+    /// The `.txnindex` files of a partition's followers that differ from the leader's.
     OtherIndexes(TopicPartition),
     /// What a step has appended to `__transaction_state`.
     TransactionState,
     /// What a step has appended to `__consumer_offsets`.
     ConsumerOffsets,
-    /// What a consumer of this isolation level is given of a partition.
+    /// The records that a consumer with this isolation level receives from a partition.
     Reader(String, TopicPartition),
-    /// What a group is told that it has committed.
+    /// The committed offset that a group fetches for a partition.
     Committed(String, TopicPartition),
-    /// The exception that whoever asks for committed offsets gets.
+    /// The exception that a consumer gets when it fetches committed offsets.
     CommittedOffsets,
 }
 
 impl fmt::Display for About {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            About::Alive => f.write_str("brokers that run"),
+            About::Alive => f.write_str("running brokers"),
             About::Paused => f.write_str("paused brokers"),
             About::Controller => f.write_str("/controller"),
             About::ControllerEpoch => f.write_str("/controller_epoch"),
@@ -84,46 +84,48 @@ impl fmt::Display for About {
             About::HighWatermark(of, at) => {
                 write!(f, "replication-offset-checkpoint of {of} at broker-{at}")
             }
-            About::Told(_) => f.write_str("the answer"),
+            About::Told(_) => f.write_str("result of the operation"),
             About::MetadataOf(of, broker) => write!(f, "Metadata of {of} from broker-{broker}"),
             About::ActiveController => f.write_str("active controller"),
             About::QuorumState(id) => write!(f, "quorum-state of controller {id}"),
             About::Registration(id) => write!(f, "registration of broker-{id}"),
             About::Agreed(of) => write!(f, "state of {of} in the metadata log"),
-            About::Appended(subject) => write!(f, "metadata log about {subject}"),
+            About::Appended(subject) => write!(f, "metadata log records about {subject}"),
             About::Leader(of) => write!(f, "leader of {of}"),
             About::Batches(of) => write!(f, "log of {of} at its leader"),
-            About::OtherReplicas(of) => write!(f, "other logs of {of}"),
+            About::OtherReplicas(of) => write!(f, "follower logs of {of} that differ from the leader's"),
             About::AbortedIndex(of) => write!(f, ".txnindex of {of} at its leader"),
-            About::OtherIndexes(of) => write!(f, "other .txnindex of {of}"),
-            About::TransactionState => f.write_str("new in __transaction_state"),
-            About::ConsumerOffsets => f.write_str("new in __consumer_offsets"),
-            About::Reader(isolation, of) => write!(f, "{isolation} of {of}"),
-            About::Committed(group, of) => write!(f, "what group {group} is told of {of}"),
-            About::CommittedOffsets => f.write_str("the exception of whoever asks for committed offsets"),
+            About::OtherIndexes(of) => {
+                write!(f, "follower .txnindex files of {of} that differ from the leader's")
+            }
+            About::TransactionState => f.write_str("records appended to __transaction_state"),
+            About::ConsumerOffsets => f.write_str("records appended to __consumer_offsets"),
+            About::Reader(isolation, of) => write!(f, "records of {of} consumed with {isolation}"),
+            About::Committed(group, of) => write!(f, "committed offset of group {group} for {of}"),
+            About::CommittedOffsets => f.write_str("exception from fetching committed offsets"),
         }
     }
 }
 
-/// Facts by what they are about.
+/// The value of each fact, by subject.
 pub type Facts = BTreeMap<About, String>;
 
-/// What a fact says when there is nothing.
+/// The value of a fact that is absent or empty.
 pub const NOTHING: &str = "nothing";
 
-/// Ids in their order.
+/// Formats ids as a list, in the given order.
 pub fn list(ids: impl IntoIterator<Item = i32>) -> String {
     let ids: Vec<String> = ids.into_iter().map(|id| id.to_string()).collect();
     format!("[{}]", ids.join(","))
 }
 
-/// A partition as Metadata tells it.
+/// Formats a partition of a Metadata response.
 pub fn metadata(leader: i32, epoch: Option<i32>, replicas: String, isr: String) -> String {
     let epoch = epoch.filter(|epoch| *epoch >= 0).map_or("-".to_owned(), |epoch| epoch.to_string());
     format!("leader {leader}, leader epoch {epoch}, replicas {replicas}, ISR {isr}")
 }
 
-/// What precedes the error code of a partition in Metadata.
+/// The text that precedes a partition's error code in a formatted Metadata response.
 const ERROR: &str = ", error ";
 
 /// Appends a partition's error code to the text from [`metadata`].
@@ -147,7 +149,7 @@ pub(super) fn with_producer_epoch(batch: String, sequence: Option<i64>, epoch: i
     }
 }
 
-/// A batch: its offsets, its epoch, its values, and the sequence number of its first record if its producer counts them.
+/// Formats a batch: its offsets, values and leader epoch, and its base sequence number if it has one.
 pub fn batch(first: i64, last: i64, epoch: Option<i64>, values: &[String], sequence: Option<i64>) -> String {
     let epoch = epoch.filter(|epoch| *epoch >= 0).map_or("-".to_owned(), |epoch| epoch.to_string());
     let sequence = sequence.filter(|sequence| *sequence >= 0);
@@ -158,7 +160,7 @@ pub fn batch(first: i64, last: i64, epoch: Option<i64>, values: &[String], seque
     }
 }
 
-/// The lines of a checkpoint of leader epochs; `None`: there is no such file.
+/// Formats the lines of a `leader-epoch-checkpoint`. `None` means that the file does not exist.
 pub fn epochs(lines: Option<Vec<String>>) -> String {
     lines.map_or(NOTHING.to_owned(), |lines| format!("[{}]", lines.join(", ")))
 }

@@ -1,6 +1,6 @@
-//! A recording's file: what it says, read strictly.
+//! Parses and strictly validates a recording file.
 //!
-//! `mode` says what kind of cluster it was: ZooKeeper, controllers of their own, or nodes that were broker and controller at once.
+//! `mode` gives the kind of cluster: ZooKeeper, KRaft with dedicated controllers, or KRaft with combined nodes.
 
 pub use super::operation::{Done, Operation};
 
@@ -24,46 +24,46 @@ use std::collections::BTreeMap;
 use std::path::Path as FilePath;
 use std::sync::Arc;
 
-/// No recording is larger.
+/// The maximum size of a recording file, in bytes.
 pub const LARGEST: u64 = 50_000_000;
-/// The release of the recorder's clients if it is not written down, whatever the brokers were.
+/// The release of the recorder's clients if the recording does not give one, regardless of the broker release.
 const CLIENTS: Release = Release::new(2, 8, 2);
 
-/// A recording.
+/// A recording of the operations on a real Kafka cluster and of the state observed after each step.
 #[derive(Clone, Debug)]
 pub struct Recording {
-    /// Its text.
+    /// The text of the file.
     pub source: Arc<Source>,
-    /// Where everything stands in it.
+    /// The position of each JSON value in the text.
     pub positions: Arc<Positions>,
     /// The release of the brokers.
     pub era: Era,
-    /// The release of clients.
+    /// The release of the clients.
     pub client_era: Era,
-    /// Broker ids.
+    /// The ids of the brokers.
     pub brokers: Vec<i32>,
-    /// Ids of the controllers; none with ZooKeeper.
+    /// The ids of the KRaft controllers. Empty with ZooKeeper.
     pub controllers: Vec<i32>,
-    /// Finalized levels of features, where there are controllers.
+    /// The finalized feature levels of a KRaft cluster.
     pub features: BTreeMap<String, i16>,
-    /// What the cluster was when the recording began, if it had served other stories before.
+    /// The initial state of the cluster, if it had been used for other recordings before.
     pub start: Option<Start>,
-    /// Who coordinated transactions and groups when it began, if it is about transactions.
+    /// The initial transaction and group coordinators, in a recording of transactions.
     pub coordinators: Option<Coordinators>,
-    /// How far apart a broker's heartbeats to ZooKeeper are.
+    /// The interval between a broker's heartbeats to ZooKeeper.
     pub heartbeat: Micros,
-    /// Settings of all brokers that were not the default.
+    /// The non-default settings of all brokers.
     pub settings: Vec<(String, String)>,
-    /// What was done, and what was seen.
+    /// The steps, each with its operations and the state observed afterwards.
     pub steps: Vec<Step>,
     /// What was on the disks after all brokers had been stopped.
     pub last: Option<Seen>,
 }
 
-/// A cluster with controllers before the first step.
+/// The state of a KRaft cluster before the first step.
 #[derive(Clone, Debug)]
 pub struct Start {
-    /// Who was the active controller.
+    /// The id of the active controller.
     pub active: i32,
     /// Brokers that were fenced.
     pub fenced: Vec<i32>,
@@ -72,38 +72,38 @@ pub struct Start {
 /// The leaders of the two internal topics, which have one partition each.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Coordinators {
-    /// Of `__transaction_state`.
+    /// The leader of `__transaction_state`.
     pub transactions: i32,
-    /// Of `__consumer_offsets`.
+    /// The leader of `__consumer_offsets`.
     pub groups: i32,
 }
 
-/// A step.
+/// One step of a recording: some operations, and the state observed afterwards.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// What was done, in words.
+    /// The description of the step.
     pub words: String,
-    /// What was done.
+    /// The operations of the step.
     pub operations: Vec<Done>,
-    /// What the cluster showed once quiet; `None` if nobody looked.
+    /// The state of the cluster once it stopped changing. `None` if the recorder did not read it.
     pub then: Option<Seen>,
-    /// Its place.
+    /// The JSON path of the step in the file.
     pub path: Path,
 }
 
 impl Recording {
-    /// Reads a file.
+    /// Reads a recording from a file.
     ///
     /// # Errors
-    /// The first problem there is.
+    /// If the file cannot be read or is not a valid recording. The error reports the first problem.
     pub fn read(path: &FilePath) -> Result<Recording, Problem> {
         Recording::parse(Source::read_as(path, "recording", LARGEST)?)
     }
 
-    /// Reads a text.
+    /// Parses the text of a recording.
     ///
     /// # Errors
-    /// The first problem there is.
+    /// If the text is not a valid recording. The error reports the first problem.
     pub fn parse(source: Arc<Source>) -> Result<Recording, Problem> {
         if source.text.trim().is_empty() {
             return Err(Problem::new(format!("{} is empty; expected a recording", source.name)));
@@ -114,7 +114,7 @@ impl Recording {
         read.map_err(|(path, problem)| problem.at(&source, positions.find(&path)))
     }
 
-    /// Where something stands: `file:line`.
+    /// Returns the location of a JSON value as `file:line`.
     pub fn place(&self, path: &Path) -> String {
         let (line, _) = self.source.line_and_column(self.positions.find(path).start);
         format!("{}:{line}", self.source.name)
@@ -143,7 +143,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     let ids = at.need("brokers")?;
     let brokers = ids.ids()?;
     if brokers.is_empty() || has_twins(&brokers) {
-        return Err(ids.bad("expected the ids of the brokers, each once"));
+        return Err(ids.bad("expected a non-empty list of broker ids, each once"));
     }
     let controllers = controllers(at, &era)?;
     let settings = at.get("settings").map_or(Ok(Vec::new()), |settings| settings.settings())?;
@@ -196,7 +196,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
         read.push(Step { words, operations, then, path: one.path.clone() });
     }
     if read.is_empty() {
-        return Err(steps.bad("a recording has at least one step"));
+        return Err(steps.bad("a recording must have at least one step"));
     }
     let last = at.get("final").map(|last| then::last(&last)).transpose()?;
     Ok(Recording {
@@ -220,13 +220,13 @@ fn has_twins(ids: &[i32]) -> bool {
     (1..ids.len()).any(|index| ids[..index].contains(&ids[index]))
 }
 
-/// The controllers that `mode` and `controllers` speak of; none with ZooKeeper.
+/// Reads the controller ids from `mode` or `controllers`. Returns an empty list for a ZooKeeper cluster.
 fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
     let mode = at.need("mode")?;
     let text = mode.text()?.to_ascii_lowercase();
     if text == "zookeeper" {
         if !era.has_zookeeper() {
-            return Err(mode.bad(format!("Kafka {era} knows no ZooKeeper")));
+            return Err(mode.bad(format!("Kafka {era} does not support ZooKeeper")));
         }
         return Ok(Vec::new());
     }
@@ -234,9 +234,9 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
         return Err(mode.bad("expected `ZooKeeper` or `KRaft`"));
     }
     if MetadataVersion::latest_production(era.release).is_none() {
-        return Err(mode.bad(format!("Kafka {era} cannot do without ZooKeeper")));
+        return Err(mode.bad(format!("Kafka {era} requires ZooKeeper")));
     }
-    // They may stand in `mode` itself: `KRaft, controllers [100]`.
+    // The ids may be given in `mode` itself: `KRaft, controllers [100]`.
     let (ids, controllers) = match (at.get("controllers"), text.split_once('[')) {
         (None, Some((_, list))) => {
             let ids = list.trim_end_matches(']').split(',').map(|id| id.trim().parse().ok());
@@ -249,12 +249,13 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
         }
     };
     if controllers.is_empty() || has_twins(&controllers) {
-        return Err(ids.bad("expected the ids of the controllers, each once"));
+        return Err(ids.bad("expected a non-empty list of controller ids, each once"));
     }
     Ok(controllers)
 }
 
-/// As `describeFeatures` prints them: `{NAME=FinalizedVersionRange[min_version_level:1, max_version_level:1], …}`.
+/// Parses feature levels as `describeFeatures` prints them: `{NAME=FinalizedVersionRange[min_version_level:1,
+/// max_version_level:1], …}`.
 fn features(at: &At<'_>) -> Result<BTreeMap<String, i16>, Found> {
     let text = at.text()?.trim_start_matches('{').trim_end_matches('}');
     let one = |text: &str| {
@@ -263,10 +264,10 @@ fn features(at: &At<'_>) -> Result<BTreeMap<String, i16>, Found> {
         Some((name.trim_start_matches([',', ' ']).to_owned(), level.trim().parse().ok()?))
     };
     let ranges = text.split_inclusive(']').map(one).collect::<Option<_>>();
-    ranges.ok_or_else(|| at.bad("expected finalized levels as Kafka prints them"))
+    ranges.ok_or_else(|| at.bad("expected finalized feature levels as `describeFeatures` prints them"))
 }
 
-/// Nothing if the recording begins with a new cluster.
+/// Reads `start`. Returns `None` if the recording starts with a new cluster.
 fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     at.only(&[
         "activeController",
@@ -279,7 +280,7 @@ fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     let Some(active) = at.get("activeController") else { return Ok(None) };
     let mut fenced = Vec::new();
     for (id, registration) in at.get("registrations").map_or(Ok(Vec::new()), |all| all.entries())? {
-        let id = id.parse().map_err(|_| registration.bad(format!("`{id}` is not a broker")))?;
+        let id = id.parse().map_err(|_| registration.bad(format!("`{id}` is not a broker id")))?;
         let is = |key: &str| registration.get(key).map_or(Ok(false), |yes| yes.yes_or_no());
         if is("fenced")? {
             fenced.push(id);
@@ -292,7 +293,7 @@ fn start(at: &At<'_>) -> Result<Option<Start>, Found> {
     Ok(Some(Start { active: active.id()?, fenced }))
 }
 
-/// Nothing if the recording is not about transactions.
+/// Reads the initial coordinators. Returns `None` if this is not a recording of transactions.
 fn coordinators(at: &At<'_>, brokers: &[i32]) -> Result<Option<Coordinators>, Found> {
     if at.get("transactionCoordinator").is_none() && at.get("groupCoordinator").is_none() {
         return Ok(None);
@@ -308,7 +309,7 @@ fn coordinators(at: &At<'_>, brokers: &[i32]) -> Result<Option<Coordinators>, Fo
     Ok(Some(Coordinators { transactions, groups }))
 }
 
-/// What is wrong with a setting.
+/// Converts a configuration error into a problem located at the setting.
 pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
     let name = &error.name;
     let what = match &error.problem {
@@ -318,7 +319,7 @@ pub(super) fn setting(error: &ConfigError, path: &Path) -> Found {
     (path.key(name), Problem::new(what))
 }
 
-/// The answer to an OffsetsForLeaderEpoch request, in the words in which recordings are compared.
+/// Formats an OffsetsForLeaderEpoch result for comparison with a recording.
 #[deprecated(since = "0.1.1", note = "`Operation::EpochEnds` has the answers of a recording")]
 pub fn epoch_end(error: i64, epoch: Option<i64>, end_offset: i64) -> String {
     super::answers::epoch_end(error, epoch, end_offset)

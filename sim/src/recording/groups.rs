@@ -1,6 +1,6 @@
-//! Members of consumer groups in a recording: what they are like, and what a coordinator says of a group.
+//! Consumer groups in a recording: the settings of members, and the comparison of group descriptions.
 //!
-//! A member reads one topic from its beginning, and commits whenever it has worked on what `poll` gave it.
+//! A member reads one topic from the beginning, and commits after processing the records of each `poll`.
 
 use super::answers::or_nothing;
 use super::file::Recording;
@@ -16,15 +16,15 @@ use kafka::group::metadata::GroupState;
 use kafka::ids::{Topic, TopicPartition};
 use kafka::time::Micros;
 
-/// How long a member that was closed still lives.
+/// How long a member's process keeps running after its consumer is closed.
 const LEAVING: Micros = Micros::from_millis(1000);
 
-/// The name of the node that is a member.
+/// Returns the node name of a group member.
 pub(super) fn node_name(member: &str) -> String {
     format!("member {member}")
 }
 
-/// Everybody who ever joins, with the settings of its consumer.
+/// Returns every member that joins a group in the recording, with its consumer settings.
 pub(super) fn members(recording: &Recording) -> Vec<(String, Vec<(String, String)>)> {
     let mut all = Vec::new();
     for done in recording.steps.iter().flat_map(|step| &step.operations) {
@@ -44,9 +44,9 @@ pub(super) fn members(recording: &Recording) -> Vec<(String, Vec<(String, String
 }
 
 impl Player<'_> {
-    /// A member starts, and subscribes.
+    /// Starts a group member and subscribes it to a topic.
     pub(super) fn join(&mut self, member: &str, topic: Topic) {
-        let node = self.world.nodes.find(&node_name(member)).expect("members are nodes");
+        let node = self.world.nodes.find(&node_name(member)).expect("every member has a node");
         self.world.restart(node);
         let processing = Processing { commits: Commits::AfterWork, ..Processing::default() };
         for command in [MemberCommand::Process(processing), MemberCommand::Subscribe(vec![topic])] {
@@ -54,7 +54,7 @@ impl Player<'_> {
         }
     }
 
-    /// Whoever asks about a group asks until somebody coordinates it and it is stable, and until all is committed.
+    /// Describes a group after waiting for it to have a coordinator, become stable and commit its offsets.
     pub(super) fn describe(&mut self, group: &str) -> String {
         let is_stable = |player: &Player<'_>| {
             Look(&player.world).group(group).is_some_and(|(_, group)| group.state == GroupState::Stable)
@@ -64,7 +64,7 @@ impl Player<'_> {
         shown(&self.world, group)
     }
 
-    /// A member closes its consumer, and ends.
+    /// Closes a member's consumer and stops its process.
     pub(super) fn leave(&mut self, member: &str) {
         if let Some(node) = self.world.nodes.find(&node_name(member)) {
             self.world.command(node, Command::Member(MemberCommand::Close));
@@ -74,7 +74,7 @@ impl Player<'_> {
     }
 }
 
-/// A group as a recorder was told of it: its state, its coordinator, who reads what, and what is committed.
+/// Formats a recorded group description: state, coordinator, assignments and committed offsets.
 pub(super) fn recorded(of: &At<'_>, beside: &At<'_>) -> Result<String, Found> {
     if let Some(error) = of.get("error") {
         return Ok(error.text()?.to_owned());
@@ -93,10 +93,10 @@ pub(super) fn recorded(of: &At<'_>, beside: &At<'_>) -> Result<String, Found> {
     Ok(in_words(of.need("state")?.text()?, coordinator, members, offsets))
 }
 
-/// The same of ours.
+/// Formats a group of the simulated cluster in the same way as [`recorded`].
 pub(super) fn shown(world: &World, name: &str) -> String {
     let look = Look(world);
-    let Some((node, group)) = look.group(name) else { return "nobody coordinates it".to_owned() };
+    let Some((node, group)) = look.group(name) else { return "no coordinator".to_owned() };
     let owned = |member: &kafka::group::metadata::Member| {
         let node = world.nodes.find(&node_name(&member.client));
         let owned = node.map_or(&[][..], |node| look.owned(node));

@@ -1,4 +1,4 @@
-//! What the simulated cluster shows, as facts.
+//! Collects the state of the simulated cluster as facts.
 
 use super::answers;
 use super::facts::{self, About, Facts, NOTHING};
@@ -17,10 +17,10 @@ use kafka::messages::offsets_for_leader_epoch::{EpochQuestion, OffsetsForLeaderE
 use kafka::zookeeper::znode::ZnodeData;
 use std::collections::BTreeMap;
 
-/// A sentence for what live brokers do not agree about.
+/// The prefix of a Metadata fact on which live brokers disagree.
 const DISAGREE: &str = "live brokers disagree: ";
 
-/// All that the cluster shows; of the metadata log, what it has from an offset on.
+/// Collects all facts of the cluster. Metadata log records are included from offset `since`.
 pub(super) fn facts(world: &World, since: Offset) -> Facts {
     let mut found = Facts::new();
     alive(world, &mut found);
@@ -35,7 +35,7 @@ pub(super) fn facts(world: &World, since: Offset) -> Facts {
     found
 }
 
-/// Which brokers run, and which are paused.
+/// Adds the facts that list the running and the paused brokers.
 pub(super) fn alive(world: &World, found: &mut Facts) {
     let with_status = |wanted: Status| {
         let of = |(broker, node): (BrokerId, NodeId)| {
@@ -72,7 +72,7 @@ fn zookeeper(world: &World, found: &mut Facts) {
     }
 }
 
-/// What live brokers answer to Metadata.
+/// Adds the facts for the Metadata responses of live brokers.
 fn metadata(world: &World, found: &mut Facts) {
     for (node, broker) in world.nodes.brokers() {
         if world.nodes.slot(node).status != Status::Up {
@@ -108,7 +108,8 @@ fn partition_metadata(told: &PartitionMetadata) -> String {
     facts::with_error(text, told.error.map(|error| i64::from(error.code())))
 }
 
-/// Whether a fact is one of those that a recording of an older release, or of one that disagrees, may show otherwise.
+/// Returns whether a simulated fact matches the recorded one. A Metadata fact may match any one broker's response, and
+/// its error code is ignored if the recording has none.
 pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     if recorded == ours {
         return true;
@@ -116,7 +117,7 @@ pub(super) fn same(about: &About, recorded: &str, ours: &str) -> bool {
     // A partition's error is compared if the recording has one.
     let matches = |one: &str| one == recorded || facts::without_error(one) == recorded;
     match about {
-        // A recorder asks one of the brokers.
+        // The recorder queries only one of the brokers.
         About::Metadata(_) => ours.strip_prefix(DISAGREE).unwrap_or(ours).split("; ").any(matches),
         About::MetadataOf(..) => matches(ours),
         _ => false,
@@ -163,7 +164,7 @@ fn base_offset(directory: &str, disk: &mut dyn Disk) -> i64 {
 }
 
 fn cell(batch: &RecordBatch) -> String {
-    // A recorder leaves out what is no text.
+    // The recorder writes null for values that are not text.
     let text = |value: Option<bytes::Bytes>| {
         let text = value.as_ref().and_then(|value| std::str::from_utf8(value).ok());
         text.filter(|text| !text.contains(char::is_control)).unwrap_or("null").to_owned()
@@ -177,7 +178,7 @@ fn cell(batch: &RecordBatch) -> String {
     facts::with_producer_epoch(text, sequence, i64::from(header.producer_epoch))
 }
 
-/// What the leader of a partition answers when asked where an epoch ended; `None` if nobody leads.
+/// Formats the leader's OffsetsForLeaderEpoch result for an epoch. Returns `None` if the partition has no leader.
 pub(super) fn epoch_end(world: &World, of: TopicPartition, epoch: i32) -> Option<String> {
     let node = world.nodes.broker_node(Look(world).leader(of)?)?;
     let question =
@@ -196,7 +197,7 @@ pub(super) fn epoch_end(world: &World, of: TopicPartition, epoch: i32) -> Option
     })
 }
 
-/// Where the log of a partition ends for whoever reads it.
+/// Returns the high watermark of a partition's leader.
 pub(super) fn high_watermark(world: &World, of: TopicPartition) -> Option<Offset> {
     let node = world.nodes.broker_node(Look(world).leader(of)?)?;
     Some(Look(world).replica(node, of)?.high_watermark)

@@ -1,4 +1,4 @@
-//! What a simulated cluster with controllers shows, as facts.
+//! Collects the KRaft-specific state of the simulated cluster as facts.
 
 use super::answers;
 use super::facts::{About, Facts, NOTHING};
@@ -16,7 +16,7 @@ use kafka::metadata::image::{MetadataImage, PartitionRegistration};
 use kafka::raft::metadata_log::MetadataLog;
 use kafka::raft::quorum_state::Election;
 
-/// What changes as long as such a cluster is not quiet: leaders, ISRs, sessions, logs.
+/// A snapshot for detecting whether a cluster is still changing: leaders, ISRs, registrations and log offsets.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct Pulse {
     active: Option<NodeId>,
@@ -34,7 +34,7 @@ impl Pulse {
     }
 }
 
-/// The same, now.
+/// Takes a snapshot of the cluster's current state, for detecting changes.
 pub(super) fn pulse(world: &World) -> Pulse {
     let look = Look(world);
     let partitions = world.nodes.control_plane().partitions();
@@ -49,7 +49,7 @@ pub(super) fn pulse(world: &World) -> Pulse {
     }
 }
 
-/// All that is different from a cluster with ZooKeeper.
+/// Adds the facts that only KRaft clusters have.
 pub(super) fn facts(world: &World, since: Offset, found: &mut Facts) {
     let active = world.nodes.active_controller().and_then(|(node, _)| Look(world).broker_id(node));
     found.insert(About::ActiveController, active.map_or(NOTHING.to_owned(), |id| id.to_string()));
@@ -65,12 +65,12 @@ pub(super) fn facts(world: &World, since: Offset, found: &mut Facts) {
     quorum(world, found);
 }
 
-/// Up to where the metadata log is committed, as far as anybody knows.
+/// Returns the highest committed offset of the metadata log that any node knows.
 pub(super) fn committed_to(world: &World) -> Offset {
     world.nodes.agreed.as_ref().map_or(Offset::NONE, |agreed| agreed.committed_to())
 }
 
-/// The metadata log of whoever has most of it.
+/// Returns the most up-to-date metadata log among the controllers.
 fn longest_log(world: &World) -> Vec<RecordBatch> {
     let logs = members(world).map(|(_, node)| Look(world).batches_on_disk(node, MetadataLog::partition()));
     let end = |log: &Vec<RecordBatch>| {
@@ -102,7 +102,7 @@ fn partition(state: &PartitionRegistration) -> String {
     })
 }
 
-/// Each controller's process, and what stands in its `quorum-state`.
+/// Adds a fact for each controller: its process status and the contents of its `quorum-state` file.
 fn quorum(world: &World, found: &mut Facts) {
     let directory = format!("{LOG_DIRECTORY}/{}", MetadataLog::partition());
     let stored = members(world).map(|(id, node)| {
@@ -124,7 +124,7 @@ fn quorum(world: &World, found: &mut Facts) {
     }
 }
 
-/// Which replicas stand on the disks of brokers.
+/// Formats the replica directories on each broker's disk.
 pub(super) fn directories(world: &World) -> String {
     let of = |(broker, node): (BrokerId, NodeId)| {
         let found = inspect::log_directory(LOG_DIRECTORY, &mut world.disk(node).to_look_at());
@@ -135,7 +135,7 @@ pub(super) fn directories(world: &World) -> String {
     answers::directories(world.nodes.broker_nodes().map(of).collect())
 }
 
-/// Where the metadata log of each broker and controller ends.
+/// Formats the end of the metadata log of each broker and controller.
 pub(super) fn log_ends(world: &World) -> String {
     let is_more = |(_, node): &(BrokerId, NodeId)| members(world).all(|(_, member)| member != *node);
     let all = members(world).chain(world.nodes.broker_nodes().filter(is_more));
@@ -146,7 +146,7 @@ pub(super) fn log_ends(world: &World) -> String {
     answers::log_ends(all.map(|(id, node)| (id.to_string(), end(node))).collect())
 }
 
-/// A topic's settings, as each broker that runs knows them.
+/// Formats a topic's settings as each running broker knows them.
 pub(super) fn settings_of(world: &World, topic: Topic) -> String {
     let own = |image: &MetadataImage| {
         let own = image.topic_settings(topic).into_iter().flatten();
@@ -159,7 +159,7 @@ pub(super) fn settings_of(world: &World, topic: Topic) -> String {
     answers::settings(runs.collect())
 }
 
-/// Which partitions move, as the metadata log says.
+/// Formats the ongoing reassignments according to the metadata log.
 pub(super) fn reassignments(world: &World) -> String {
     let (image, _) = metadata_log::read(&longest_log(world), committed_to(world), Offset(i64::MAX));
     let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect::<Vec<i32>>();

@@ -1,4 +1,4 @@
-//! What the simulated cluster shows of its transactions.
+//! Collects the transaction state of the simulated cluster.
 
 use super::then_transactions::committed_offset;
 use super::transaction_facts::{AbortedShown, BatchShown, Holds, PartitionShown, Shown, StateShown};
@@ -17,7 +17,7 @@ use kafka::messages::schema::{Malformed, Reader};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 use kafka::transaction::records::{TransactionLogValue, read_key};
 
-/// Where the two internal topics ended when somebody looked last.
+/// The end offsets of `__transaction_state` and `__consumer_offsets` at the previous observation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Ends {
     state: i64,
@@ -32,20 +32,20 @@ fn offsets_partition() -> TopicPartition {
     TopicPartition::new(OFFSETS_TOPIC, 0)
 }
 
-/// The partitions that the story is about.
+/// Returns the partitions of all non-internal topics.
 pub(super) fn partitions(world: &World) -> Vec<TopicPartition> {
     let internal = [TRANSACTION_STATE_TOPIC, OFFSETS_TOPIC, METADATA_TOPIC];
     let all = world.nodes.control_plane().partitions().into_iter();
     all.filter(|of| !internal.contains(&of.topic.name())).collect()
 }
 
-/// Where the internal topics end now.
+/// Returns the current end offsets of the internal topics.
 pub(super) fn ends(world: &World) -> Ends {
     let end = |of| leaders_log(world, of).last().map_or(0, |last| last.header.last_offset().0 + 1);
     Ends { state: end(state_partition()), offsets: end(offsets_partition()) }
 }
 
-/// All but what readers are given.
+/// Collects the logs, and the records appended to the internal topics since `since`. Leaves `readers` empty.
 pub(super) fn shown(world: &World, since: Ends) -> Shown {
     let states = leaders_log(world, state_partition());
     let states = states.iter().filter(|batch| batch.header.last_offset().0 >= since.state);
@@ -63,7 +63,7 @@ pub(super) fn shown(world: &World, since: Ends) -> Shown {
     }
 }
 
-/// The log of whoever leads a partition; of somebody if nobody does.
+/// Returns the log of a partition's leader, or of its first replica if it has no leader.
 fn leaders_log(world: &World, of: TopicPartition) -> Vec<RecordBatch> {
     let look = Look(world);
     let leader = look.leader(of).or_else(|| look.assigned(of).first().copied());
@@ -118,7 +118,7 @@ fn batch(batch: &RecordBatch) -> BatchShown {
     }
 }
 
-/// A batch of `__consumer_offsets`.
+/// Decodes a batch of `__consumer_offsets`.
 fn commits(of: &RecordBatch) -> Result<BatchShown, Malformed> {
     let shown = batch(of);
     if matches!(shown.holds, Holds::Marker(..)) {
@@ -135,7 +135,7 @@ fn commits(of: &RecordBatch) -> Result<BatchShown, Malformed> {
     Ok(BatchShown { holds: Holds::Offsets(offsets), ..shown })
 }
 
-/// A record of `__transaction_state`; nothing if it is a tombstone.
+/// Decodes a record of `__transaction_state`. Returns `None` for a tombstone.
 fn state(batch: &RecordBatch, record: &Record) -> Result<Option<StateShown>, Malformed> {
     let (Some(key), Some(value)) = (&record.key, &record.value) else { return Ok(None) };
     let Some(id) = read_key(key)? else { return Ok(None) };
@@ -162,7 +162,7 @@ fn state(batch: &RecordBatch, record: &Record) -> Result<Option<StateShown>, Mal
     }))
 }
 
-/// What stands in the `.txnindex` of all segments.
+/// Returns the entries of the `.txnindex` files of all segments of a replica.
 fn aborted(world: &World, node: NodeId, of: TopicPartition) -> Vec<AbortedShown> {
     let mut disk = world.disk(node).to_look_at();
     let directory = format!("{LOG_DIRECTORY}/{of}");

@@ -1,8 +1,8 @@
-//! The metadata log of a cluster with controllers, as facts: what a step has appended, by what it is about.
+//! Converts the records that a step appended to the KRaft metadata log into facts, grouped by subject.
 //!
-//! Controllers write what happens to one partition, one broker, one topic in an order that is never chance. What stands side by side
-//! in a batch, and when it was written, is. So the records of each are compared by themselves. Ids that are drawn at random, epochs
-//! of brokers (offsets of a log that is older than the story) and blocks of producer ids say nothing.
+//! The order of the records about one partition, broker or topic is deterministic. Their batching and timing are not,
+//! so the records of each subject are compared separately. Random ids, broker epochs (offsets in a log that is older
+//! than the recording) and producer id blocks are ignored.
 
 use super::facts::{About, Facts};
 use kafka::ids::{BrokerId, Offset, Topic, TopicId, TopicPartition};
@@ -14,18 +14,18 @@ use kafka::raft::control_record::ControlRecord;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
-/// Fields that say nothing from one run to the next.
+/// Fields that are left out of the comparison, because they vary between runs or only identify the subject.
 const BY_CHANCE: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
 
 /// Fields that are 0 in every cluster that has never had ZooKeeper.
 const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
 
-/// Records by what they are about.
+/// Formatted metadata records, grouped by subject.
 #[derive(Default)]
 pub(super) struct Appended(BTreeMap<String, Vec<String>>);
 
 impl Appended {
-    /// Takes in a record as a recording has it: `type`, and the fields that are set.
+    /// Adds a record in the JSON form of a recording: `type`, and the fields that are set.
     pub fn add(&mut self, record: &Value) {
         let Some(fields) = record.as_object() else { return };
         let kind = record["type"].as_str().unwrap_or_default();
@@ -37,7 +37,7 @@ impl Appended {
         let subject = if let Some(partition) = text("partition") {
             partition.to_owned()
         } else if let Some(broker) = number("brokerId") {
-            // A broker tells of its directories when it likes.
+            // A broker reports its log directories at an unpredictable time, so these records are a separate subject.
             match fields.contains_key("cordonedLogDirs") && kind == "BrokerRegistrationChange" {
                 true => format!("the directories of broker-{broker}"),
                 false => format!("broker-{broker}"),
@@ -66,20 +66,20 @@ impl Appended {
         said.sort_unstable();
         let lines = self.0.entry(subject).or_default();
         lines.push(format!("{kind}({})", said.join(", ")));
-        // Settings are set at once, in whatever order.
+        // Settings that are changed together can appear in any order, so sort consecutive Config records.
         let is_setting = |line: &String| line.starts_with("Config(");
         let run = lines.iter().rev().take_while(|line| is_setting(line)).count();
         let first = lines.len() - run;
         lines[first..].sort_unstable();
     }
 
-    /// What was appended about each.
+    /// Returns one fact per subject, with the records appended about it.
     pub fn facts(self) -> impl Iterator<Item = (About, String)> {
         self.0.into_iter().map(|(subject, lines)| (About::Appended(subject), lines.join(" ")))
     }
 }
 
-/// The cluster as the committed part of a log adds up to it, and what was appended from some offset on.
+/// Replays the committed part of a metadata log. Returns the image, and facts for the records from offset `since` on.
 pub(super) fn read(batches: &[RecordBatch], committed_to: Offset, since: Offset) -> (MetadataImage, Facts) {
     let mut image = MetadataImage::default();
     let mut names = BTreeMap::new();
@@ -110,7 +110,7 @@ fn new_leader(batch: &RecordBatch) -> Option<BrokerId> {
     })
 }
 
-/// A record of ours in the words of a recording.
+/// Converts a simulated metadata record to the JSON form of a recording.
 fn as_recorded(record: &MetadataRecord, names: &BTreeMap<TopicId, Topic>) -> Value {
     let ids = |ids: &[BrokerId]| json!(ids.iter().map(|id| id.0).collect::<Vec<_>>());
     let name = |id: &TopicId| names.get(id).map_or_else(|| "?".to_owned(), |topic| topic.name().to_owned());

@@ -1,19 +1,19 @@
-//! Parts that a recording needs and the simulated cluster does not have: such a recording is not played.
+//! Detects features that a recording needs and the simulator lacks. Such a recording is not replayed.
 
 use super::file::Recording;
 use super::operation::Operation;
 
-/// The first part that is missing, in words that go on after "needs".
+/// Returns the first missing feature, as a phrase that follows "needs".
 pub(super) fn part(recording: &Recording) -> Option<&'static str> {
     let joins = |(name, value): &(String, String)| {
         name == "controller.quorum.auto.join.enable" && value.trim().eq_ignore_ascii_case("true")
     };
-    // As long as all vote, nobody has to join.
+    // Auto-join matters only if a controller stops being a voter.
     let loses_vote =
         |operation: &Operation| matches!(operation, Operation::RemoveVoter(_) | Operation::WipeAndFormat(_));
     let mut operations = recording.steps.iter().flat_map(|step| &step.operations);
     let needs_to = recording.settings.iter().any(joins) && operations.any(|done| loses_vote(&done.operation));
-    needs_to.then_some("controllers that become voters by themselves")
+    needs_to.then_some("controllers that join the quorum automatically")
 }
 
 #[cfg(test)]
@@ -28,7 +28,7 @@ mod tests {
                 r#"{{"kafka": "4.4.0", "mode": "KRaft", "brokers": [1], "controllers": [1, 2, 3],
                 "settings": {{"controller.quorum.auto.join.enable": {setting}}}, "steps": [{{"do": [{operation}]}}]}}"#
             );
-            part(&Recording::parse(Source::of("a.json", &text)).expect("it is a recording")).is_some()
+            part(&Recording::parse(Source::of("a.json", &text)).expect("the recording is valid")).is_some()
         };
         let removed = r#"{"remove_voter": "controller-2"}"#;
         assert!(needs("true", removed));

@@ -1,14 +1,14 @@
-//! Recordings of real clusters, played in the simulated one: `trial compare`.
+//! Replays recordings of real Kafka clusters in the simulator: `trial compare`.
 //!
-//! A recording says what was done to a cluster of a release, step by step, and what it showed each time it was quiet.
+//! A recording lists, step by step, the operations on a cluster of some release and the state that the cluster had once
+//! it stopped changing. The script that made the recording is called the recorder.
 //!
-//! 1. [`mod@file`] reads one, strictly; `then` its looks at the cluster, as [`facts`].
-//! 2. `play` does the same to a simulated cluster of that release, and lets it settle as the recorder did; `look`
-//!    says in the same facts what ours shows.
-//! 3. [`compare`] holds them against each other. Where a real cluster leaves a race open (`race`: who sees a dead
-//!    session first, whose fetch comes first, at which phase of a timer a fault falls, in which order brokers are
-//!    stopped), it looks for the outcome that was recorded; what had to be forced is part of the result. Nothing else
-//!    may differ.
+//! 1. [`mod@file`] parses a recording strictly, and `then` converts its observations into [`facts`].
+//! 2. `play` runs the same operations on a simulated cluster of that release and waits as the recorder did. `look`
+//!    collects the same facts from the simulated cluster.
+//! 3. [`compare`] compares the facts. Where a real cluster has a race (`race`: who notices an expired session first,
+//!    whose fetch arrives first, the timer phase at which a fault happens, the order in which brokers stop), it
+//!    searches for the recorded outcome and reports what had to be forced. Nothing else may differ.
 
 mod answers;
 mod checkpoints;

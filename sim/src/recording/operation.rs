@@ -1,7 +1,7 @@
-//! What was done to a recorded cluster, operation by operation, and what the caller was told.
+//! Parses the operations of a recording and their recorded results.
 //!
-//! An operation is an object of one verb; what belongs to it stands under the verb or beside it. Settings of topics and producers
-//! are checked as Kafka's own definitions have them, before anything is played.
+//! An operation is a JSON object with one verb. Its arguments are nested under the verb or are sibling keys. Topic and
+//! producer settings are validated against Kafka's own definitions before anything is replayed.
 
 use super::answers;
 use super::facts::NOTHING;
@@ -18,108 +18,108 @@ use serde_json::Value;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An operation of a step.
+/// A recorded operation and its result.
 #[derive(Clone, Debug)]
 pub struct Done {
-    /// What was done.
+    /// The operation that was performed.
     pub operation: Operation,
-    /// What the caller was told, if it was written down.
+    /// The result that the caller received, if it was recorded.
     pub told: Option<String>,
-    /// How long the caller waited, if it was one answer: the next operation came after that.
+    /// How long the caller waited for a single result. The next operation started after that time.
     pub took: Micros,
-    /// Its place.
+    /// The JSON path of the operation in the file.
     pub path: Path,
 }
 
-/// Something done to the cluster.
+/// An operation on a recorded cluster.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Operation {
     /// A topic is created.
     CreateTopic {
-        /// Its name.
+        /// The name of the topic.
         topic: Topic,
-        /// Broker ids of each partition; if none, so many partitions and replicas as are to be placed.
+        /// The replicas of each partition or, as `Err`, the partition count and the replication factor.
         assignment: Result<Vec<Vec<i32>>, (i32, i16)>,
-        /// Its settings.
+        /// The settings of the topic.
         settings: Vec<(String, String)>,
     },
     /// A topic is deleted.
     DeleteTopic(Topic),
-    /// Records are sent one after the other, each when the one before is decided.
+    /// Records are sent one at a time, each after the previous send has completed.
     Produce {
-        /// Where.
+        /// The partition that the records are sent to.
         to: TopicPartition,
         /// The producer's settings.
         settings: Vec<(String, String)>,
-        /// The values.
+        /// The values of the records.
         values: Vec<String>,
-        /// Whether the producer is a new one, if that was written down.
+        /// Whether a new producer was created for this operation, if the recording says so.
         fresh: Option<bool>,
     },
-    /// SIGKILL.
+    /// These nodes are killed with SIGKILL.
     Kill(Vec<i32>),
-    /// SIGTERM.
+    /// These nodes are shut down with SIGTERM.
     Shutdown(Vec<i32>),
-    /// Started again.
+    /// Nodes are restarted.
     Restart {
-        /// Who.
+        /// The ids of the nodes to restart.
         brokers: Vec<i32>,
-        /// Without waiting for the old session to end.
+        /// Whether the restart happens without waiting for the old session to expire.
         at_once: bool,
     },
-    /// SIGSTOP.
+    /// These nodes are paused with SIGSTOP.
     Pause(Vec<i32>),
-    /// SIGCONT.
+    /// These nodes are resumed with SIGCONT.
     Resume(Vec<i32>),
-    /// The disks of controllers are emptied, and formatted as those of a new cluster.
+    /// The disks of these controllers are wiped and formatted as for a new cluster.
     WipeAndFormat(Vec<i32>),
-    /// Nothing is done for so long.
+    /// The recorder waits for this long.
     Wait(Micros),
-    /// Settings of a topic; `None` removes one.
+    /// The settings of a topic are changed. A value of `None` removes the setting.
     Set(Topic, Vec<(String, Option<String>)>),
-    /// The preferred leaders are to lead.
+    /// A preferred leader election is requested for these partitions.
     ElectPreferred(Vec<TopicPartition>),
-    /// Anybody alive is to lead.
+    /// An unclean leader election is requested for these partitions.
     ElectUnclean(Vec<TopicPartition>),
     /// A controller is made a voter of the quorum.
     AddVoter(i32),
-    /// A controller votes no longer.
+    /// A controller is removed from the voters of the quorum.
     RemoveVoter(i32),
     /// A znode is deleted by hand.
     DeleteZnode(String),
-    /// The leader is asked where these epochs end.
+    /// An OffsetsForLeaderEpoch request for each of these epochs is sent to the leader.
     EpochEnds(TopicPartition, Vec<i32>),
-    /// Partitions move to other replicas; `None` cancels a move.
+    /// Partitions are reassigned to other replicas. `None` cancels a reassignment.
     Reassign(BTreeMap<TopicPartition, Option<Vec<i32>>>),
-    /// Which partitions move?
+    /// The ongoing reassignments are listed.
     ListReassignments,
-    /// A new consumer reads from the beginning; whether it was written down where the log ended.
+    /// A new consumer reads a partition from the beginning. The flag says whether the end offset was recorded.
     ReadAll(TopicPartition, bool),
-    /// Which replicas stand on the disks of brokers?
+    /// The replica directories on each broker's disk are listed.
     Directories,
-    /// Where does the metadata log of each node end?
+    /// The end offset of each node's metadata log is read.
     MetadataLogEnds,
-    /// Which settings does a topic have, as each broker knows them?
+    /// The settings of a topic are read from each broker.
     SettingsOf(Topic),
     /// A consumer joins a group.
     Join {
-        /// Its name.
+        /// The name of the member.
         member: String,
-        /// The group.
+        /// The id of the group.
         group: String,
-        /// What it reads.
+        /// The topic that the member subscribes to.
         topic: Topic,
     },
     /// A consumer leaves its group.
     Leave(String),
-    /// Who is in the group that somebody joined last, and who reads what?
+    /// The most recently joined group is described: its members and their assignments.
     DescribeGroup(String),
-    /// Something about transactions.
+    /// An operation of a transactional producer, or on transaction markers.
     Transaction(TransactionOperation),
 }
 
 impl Operation {
-    /// Whether it is a command of an operator, who is told whether it was carried out.
+    /// Returns whether this is an admin operation, which reports success or an error.
     pub fn is_tool(&self) -> bool {
         matches!(
             self,
@@ -136,7 +136,7 @@ impl Operation {
     }
 }
 
-/// The operations there are, and what may stand beside each, but for [`ALWAYS`].
+/// The verbs of operations, each with the sibling keys that it allows in addition to [`ALWAYS`].
 const VERBS: &[(&str, &[&str])] = &[
     ("create_topic", &[]),
     ("delete_topic", &[]),
@@ -166,23 +166,23 @@ const VERBS: &[(&str, &[&str])] = &[
     ("describe_group", &["offsets"]),
 ];
 
-/// What may stand beside any: what the caller was told, how long it took, a remark.
+/// The keys that any operation may have: its result, its duration and a note.
 const ALWAYS: &[&str] = &["told", "after_ms", "took_ms", "note"];
 
-/// How a process ends that a signal has stopped in order.
+/// The exit code of a process that shut down cleanly after SIGTERM.
 const SIGTERM: i64 = 143;
 
-/// What operations of a recording are about.
+/// The context for parsing the operations of one recording.
 pub(super) struct Reader<'a> {
     pub era: &'a Era,
     pub client_era: &'a Era,
     pub brokers: &'a [i32],
     pub controllers: &'a [i32],
-    /// The group that was joined last: nobody says which one is described.
+    /// The most recently joined group. `describe_group` refers to it, since that operation names no group.
     pub group: RefCell<String>,
-    /// Producers that have a name.
+    /// The names of the producers created so far.
     pub producers: RefCell<BTreeSet<String>>,
-    /// Answers that came while the next step was played.
+    /// The results of calls that were not awaited. They are compared in the next step.
     pub late: RefCell<Vec<Done>>,
 }
 
@@ -194,7 +194,9 @@ impl Reader<'_> {
         let verb = entries.iter().find_map(|(key, _)| all().find(|(verb, _)| verb == key));
         let Some((verb, beside)) = verb else {
             let names: Vec<&str> = all().map(|(verb, _)| *verb).collect();
-            let Some((key, _)) = entries.first() else { return Err(at.bad("an operation has a verb")) };
+            let Some((key, _)) = entries.first() else {
+                return Err(at.bad("an operation must have a verb, such as `kill`"));
+            };
             let problem = Problem::new(format!("there is no operation `{key}`")).label("unknown");
             return Err((at.path.name(key), problem.near_or_list(key, names)));
         };
@@ -205,7 +207,7 @@ impl Reader<'_> {
         let operation = self.read(verb, &of, at)?;
         let mut told = answers::recorded(&operation, &of, at)?;
         if told.is_none() && operation.is_tool() && self.controllers.is_empty() {
-            // Recorders of clusters with ZooKeeper write down only what was refused.
+            // Recordings of ZooKeeper clusters have a result only for admin operations that failed.
             told = (!matches!(operation, Operation::ElectPreferred(_))).then(|| NOTHING.to_owned());
         }
         let took = at.get("took_ms").or_else(|| at.get("after_ms"));
@@ -223,7 +225,7 @@ impl Reader<'_> {
             "kill" => Operation::Kill(self.known(of)?),
             "shutdown" => match at.get("exit").map(|code| code.integer()).transpose()? {
                 None | Some(0 | SIGTERM) => Operation::Shutdown(self.known(of)?),
-                // It did not end in time.
+                // The process did not shut down in time and was killed.
                 Some(_) => Operation::Kill(self.known(of)?),
             },
             "pause" => Operation::Pause(self.known(of)?),
@@ -232,7 +234,7 @@ impl Reader<'_> {
             "wait_ms" => {
                 let millis = Some(of.integer()?).filter(|millis| (0..=3_600_000).contains(millis));
                 Operation::Wait(Micros::from_millis(
-                    millis.ok_or_else(|| of.bad("expected at most an hour"))?,
+                    millis.ok_or_else(|| of.bad("expected 0 to 3600000 milliseconds (one hour)"))?,
                 ))
             }
             "restart" => self.restart(of, at)?,
@@ -265,7 +267,7 @@ impl Reader<'_> {
         })
     }
 
-    /// Brokers and controllers of this cluster.
+    /// Reads node ids, and checks that each is a broker or controller of this recording.
     pub(super) fn known(&self, at: &At<'_>) -> Result<Vec<i32>, Found> {
         let nodes = at.nodes()?;
         match nodes.iter().find(|id| !self.brokers.contains(id) && !self.controllers.contains(id)) {
@@ -282,7 +284,8 @@ impl Reader<'_> {
         }
     }
 
-    /// With ZooKeeper, a tool places replicas itself, and only on brokers that there are.
+    /// Checks that replicas are on existing brokers. Applies only with ZooKeeper, where the tool places replicas
+    /// itself.
     pub(super) fn all_known(&self, brokers: &[i32], at: &At<'_>) -> Result<(), Found> {
         match brokers.iter().find(|id| !self.brokers.contains(id) && self.controllers.is_empty()) {
             Some(id) => Err(at.bad(format!("there is no broker {id} in this recording"))),
@@ -290,13 +293,13 @@ impl Reader<'_> {
         }
     }
 
-    /// What is said of the producer stands with the records or beside them.
+    /// Parses a `produce` operation. Producer options may be nested with the records or be sibling keys.
     fn produce(&self, of: &At<'_>, beside: &At<'_>) -> Result<Operation, Found> {
         const NO_SETTINGS: &[&str] = &["to", "values", "told", "fresh", "after_ms", "note"];
         let to = of.need("to")?.partition()?;
         let values = of.need("values")?.texts()?;
         let fresh = of.get("fresh").or_else(|| beside.get("fresh")).map(|yes| yes.yes_or_no()).transpose()?;
-        // Where it is written down, it is so only of new ones.
+        // KRaft recordings mark every new producer, so an unmarked producer is not new.
         let fresh = fresh.or_else(|| (!self.controllers.is_empty()).then_some(false));
         let mut settings = Vec::new();
         for (name, value) in of.entries()? {
@@ -304,7 +307,7 @@ impl Reader<'_> {
                 settings.push((name.to_owned(), value.setting()?));
             }
         }
-        // A producer refuses to deliver in less than a request may take (30 s): then that was shorter, too.
+        // `delivery.timeout.ms` must not be below `request.timeout.ms` (default 30 s), so the recorder lowered both.
         let given =
             |name: &str| settings.iter().find(|(known, _)| known == name).map(|(_, value)| value.clone());
         let delivery =

@@ -1,4 +1,4 @@
-//! What operators did with topics: they made them, gave them settings, moved their partitions.
+//! Parses the topic operations of a recording: creating topics, changing their settings and reassigning partitions.
 
 use super::file::setting;
 use super::operation::{Operation, Reader};
@@ -9,7 +9,7 @@ use kafka::ids::{BrokerId, Topic, TopicPartition};
 use std::collections::BTreeMap;
 
 impl Reader<'_> {
-    /// Its name, its replicas or how many, its settings.
+    /// Parses `create_topic`: the name, the assignment or the partition and replica counts, and the settings.
     pub(super) fn create_topic(&self, at: &At<'_>) -> Result<Operation, Found> {
         at.only(&["name", "assignment", "partitions", "replication_factor", "settings"])?;
         let topic = Topic::new(at.need("name")?.text()?);
@@ -18,14 +18,14 @@ impl Reader<'_> {
                 let mut lists = Vec::new();
                 for one in assignment.list()? {
                     lists.push(one.ids()?);
-                    self.all_known(lists.last().expect("it was pushed"), &one)?;
+                    self.all_known(lists.last().expect("a list was just pushed"), &one)?;
                 }
                 Ok(lists)
             }
             None => {
                 let number = |key| at.get(key).map_or(Ok(1), |number| number.id());
                 let factor = i16::try_from(number("replication_factor")?);
-                Err((number("partitions")?, factor.map_err(|_| at.bad("this number is too large"))?))
+                Err((number("partitions")?, factor.map_err(|_| at.bad("`replication_factor` is too large"))?))
             }
         };
         let settings = at.get("settings").map_or(Ok(Vec::new()), |settings| settings.settings())?;
@@ -39,7 +39,7 @@ impl Reader<'_> {
         checked.map(drop).map_err(|error| setting(&error, path))
     }
 
-    /// Settings of a topic; null removes one.
+    /// Parses a change of topic settings. A null value removes the setting.
     pub(super) fn set(&self, at: &At<'_>) -> Result<Operation, Found> {
         let topic = Topic::new(at.need("topic")?.text()?);
         let mut settings = Vec::new();
@@ -60,7 +60,7 @@ impl Reader<'_> {
         Ok(Operation::Set(topic, settings))
     }
 
-    /// `{"t-0": [2, 3]}`, or a partition with `to` or `replicas` in or beside it; null cancels.
+    /// Parses `reassign`: `{"t-0": [2, 3]}`, or a partition with a nested or sibling `to` or `replicas`. Null cancels.
     pub(super) fn reassign(&self, of: &At<'_>, beside: &At<'_>) -> Result<Operation, Found> {
         let mut targets = BTreeMap::new();
         let mut add = |partition: TopicPartition, to: &At<'_>| {
@@ -83,7 +83,7 @@ impl Reader<'_> {
     }
 }
 
-/// What a partition moves to.
+/// Returns the target replicas of a reassignment, from `to` or `replicas`.
 fn target<'a>(at: &At<'a>) -> Result<At<'a>, Found> {
     let found = at.entries()?.into_iter().find(|(name, _)| ["to", "replicas"].contains(name));
     found.map(|(_, to)| to).ok_or_else(|| at.bad("`replicas` is missing"))

@@ -1,4 +1,4 @@
-//! What was done with transactional producers, and to the markers of their transactions.
+//! Parses the operations of a recording that concern transactional producers and transaction markers.
 
 use super::file::setting;
 use super::operation::{Done, Operation, Reader};
@@ -9,40 +9,40 @@ use kafka::config::ProducerConfig;
 use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 
-/// Something done with a producer that has a name, or to messages of coordinators.
+/// An operation of a named producer, or on the WriteTxnMarkers requests of coordinators.
 #[derive(Clone, PartialEq, Debug)]
 pub enum TransactionOperation {
-    /// A new producer, by this name from now on.
+    /// A new producer is created. Later operations refer to it by name.
     Producer {
-        /// Its name.
+        /// The name of the producer.
         name: String,
-        /// Its settings.
+        /// The settings of the producer.
         settings: Vec<(String, String)>,
     },
-    /// A call without an argument.
+    /// The named producer makes a transactional call that takes no argument.
     Call(String, TransactionCall),
-    /// Records are sent one after the other, each when the one before is decided.
+    /// The named producer sends records one at a time, each after the previous send has completed.
     Send(String, Vec<(TopicPartition, String)>),
     /// Offsets of a group are committed with the transaction.
     SendOffsets {
-        /// By which producer.
+        /// The name of the producer.
         by: String,
-        /// The group.
+        /// The id of the consumer group.
         group: String,
         /// The next offsets to read.
         offsets: Vec<(TopicPartition, i64)>,
     },
-    /// It is asked for, and nobody waits for the answer.
+    /// The operation is started without waiting for its result.
     NotAwaited(Box<TransactionOperation>),
-    /// The answer to what was asked of this producer without waiting for it.
+    /// The result of the named producer's earlier calls that were not awaited.
     Answer(String),
-    /// WriteTxnMarkers to these brokers waits on its way.
+    /// WriteTxnMarkers requests to these brokers are held back.
     HoldMarkers(Vec<i32>),
-    /// It goes on. That of a coordinator that has died meanwhile is lost.
+    /// The held WriteTxnMarkers requests are released. Those of a coordinator that has died meanwhile are lost.
     ReleaseMarkers(Vec<i32>),
 }
 
-/// The operations there are, and what may stand beside each.
+/// The verbs of transaction operations, each with the sibling keys that it allows.
 pub(super) const VERBS: &[(&str, &[&str])] = &[
     ("producer", &["settings"]),
     ("init", &["not_awaited"]),
@@ -56,7 +56,7 @@ pub(super) const VERBS: &[(&str, &[&str])] = &[
 ];
 
 impl TransactionOperation {
-    /// The producer that is asked.
+    /// Returns the name of the producer that performs this operation, if any.
     pub(super) fn by(&self) -> Option<&str> {
         match self {
             TransactionOperation::Call(by, _)
@@ -68,7 +68,7 @@ impl TransactionOperation {
         }
     }
 
-    /// Whether it sends records, so that its answer is one for each.
+    /// Returns whether the operation sends records, and therefore has one result per record.
     pub(super) fn sends(&self) -> bool {
         match self {
             TransactionOperation::Send(..) => true,
@@ -79,7 +79,7 @@ impl TransactionOperation {
 }
 
 impl Reader<'_> {
-    /// Reads one of them.
+    /// Parses a transaction operation.
     pub(super) fn transaction(
         &self,
         verb: &str,
@@ -121,28 +121,28 @@ impl Reader<'_> {
             }
             "hold_markers" => TransactionOperation::HoldMarkers(self.known(of)?),
             "release_markers" => TransactionOperation::ReleaseMarkers(self.known(of)?),
-            other => unreachable!("{other} is listed and not read"),
+            other => unreachable!("the verb {other} is in VERBS but has no parser"),
         };
         let is_late = at.get("not_awaited").map_or(Ok(false), |yes| yes.yes_or_no())?;
         Ok(if is_late { TransactionOperation::NotAwaited(Box::new(operation)) } else { operation })
     }
 
-    /// A producer that was made before.
+    /// Reads the name of a producer, and checks that an earlier operation created it.
     fn producer(&self, at: &At<'_>) -> Result<String, Found> {
         let (name, known) = (at.text()?, self.producers.borrow());
         if known.contains(name) {
             return Ok(name.to_owned());
         }
-        let (path, problem) = at.bad(format!("no producer `{name}` was made before"));
+        let (path, problem) = at.bad(format!("no producer `{name}` was created by an earlier operation"));
         Err((path, problem.near_or_list(name, known.iter().map(String::as_str))))
     }
 
-    /// What nobody awaited was answered while the next step was played: there it is compared.
+    /// Moves the result of an operation that was not awaited to the next step, during which it arrived.
     pub(super) fn put_off(&self, done: &mut Done) {
         let Operation::Transaction(asked @ TransactionOperation::NotAwaited(_)) = &done.operation else {
             return;
         };
-        let by = asked.by().expect("only producers are asked without waiting").to_owned();
+        let by = asked.by().expect("only producer calls can be `not_awaited`").to_owned();
         self.late.borrow_mut().push(Done {
             operation: Operation::Transaction(TransactionOperation::Answer(by)),
             told: done.told.take(),

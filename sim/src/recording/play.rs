@@ -1,11 +1,11 @@
-//! A recording's operations, done to a simulated cluster.
+//! Replays the operations of a recording on a simulated cluster.
 //!
-//! 1. With ZooKeeper, the broker that the recording shows as the first controller starts first, as in a scenario. What is
-//!    different with controllers stands in `play_quorum`.
-//! 2. A client is fresh for each operation, as a recorder's script has it; records go one after the other, each when the
-//!    caller was told of the one before.
-//! 3. After the last operation of a step the cluster settles: sessions of dead brokers end, and then nothing that is
-//!    shown changes for a second. Whatever can happen by itself has had [`AFTERMATH`] to happen.
+//! 1. With ZooKeeper, the broker that the recording shows as the first controller starts first, as in a scenario.
+//!    `play_quorum` covers what differs with KRaft.
+//! 2. Each operation uses a new client, as the recorder's script does. Records are sent one at a time, each after the
+//!    previous send has completed.
+//! 3. After the last operation of a step, the replay waits until the sessions of dead brokers have expired and no fact
+//!    has changed for a second. After a fault it waits at least [`AFTERMATH`] for delayed effects.
 
 use super::answers;
 use super::checkpoints::LateCheckpoints;
@@ -25,15 +25,15 @@ use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use kafka::zookeeper::znode::ReplicaAssignment;
 
-/// What the recorder called quiet.
+/// The time without changes after which the recorder considered the cluster stable.
 pub(super) const QUIET: Micros = Micros::from_millis(1000);
-/// How often it is looked.
+/// The interval at which the cluster state is polled.
 pub(super) const LOOK: Micros = Micros::from_millis(100);
-/// What is waited after a fault, an election or a change of settings before it counts as settled.
+/// The minimum wait after a fault, an election or a settings change before the cluster counts as stable.
 const AFTERMATH: Micros = Micros::from_millis(10_000);
-/// How long anything may take.
+/// The timeout of every wait during a replay.
 pub(super) const PATIENCE: Micros = Micros::from_millis(300_000);
-/// A cluster on which a recording is played.
+/// A simulated cluster on which a recording is replayed.
 #[derive(Clone)]
 pub(super) struct Player<'a> {
     pub(super) recording: &'a Recording,
@@ -42,16 +42,16 @@ pub(super) struct Player<'a> {
     pub(super) reader: NodeId,
     pub(super) sends: u64,
     pub(super) refused: Option<OperatorError>,
-    /// Where the metadata log ended when the step began.
+    /// The end of the metadata log when the current step started.
     pub(super) since: Offset,
-    /// Of a recording of transactions.
+    /// The state kept between the steps of a recording of transactions.
     pub(super) watched: Watched,
     /// The checkpoints that a recorder may have read too early after the last step.
     pub(super) checkpoints: LateCheckpoints,
 }
 
 impl<'a> Player<'a> {
-    /// A cluster that has come up; with ZooKeeper, `first` is its controller.
+    /// Starts the cluster and waits until it is up. With ZooKeeper, broker `first` becomes the controller.
     pub fn new(recording: &'a Recording, first: i32) -> Player<'a> {
         if !recording.controllers.is_empty() {
             return Player::of_quorum(recording);
@@ -65,7 +65,7 @@ impl<'a> Player<'a> {
             active && player.recording.brokers.iter().all(|id| look.is_registered(BrokerId(*id)))
         };
         let is_up = player.until(PATIENCE, &up);
-        assert!(is_up, "three brokers and ZooKeeper come up");
+        assert!(is_up, "the brokers and ZooKeeper must start");
         player.run_for(AFTERMATH);
         for client in usize::from(reader.0)..player.world.nodes.slots.len() {
             player.world.kill(NodeId(client as u16));
@@ -81,15 +81,18 @@ impl<'a> Player<'a> {
     }
 
     pub(super) fn broker(&self, id: i32) -> NodeId {
-        self.world.nodes.broker_node(BrokerId(id)).expect("brokers of a recording are checked")
+        self.world
+            .nodes
+            .broker_node(BrokerId(id))
+            .expect("broker ids are validated when the recording is read")
     }
 
-    /// Brokers that run, paused or not.
+    /// Returns the ids of the running brokers, including paused ones.
     pub fn running(&self) -> Vec<i32> {
         self.recording.brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect()
     }
 
-    /// Does a step, and lets the cluster settle. Says what callers were told.
+    /// Plays a step and waits until the cluster is stable. Returns the results of the step's operations.
     pub fn step(&mut self, step: &Step, race: &Race) -> Facts {
         if self.recording.coordinators.is_some() {
             return self.step_of_transactions(step, race);
@@ -123,7 +126,7 @@ impl<'a> Player<'a> {
         told
     }
 
-    /// Stops all brokers in order, those that are paused after they were woken.
+    /// Resumes paused brokers, and then shuts down all brokers cleanly.
     pub fn stop(&mut self, race: &Race) {
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
         let running = self.running();
@@ -147,7 +150,7 @@ impl<'a> Player<'a> {
         self.until(PATIENCE, &down);
     }
 
-    /// What it shows now.
+    /// Returns the current facts of the simulated cluster.
     pub fn facts(&self) -> Facts {
         if self.recording.coordinators.is_some() {
             return self.facts_of_transactions();
@@ -175,7 +178,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Delays the answers to a broker's ControlledShutdown.
+    /// Delays the responses to a broker's ControlledShutdown requests.
     fn hold_up(&mut self, slow: Option<Slow>) -> Option<MessageRuleId> {
         let Some(Slow::Leave(broker)) = slow else { return None };
         let matches = MessageMatch {
@@ -208,7 +211,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Waits until nothing that is shown has changed for a second.
+    /// Waits until no fact has changed for a second. With `wait`, also waits for delayed effects and session expiry.
     fn settle(&mut self, began: Time, wait: bool) {
         let until = self.world.now() + PATIENCE;
         let (mut last, mut since) = (self.facts(), self.world.now());
@@ -226,7 +229,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Whether no broker that is down is still registered.
+    /// Returns whether every broker that is down has lost its registration.
     fn no_dead_sessions(&self) -> bool {
         let look = Look(&self.world);
         self.recording
@@ -251,7 +254,7 @@ impl<'a> Player<'a> {
             Operation::EpochEnds(of, epochs) => {
                 let answer = |epoch: &i32| {
                     let end = look::epoch_end(&self.world, *of, *epoch);
-                    format!("{epoch}: {}", end.unwrap_or_else(|| "nobody leads".to_owned()))
+                    format!("{epoch}: {}", end.unwrap_or_else(|| "no leader".to_owned()))
                 };
                 return Some(epochs.iter().map(answer).collect::<Vec<_>>().join("; "));
             }
@@ -287,7 +290,7 @@ impl<'a> Player<'a> {
     }
 
     fn restart(&mut self, brokers: &[i32], at_once: bool, race: &Race) {
-        // Whoever restarts what runs stops it first.
+        // Restarting a running broker shuts it down first.
         let running: Vec<i32> =
             brokers.iter().copied().filter(|id| Look(&self.world).runs(self.broker(*id))).collect();
         running.iter().for_each(|id| self.world.resume(self.broker(*id)));
@@ -329,12 +332,12 @@ impl<'a> Player<'a> {
     }
 }
 
-/// Whether a recorder waits for what comes of it before the next operation of the same step.
+/// Returns whether the recorder waits for the effects of an operation before the next operation of the same step.
 fn waits(operation: &Operation) -> bool {
     !matches!(operation, Operation::Kill(_) | Operation::Pause(_) | Operation::Produce { .. })
 }
 
-/// The operator's command.
+/// Converts an admin operation into an operator command.
 fn command(operation: &Operation) -> Command {
     match operation {
         Operation::CreateTopic { topic, assignment, settings } => {
@@ -367,6 +370,6 @@ fn command(operation: &Operation) -> Command {
             let targets = targets.iter().filter_map(|(of, list)| Some((*of, ids(list.as_ref()?))));
             Command::ReassignPartitions(targets.collect())
         }
-        other => unreachable!("{other:?} is not for an operator"),
+        other => unreachable!("{other:?} is not an admin operation"),
     }
 }

@@ -1,4 +1,4 @@
-//! Clients of a recorder: producers that send and are gone, and a consumer that reads a whole partition.
+//! Replays the recorder's clients: short-lived producers, and a consumer that reads a whole partition.
 
 use super::cluster::producer_name;
 use super::facts::NOTHING;
@@ -13,15 +13,15 @@ use kafka::time::Micros;
 use std::sync::Arc;
 
 impl Player<'_> {
-    /// The producer with these settings: a new process, or the one of an earlier step. `refresh_is_due` moves the timer
-    /// of its periodic metadata refresh to the end of its period.
+    /// Returns the producer with these settings, either as a new process or reused from an earlier step.
+    /// `refresh_is_due` moves the timer of its periodic metadata refresh to the end of its period.
     pub(super) fn producer(
         &mut self,
         settings: &[(String, String)],
         same_client: bool,
         refresh_is_due: bool,
     ) -> NodeId {
-        let node = self.world.nodes.find(&producer_name(settings)).expect("producers are nodes");
+        let node = self.world.nodes.find(&producer_name(settings)).expect("every producer has a node");
         if !same_client || !Look(&self.world).runs(node) {
             self.world.kill(node);
             self.world.restart(node);
@@ -35,7 +35,7 @@ impl Player<'_> {
         node
     }
 
-    /// Records go one after the other, each when the caller was told of the one before.
+    /// Sends records one at a time, each after the previous send has completed. Returns the result of each.
     pub(super) fn produce(&mut self, node: NodeId, to: TopicPartition, values: &[String]) -> Vec<String> {
         values.iter().map(|value| self.send(node, to, value)).collect()
     }
@@ -63,7 +63,7 @@ impl Player<'_> {
         format!("{NOTHING} within {} s", PATIENCE.0 / 1_000_000)
     }
 
-    /// A new consumer reads until nothing has come for a while.
+    /// Reads a partition from the beginning with a new consumer, until no record has arrived for three seconds.
     pub(super) fn read_all(&mut self, of: TopicPartition) -> Vec<String> {
         const PATIENT: Micros = Micros::from_millis(3000);
         self.world.kill(self.reader);

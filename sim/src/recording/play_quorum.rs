@@ -1,8 +1,8 @@
-//! How a recording of a cluster with controllers is played.
+//! Replays a recording of a KRaft cluster.
 //!
-//! 1. The controller that the recording shows as active is elected: time-outs of the quorum are drawn until it is.
-//! 2. Operations of a step follow each other at once, but for a broker that was started: the recorder waited until it served.
-//! 3. A step has settled when whatever the recorder saw has had the time that it took, no broker that is down is unfenced, and nothing
+//! 1. Startup is repeated with different seeds until the controller that the recording shows as active is elected.
+//! 2. The operations of a step run without pauses, except that the recorder waited for a started broker to be ready.
+//! 3. A step is complete when it has lasted as long as in the recording, every stopped broker is fenced, and nothing
 //!    has changed for a second.
 
 use super::checkpoints::LateCheckpoints;
@@ -22,18 +22,18 @@ use kafka::command::Command;
 use kafka::ids::{BrokerId, NodeId};
 use kafka::time::{Micros, Time};
 
-/// No recorder has waited longer for the scan for unclean elections.
+/// The longest time that a recorder waited for the controller's periodic scan for unclean elections.
 const SCAN: Micros = Micros::from_millis(25_000);
 
-/// So many elections are tried until the recorded controller has won.
+/// The maximum number of startups that are tried until the recorded controller wins the election.
 const ELECTIONS: u64 = 100;
-/// How long a recorder waited for what it expected.
+/// How long a recorder waited for an expected state.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// How much later than in the recording something may happen, by the phase of a timer.
+/// How much later than in the recording an event may happen because of timer phases.
 const LATER: Micros = Micros::from_millis(3000);
 
 impl<'a> Player<'a> {
-    /// A cluster that has come up, with the recorded controller active.
+    /// Starts a KRaft cluster in which the recorded controller is active.
     pub(super) fn of_quorum(recording: &'a Recording) -> Player<'a> {
         let first =
             recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::ActiveController));
@@ -50,7 +50,7 @@ impl<'a> Player<'a> {
             })
         };
         let found = (0..ELECTIONS).find_map(of_seed);
-        found.expect("one of three controllers wins one of a hundred elections")
+        found.expect("the recorded controller must win one of 100 elections")
     }
 
     fn elect(recording: &'a Recording, first: i32, seed: u64) -> Player<'a> {
@@ -58,7 +58,7 @@ impl<'a> Player<'a> {
         let mut world = World::new(&spec, &RunOptions { seed, record: false, check: false });
         let brokers: Vec<NodeId> = world.nodes.broker_nodes().map(|(_, node)| node).collect();
         for (index, id) in recording.brokers.iter().enumerate() {
-            let operator = world.nodes.find(&operator_name(*id)).expect("every broker has one");
+            let operator = world.nodes.find(&operator_name(*id)).expect("every broker has an operator node");
             let order = [&brokers[index..], &brokers[..index]].concat();
             let process = Operator::in_quorum(recording.era.clone(), order);
             world.replace_process(operator, |_| Process::Operator(Box::new(process)));
@@ -68,13 +68,13 @@ impl<'a> Player<'a> {
         player
     }
 
-    /// Until every broker serves. A cluster that is new when the recording begins is shown from its first record on.
+    /// Waits until every broker is ready. If the recorded cluster was new, its whole metadata log is compared.
     fn come_up(&mut self) {
         let serves = |player: &Player<'_>| {
             let look = Look(&player.world);
             player.recording.brokers.iter().all(|id| look.is_registered(BrokerId(*id)))
         };
-        assert!(self.until(PATIENCE, &serves), "brokers come up where a controller is active");
+        assert!(self.until(PATIENCE, &serves), "the brokers must start once a controller is active");
         self.run_for(LATER);
         for client in usize::from(self.reader.0)..self.world.nodes.slots.len() {
             self.world.kill(NodeId(client as u16));
@@ -89,7 +89,7 @@ impl<'a> Player<'a> {
         self.make_coordinators();
     }
 
-    /// The operator whose tools ask a broker that answers.
+    /// Switches to an operator node that bootstraps from a running broker.
     pub(super) fn choose_operator(&mut self) {
         let answers = |id: &&i32| self.world.nodes.slot(self.broker(**id)).status == Status::Up;
         let asked = self.recording.brokers.iter().find(answers).copied();
@@ -97,7 +97,7 @@ impl<'a> Player<'a> {
         self.operator = operator.unwrap_or(self.operator);
     }
 
-    /// The command by which a controller gets or loses its vote, if that is what is done.
+    /// Returns the command for an operation that adds or removes a voter, or `None` for other operations.
     pub(super) fn voter_change(&self, operation: &Operation) -> Option<Command> {
         let look = Look(&self.world);
         Some(match operation {
@@ -152,7 +152,7 @@ impl<'a> Player<'a> {
         told
     }
 
-    /// Until it is quiet, and not before a time.
+    /// Runs until the cluster has stopped changing, and at least until `not_before`.
     fn settle_quorum(&mut self, not_before: Time, expects: bool) {
         let expectation = self.world.now() + EXPECTATION;
         let until = (self.world.now() + PATIENCE).max(not_before);
@@ -176,13 +176,14 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Whether the controllers know who is alive: that takes a session. Too few of them will never know.
+    /// Returns whether exactly the running brokers are unfenced, which takes up to a session timeout. Also returns true
+    /// if the quorum has no majority, since the controllers then cannot update registrations.
     fn is_as_expected(&self) -> bool {
         let look = Look(&self.world);
         let nodes = &self.world.nodes;
         let is_up = |id: i32| nodes.slot(self.broker(id)).status == Status::Up;
         let running = nodes.controllers().filter_map(|(node, _)| nodes.quorum_controller(node));
-        // Whoever knows most of the log knows who votes.
+        // Take the voter set from the running controller with the highest epoch.
         let newest = running.map(|(_, raft)| raft).max_by_key(|raft| raft.election().epoch);
         let voters = newest.map(|raft| raft.voters()).unwrap_or_default();
         if voters.iter().filter(|voter| is_up(voter.id.0)).count() <= voters.len() / 2 {

@@ -1,11 +1,11 @@
-//! How a recording of transactions is played.
+//! Replays a recording of transactions.
 //!
-//! 1. The two internal topics have one partition each. They are made before the first step, with the recorded coordinators as
-//!    their preferred leaders.
-//! 2. A producer lives from step to step, by its name. Whoever calls it waits for the answer, but for what nobody awaited: that
-//!    answer is told in the next step.
-//! 3. A step has settled when the cluster knows who is alive and nothing has changed for a second. Then new consumers read all from
-//!    the beginning, in a copy of the world: to look changes nothing.
+//! 1. The two internal topics have one partition each. They are created before the first step, with the recorded
+//!    coordinators as their preferred leaders.
+//! 2. A named producer lives across steps. Each call waits for its result, unless it is marked `not_awaited`. That
+//!    result is compared in the next step.
+//! 3. A step is complete when exactly the running brokers are registered and nothing has changed for a second. New
+//!    consumers then read all partitions from the beginning, in a copy of the world so that reading changes nothing.
 
 use super::answers::or_nothing;
 use super::cluster::{latency, named_producer, reader_name};
@@ -37,43 +37,43 @@ use kafka::time::Micros;
 use kafka::zookeeper::znode::ReplicaAssignment;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The isolation levels by which readers look.
+/// The isolation levels with which partitions are read after each step.
 pub(super) const ISOLATION_LEVELS: [&str; 2] = ["read_uncommitted", "read_committed"];
-/// How long it may take until the cluster knows who is alive.
+/// The maximum wait until exactly the running brokers are registered.
 const EXPECTATION: Micros = Micros::from_millis(30_000);
-/// How much later somebody may have looked.
+/// The extra delay with which the recorder may have read the cluster state.
 const LATER: Micros = Micros::from_millis(5000);
-/// A reader that was given nothing for so long has all there is.
+/// A consumer that has received nothing for this long has read all records.
 const READING: Micros = Micros::from_millis(2000);
 
-/// The first version of OffsetFetch by which a consumer wants only offsets that stay.
+/// The first version of OffsetFetch with which a consumer requires stable offsets (KIP-447).
 const REQUIRES_STABLE: i16 = 7;
 
-/// What somebody waits for.
+/// Identifies a pending producer call.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Asked {
     Send(SendId),
     Call(NodeId, TransactionCall),
 }
 
-/// What is kept from step to step.
+/// The state that a replay of transactions keeps between steps.
 #[derive(Clone, Default)]
 pub(super) struct Watched {
-    /// What the last step has shown.
+    /// The facts collected after the last step.
     shown: Facts,
     firsts: Firsts,
     ends: Ends,
     producers: BTreeMap<String, NodeId>,
-    /// Which markers are held.
+    /// The message rules that hold back WriteTxnMarkers, each with its destination broker.
     held: Vec<(i32, MessageRuleId)>,
-    /// What was asked, and the answer if it has come.
+    /// The pending calls, each with its result once that has arrived.
     open: BTreeMap<Asked, Option<String>>,
-    /// Of which producer an answer is still to be told.
+    /// The calls that were not awaited and whose results are not yet reported, by producer name.
     late: BTreeMap<String, Vec<Asked>>,
 }
 
-/// The brokers that may have been the ZooKeeper controller when a recording began, the likeliest first. Only recordings of transactions
-/// do not say it; there whoever is killed is the last guess.
+/// Returns the brokers that may have been the ZooKeeper-based controller at the start, most likely first. Only
+/// recordings of transactions omit the controller. For those, brokers that are later stopped are tried last.
 pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
     let shown = recording.steps.iter().find_map(|step| step.then.as_ref()?.facts.get(&About::Controller));
     let shown = shown.and_then(|id| id.parse().ok()).filter(|id| recording.brokers.contains(id));
@@ -95,7 +95,7 @@ pub(super) fn first_controllers(recording: &Recording) -> Vec<i32> {
 }
 
 impl Player<'_> {
-    /// The internal topics are there, and led by the recorded coordinators.
+    /// Creates the internal topics with the recorded coordinators as their leaders.
     pub(super) fn make_coordinators(&mut self) {
         let Some(coordinators) = self.recording.coordinators else { return };
         let brokers = &self.recording.brokers;
@@ -121,7 +121,7 @@ impl Player<'_> {
         self.watched.ends = look_transactions::ends(&self.world);
     }
 
-    /// What the last step has shown.
+    /// Returns the facts collected after the last step.
     pub(super) fn facts_of_transactions(&self) -> Facts {
         self.watched.shown.clone()
     }
@@ -147,7 +147,7 @@ impl Player<'_> {
         told
     }
 
-    /// Until the cluster knows who is alive, and nothing has changed for so long.
+    /// Runs until exactly the running brokers are registered and nothing has changed for `quiet`.
     fn settle_known(&mut self, quiet: Micros) {
         let is_known = |player: &Player<'_>| {
             let look = Look(&player.world);
@@ -178,8 +178,8 @@ impl Player<'_> {
         self.watched.shown = found;
     }
 
-    /// What a consumer of each group is told that the recording asks about. From 2.5 on he asks again as long as a transaction may
-    /// still move an offset (KIP-447), until his time is over.
+    /// Returns the committed offsets of the groups and partitions that the recording lists. From 2.5, a consumer
+    /// retries while a transaction has a pending offset commit (KIP-447), and finally times out.
     fn committed(&self) -> Facts {
         let seen = self.recording.steps.iter().filter_map(|step| step.then.as_ref());
         let asked: BTreeSet<&About> = seen.flat_map(|then| then.facts.keys()).collect();
@@ -202,12 +202,15 @@ impl Player<'_> {
         found
     }
 
-    /// Does something about transactions. Says what the caller was told, if he was told anything.
+    /// Performs a transaction operation. Returns its result, if it has one.
     pub(super) fn transaction(&mut self, operation: &TransactionOperation) -> Option<String> {
         match operation {
             TransactionOperation::Producer { name, settings } => {
-                let node =
-                    self.world.nodes.find(&named_producer(name, settings)).expect("producers are nodes");
+                let node = self
+                    .world
+                    .nodes
+                    .find(&named_producer(name, settings))
+                    .expect("every producer has a node");
                 self.world.kill(node);
                 self.world.restart(node);
                 self.watched.producers.insert(name.clone(), node);
@@ -238,7 +241,7 @@ impl Player<'_> {
                 None
             }
             TransactionOperation::NotAwaited(asked) => {
-                let by = asked.by().expect("only producers are asked without waiting").to_owned();
+                let by = asked.by().expect("only producer calls can be `not_awaited`").to_owned();
                 let asked = self.ask_all(asked);
                 self.watched.late.entry(by).or_default().extend(asked);
                 None
@@ -262,7 +265,7 @@ impl Player<'_> {
         }
     }
 
-    /// Asks for all of it at once.
+    /// Starts all calls of an operation without waiting for their results.
     fn ask_all(&mut self, operation: &TransactionOperation) -> Vec<Asked> {
         let (by, command) = match operation {
             TransactionOperation::Send(by, records) => {
@@ -282,7 +285,7 @@ impl Player<'_> {
                 let group = ConsumerGroupMetadata::of(&group.as_str().into());
                 (by, TransactionCommand::SendOffsets(group, offsets.iter().map(commit).collect()))
             }
-            other => unreachable!("{other:?} asks a producer for nothing"),
+            other => unreachable!("{other:?} is not a producer call"),
         };
         let node = self.watched.producers[by];
         let asked = Asked::Call(node, command.call());
@@ -301,12 +304,12 @@ impl Player<'_> {
         Asked::Send(send)
     }
 
-    /// Waits for an answer.
+    /// Waits for the result of a call.
     fn answer(&mut self, asked: Asked) -> String {
         let until = self.world.now() + PATIENCE;
         loop {
             if let Some(Some(_)) = self.watched.open.get(&asked) {
-                return self.watched.open.remove(&asked).flatten().expect("it was just there");
+                return self.watched.open.remove(&asked).flatten().expect("the result was just found");
             }
             if self.world.step(until).is_none() {
                 return format!("{NOTHING} within {} s", PATIENCE.0 / 1_000_000);
@@ -315,7 +318,7 @@ impl Player<'_> {
         }
     }
 
-    /// Takes the answers that the last event has brought.
+    /// Stores the call results that the last event delivered.
     pub(super) fn hear(&mut self) {
         if self.watched.open.is_empty() {
             return;
@@ -339,7 +342,7 @@ impl Player<'_> {
         }
     }
 
-    /// What a coordinator sent that does not run any more, and that is held by these rules, never arrives.
+    /// Discards the requests that these rules hold back if the coordinator that sent them is down.
     fn lose_markers_of_the_dead(&mut self, held: &[(i32, MessageRuleId)]) {
         let nodes = &self.world.nodes;
         let connections = &mut self.world.kernel.network.connections;
@@ -351,12 +354,12 @@ impl Player<'_> {
     }
 }
 
-/// What new consumers are given, one for each isolation level, each of all partitions from the beginning.
+/// Reads all partitions from the beginning with one new consumer per isolation level.
 fn read(world: &World) -> BTreeMap<(String, TopicPartition), ReaderShown> {
     let mut world = world.clone();
     let partitions = look_transactions::partitions(&world);
     let readers = ISOLATION_LEVELS.map(|isolation| {
-        let node = world.nodes.find(&reader_name(isolation)).expect("readers are nodes");
+        let node = world.nodes.find(&reader_name(isolation)).expect("every reader has a node");
         (node, isolation)
     });
     let mut found: BTreeMap<(String, TopicPartition), ReaderShown> = BTreeMap::new();

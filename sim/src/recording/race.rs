@@ -1,8 +1,8 @@
-//! What a real cluster leaves open, and a recording therefore decides.
+//! The races of a real cluster, whose outcomes the comparison varies to match a recording.
 //!
-//! A race is forced by what decides it in reality: messages of one node take longer, a step begins at another phase of
-//! timers that run by themselves (session expiry, the leader's check for laggards), somebody looks sooner. No process is
-//! told how to decide.
+//! An outcome is forced by changing what decides it in reality: the messages of one node take longer, a step starts at
+//! a different phase of periodic timers (session expiry, the leader's check for lagging followers), or the state is
+//! read sooner. The decisions of the simulated processes are never overridden.
 
 use super::facts::{self, About};
 use super::file::{Recording, Step};
@@ -11,92 +11,92 @@ use super::{race_quorum, race_transactions};
 use kafka::time::Micros;
 use std::fmt;
 
-/// How one step's races are decided.
+/// The timing variations with which one step is played.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Race {
-    /// The step begins so much later.
+    /// The delay before the step starts.
     pub later: Micros,
-    /// The same in a cluster with controllers: heartbeats and news of commits are at another phase then.
+    /// The delay before the step starts in KRaft and transaction recordings. It shifts the phase of periodic timers.
     pub phase: Micros,
-    /// Messages of this broker take longer while the step lasts.
+    /// The node or links that are slowed down during the step.
     pub slow: Option<Slow>,
-    /// When the recorder looked.
+    /// When the recorder read the cluster state.
     pub looked: Looked,
-    /// The client of an earlier step went on, with the metadata it had.
+    /// Whether the producer of an earlier step is reused, with its cached metadata.
     pub same_client: bool,
-    /// The periodic metadata refresh of that client is due when it sends.
+    /// Whether the periodic metadata refresh of the reused producer is due when it sends.
     pub refresh_is_due: bool,
     /// How long a restarted process takes to start.
     pub startup: Micros,
-    /// How operations of a step follow each other.
+    /// The pauses between the operations of the step.
     pub pace: Pace,
-    /// The order in which brokers start that are restarted together; all at once if empty.
+    /// The start order of brokers that are restarted together. If empty, they start at once.
     pub start_order: Vec<i32>,
-    /// The order in which brokers are stopped in the end; all at once if empty.
+    /// The order in which brokers are stopped at the end. If empty, they stop at once.
     pub stop_order: Vec<i32>,
-    /// What is left to chance is drawn anew: time-outs of the quorum, where the replicas of a new topic begin.
+    /// A new seed for random choices: quorum election timeouts, or the replica placement of a new topic.
     pub draw: Option<(u64, Drawn)>,
 }
 
-/// How operations of a step follow each other.
+/// The pauses between the operations of a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Pace {
-    /// As recorders usually do it.
+    /// The pauses that recorders usually make.
     #[default]
     Usual,
-    /// After a fault, the next one comes as soon as the controllers know who is alive.
+    /// After a fault, the next operation starts as soon as the controllers have noticed which brokers are running.
     Known,
-    /// At once where they usually wait for each other, and the other way round.
+    /// No pause where recorders usually wait, and a pause where they usually do not.
     Other,
 }
 
-/// What is drawn anew.
+/// The random choice that a new seed is meant to change.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Drawn {
-    /// Who wins the elections of the quorum, if anybody did in the recording.
+    /// The outcome of quorum elections, with the recorded winner if there was one.
     Election(Option<i32>),
-    /// Where the replicas of a new topic begin.
+    /// The broker at which the replica placement of a new topic starts.
     Placement,
 }
 
-/// When the recorder looked at the cluster after a step.
+/// When the recorder read the cluster state after a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub(super) enum Looked {
-    /// When whatever can happen by itself had had time to happen.
+    /// After all delayed effects of the step had had time to happen.
     #[default]
     Settled,
     /// As soon as nothing had changed for a second.
     Soon,
-    /// A while after the last thing that the recorder saw.
+    /// A few seconds after the last event that the recorder saw.
     Later,
-    /// When the controller had looked for partitions without a leader, which it does every so often.
+    /// After the controller's next periodic scan for partitions without a leader.
     AfterScan,
-    /// At once: nothing that the recorder watches had changed for a second already.
+    /// Immediately, because nothing that the recorder watches had changed for a second already.
     AtOnce,
 }
 
-/// Whose messages take longer.
+/// The node or links that are slowed down during a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Slow {
-    /// Between ZooKeeper and all brokers but this one.
+    /// The links between ZooKeeper and all brokers except this one.
     ZooKeeperBut(i32),
-    /// Between ZooKeeper and this broker.
+    /// The link between ZooKeeper and this broker.
     ZooKeeper(i32),
-    /// Between this broker and the others.
+    /// The links between this broker and the other brokers.
     Peers(i32),
-    /// None, but every step of this broker takes longer.
+    /// The CPU of this broker.
     Cpu(i32),
-    /// The answers to this broker's ControlledShutdown: a process that has been told to end lives on for a while.
+    /// The responses to this broker's ControlledShutdown requests, so that its shutdown takes longer.
     Leave(i32),
 }
 
-/// As much longer they take.
+/// The extra latency of a slowed link.
 pub(super) const SLOWER: Micros = Micros::from_millis(150);
-/// So many times as much a step of a busy broker takes.
+/// The factor by which the CPU of a slowed broker is slower.
 pub(super) const BUSIER: u32 = 2000;
-/// Phases of timers that are tried.
+/// The number of timer phases that are tried.
 const PHASES: u64 = 8;
-/// How far they are apart.
+/// The interval between the timer phases that are tried.
 pub(super) const PHASE: Micros = Micros::from_millis(270);
 
 impl Race {
@@ -105,8 +105,8 @@ impl Race {
     }
 }
 
-/// What was forced, in words; `None` if nothing.
 impl Race {
+    /// Describes the forced timing variations. Returns `None` for the default timing.
     pub fn in_words(&self) -> Option<String> {
         (!self.is_free()).then(|| self.to_string())
     }
@@ -116,31 +116,37 @@ impl fmt::Display for Race {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut parts = Vec::new();
         if self.later > Micros::ZERO {
-            parts.push(format!("begun {} ms later", self.later.0 / 1000));
+            parts.push(format!("the step starts {} ms later", self.later.0 / 1000));
         }
         if self.phase > Micros::ZERO {
             let millis = self.phase.0 / 1000;
-            parts.push(format!("heartbeats and news of commits are {millis} ms further when it begins"));
+            parts.push(format!("the step starts {millis} ms later relative to heartbeats and other timers"));
         }
         match self.slow {
             Some(Slow::ZooKeeperBut(broker)) => {
-                parts.push(format!("ZooKeeper is far from all but broker-{broker}"));
+                parts.push(format!("slow links from ZooKeeper to all brokers except broker-{broker}"));
             }
-            Some(Slow::ZooKeeper(broker)) => parts.push(format!("ZooKeeper is far from broker-{broker}")),
-            Some(Slow::Leave(broker)) => parts.push(format!("broker-{broker} takes its time to end")),
-            Some(Slow::Cpu(broker)) => parts.push(format!("broker-{broker} is busy")),
-            Some(Slow::Peers(broker)) => parts.push(format!("broker-{broker} is far from the others")),
+            Some(Slow::ZooKeeper(broker)) => {
+                parts.push(format!("slow link between ZooKeeper and broker-{broker}"))
+            }
+            Some(Slow::Leave(broker)) => parts.push(format!("broker-{broker} shuts down slowly")),
+            Some(Slow::Cpu(broker)) => parts.push(format!("broker-{broker} has a slow CPU")),
+            Some(Slow::Peers(broker)) => {
+                parts.push(format!("slow links between broker-{broker} and the other brokers"))
+            }
             None => {}
         }
         match self.looked {
             Looked::Settled => {}
-            Looked::Soon => parts.push("looked at as soon as it was quiet for a second".to_owned()),
-            Looked::Later => parts.push("looked at a few seconds later".to_owned()),
-            Looked::AfterScan => parts.push("looked at after the next scan for unclean elections".to_owned()),
-            Looked::AtOnce => parts.push("looked at at once".to_owned()),
+            Looked::Soon => parts.push("state read after one second without changes".to_owned()),
+            Looked::Later => parts.push("state read a few seconds later".to_owned()),
+            Looked::AfterScan => {
+                parts.push("state read after the next scan for unclean elections".to_owned())
+            }
+            Looked::AtOnce => parts.push("state read immediately".to_owned()),
         }
         if self.same_client {
-            parts.push("by the client of an earlier step".to_owned());
+            parts.push("the producer of an earlier step is reused".to_owned());
         }
         if self.refresh_is_due {
             parts.push("its periodic metadata refresh is due while a broker is paused".to_owned());
@@ -150,10 +156,11 @@ impl fmt::Display for Race {
         }
         match self.pace {
             Pace::Usual => {}
-            Pace::Known => {
-                parts.push("gone on with as soon as the controllers knew who was alive".to_owned())
-            }
-            Pace::Other => parts.push("another pace of operations".to_owned()),
+            Pace::Known => parts.push(
+                "the next operation starts as soon as the controllers know which brokers are running"
+                    .to_owned(),
+            ),
+            Pace::Other => parts.push("different pauses between the operations".to_owned()),
         }
         match self.draw {
             None => {}
@@ -161,10 +168,10 @@ impl fmt::Display for Race {
                 parts.push(format!("the quorum's elections end with controller {winner} as the leader"));
             }
             Some((_, Drawn::Election(None))) => {
-                parts.push("the quorum's elections go another way".to_owned())
+                parts.push("the quorum's elections have a different outcome".to_owned())
             }
             Some((_, Drawn::Placement)) => {
-                parts.push("the replicas of a new topic begin at another broker".to_owned());
+                parts.push("the replica placement of a new topic starts at a different broker".to_owned());
             }
         }
         for (done, order) in [("started", &self.start_order), ("stopped", &self.stop_order)] {
@@ -177,7 +184,7 @@ impl fmt::Display for Race {
     }
 }
 
-/// The ways in which a step can go, the plain one first.
+/// Returns the timing variations to try for a step, starting with the default timing.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     if recording.coordinators.is_some() {
         return race_transactions::of_step(step, recording);
@@ -189,14 +196,14 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let mut all = vec![plain.clone()];
     let operations = || step.operations.iter().map(|done| &done.operation);
     if step.operations.is_empty() {
-        // The recorder waited: until all was quiet, for what it saw at once, or for whatever else may come.
+        // The recorder only waited: until the cluster was stable, not at all, or for delayed effects.
         let looked = [Looked::Settled, Looked::AtOnce, Looked::Later];
         return looked.map(|looked| Race { looked, ..plain.clone() }).to_vec();
     }
     let is_fault = operations().any(leaves_aftermath);
     if operations().any(|operation| matches!(operation, Operation::Produce { .. })) {
         all.push(Race { same_client: true, ..plain.clone() });
-        // A producer sends its refresh on the connection that it has, and that may lead to the paused broker.
+        // A producer sends its metadata refresh on an existing connection, which may lead to the paused broker.
         let paused = step.then.as_ref().and_then(|then| then.facts.get(&About::Paused));
         if paused.is_some_and(|paused| *paused != facts::list([])) {
             all.push(Race { same_client: true, refresh_is_due: true, ..plain.clone() });
@@ -215,7 +222,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         _ => Vec::new(),
     });
     all.extend(leaving.map(|broker| Race { slow: Some(Slow::Leave(broker)), ..plain.clone() }));
-    // Who registers first, and so who is controller and in which order followers return.
+    // The start order decides which broker becomes the controller and in which order followers rejoin.
     let together = operations().filter_map(|operation| match operation {
         Operation::Restart { brokers, .. } if (2..=4).contains(&brokers.len()) => Some(brokers),
         _ => None,
@@ -240,7 +247,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.extend(phases().map(|later| Race { later, pace: Pace::Other, ..plain.clone() }));
     }
     if operations().any(|operation| matches!(operation, Operation::Pause(_))) {
-        // A paused broker lives on in ZooKeeper for as long as its last heartbeat says.
+        // A paused broker's ZooKeeper session expires relative to its last heartbeat, so try all heartbeat phases.
         let heartbeats = PHASES..recording.heartbeat.0 / PHASE.0;
         all.extend(heartbeats.map(|phase| Race { later: Micros(phase * PHASE.0), ..plain.clone() }));
     }
@@ -256,7 +263,7 @@ fn recorded_controller(step: &Step, brokers: &[i32]) -> Option<i32> {
     shown.parse().ok().filter(|id| brokers.contains(id))
 }
 
-/// Whether more comes of an operation by itself.
+/// Returns whether an operation has delayed effects on the cluster.
 pub(super) fn leaves_aftermath(operation: &Operation) -> bool {
     !matches!(
         operation,
@@ -268,7 +275,7 @@ pub(super) fn leaves_aftermath(operation: &Operation) -> bool {
     )
 }
 
-/// The ways in which brokers can be stopped: one after another, in each order; all at once.
+/// Returns the variations to try for the final shutdown: each order of brokers, all at once, and slow links.
 pub(super) fn of_the_end(running: &[i32]) -> Vec<Race> {
     let orders = match running.len() {
         0..=4 => permutations(running),

@@ -1,5 +1,5 @@
-//! What a real cluster with controllers leaves open: elections of the quorum, where replicas of a new topic begin, which follower is
-//! back first, at which phase of a timer a fault falls.
+//! The races of a KRaft cluster: quorum elections, the replica placement of a new topic, which follower rejoins first,
+//! and the timer phase at which a fault happens.
 
 use super::facts::About;
 use super::file::{Recording, Step};
@@ -7,16 +7,16 @@ use super::operation::Operation;
 use super::race::{Drawn, Looked, PHASE, Pace, Race, Slow};
 use kafka::time::Micros;
 
-/// So many draws are tried: one of three controllers wins half of the elections that it can win.
+/// The number of seeds that are tried. Each of three controllers wins half of the elections that it can win.
 const DRAWS: u64 = 12;
-/// A broker speaks to the controller every two seconds.
+/// The number of timer phases that are tried. They cover the broker heartbeat interval of two seconds.
 const PHASES: u64 = 8;
 /// The start-up times that are tried for a restarted broker. A JVM takes a few seconds.
 const STARTUPS: [i64; 7] = [500, 1000, 1500, 2000, 2500, 3000, 3500];
 /// Half the period of the controller's check for expired sessions, with the default session timeout.
 const HALF_A_CHECK: Micros = Micros::from_millis(560);
 
-/// The ways in which a step can go, the plain one first.
+/// Returns the timing variations to try for a step, starting with the default timing.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let operations = || step.operations.iter().map(|done| &done.operation);
@@ -79,7 +79,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     all
 }
 
-/// Whether a recorder may have waited for what came of it: nobody wrote that down.
+/// Returns whether the recorder may have waited for the effects of an operation. Recordings do not say.
 pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     matches!(
         operation,
@@ -93,7 +93,7 @@ pub(super) fn may_be_awaited(operation: &Operation) -> bool {
     )
 }
 
-/// Who led the quorum after a step.
+/// Returns the recorded quorum leader after a step.
 fn leader(step: &Step) -> Option<i32> {
     step.then.as_ref()?.facts.get(&About::ActiveController)?.parse().ok()
 }

@@ -1,14 +1,13 @@
-//! What a cluster leaves open while transactions go on: at which phase of a timer something happens, who is slow, and when somebody
-//! looked.
+//! The races in a recording of transactions: timer phases, which broker is slow, and when the state was read.
 
 use super::file::{Recording, Step};
 use super::race::{Looked, PHASE, Race, Slow, leaves_aftermath};
 use kafka::time::Micros;
 
-/// So many phases are tried of whatever the brokers do by themselves.
+/// The number of phases of the brokers' periodic timers that are tried.
 const PHASES: u64 = 6;
 
-/// The ways in which a step can go, the plain one first.
+/// Returns the timing variations to try for a step, starting with the default timing.
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let mut all = vec![plain.clone()];
@@ -19,7 +18,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let slow = recording.brokers.iter().map(|broker| Slow::Peers(*broker));
     all.extend(slow.map(|slow| Race { slow: Some(slow), ..plain.clone() }));
     all.extend((1..PHASES).map(|phase| Race { phase: Micros(phase * PHASE.0), ..plain.clone() }));
-    // Who is the next controller, and who hears of an election late.
+    // These variations decide which broker becomes the controller, and which learns of an election late.
     let mut ways: Vec<fn(i32) -> Slow> = vec![Slow::Cpu];
     if recording.controllers.is_empty() {
         ways.push(Slow::ZooKeeperBut);

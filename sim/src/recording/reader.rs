@@ -1,11 +1,11 @@
-//! Reading JSON of which each value knows where it stands, so that every problem has its place.
+//! Reads JSON values together with their paths, so that every error can point to its location in the file.
 
 use crate::scenario::problem::Problem;
 use crate::scenario::source::{Found, Path};
 use kafka::ids::TopicPartition;
 use serde_json::{Map, Value};
 
-/// A value and the way to it.
+/// A JSON value and its path in the file.
 #[derive(Clone)]
 pub(super) struct At<'a> {
     pub value: &'a Value,
@@ -13,12 +13,12 @@ pub(super) struct At<'a> {
 }
 
 impl<'a> At<'a> {
-    /// The whole file.
+    /// Wraps the root value of a file.
     pub fn whole(value: &'a Value) -> At<'a> {
         At { value, path: Path::default() }
     }
 
-    /// A problem with this value.
+    /// Creates an error located at this value.
     pub fn bad(&self, what: impl Into<String>) -> Found {
         (self.path.clone(), Problem::new(what))
     }
@@ -49,17 +49,17 @@ impl<'a> At<'a> {
         Ok(self.map()?.iter().map(entry).collect())
     }
 
-    /// The same without those that are null: whoever was asked was not there.
+    /// Returns the entries of an object that are not null. Null means that the queried node was unavailable.
     pub fn entries_that_are_set(&self) -> Result<Vec<(&'a str, At<'a>)>, Found> {
         Ok(self.entries()?.into_iter().filter(|(_, at)| !at.value.is_null()).collect())
     }
 
-    /// Refuses keys that are not among these.
+    /// Rejects keys that are not in `known`.
     pub fn only(&self, known: &[&str]) -> Result<(), Found> {
         match self.map()?.keys().find(|key| !known.contains(&key.as_str())) {
             None => Ok(()),
             Some(key) => {
-                let problem = Problem::new(format!("there is no key `{key}` in a recording here"));
+                let problem = Problem::new(format!("there is no key `{key}` in this part of a recording"));
                 Err((self.path.name(key), problem.label("unknown").near_or_list(key, known.iter().copied())))
             }
         }
@@ -71,7 +71,7 @@ impl<'a> At<'a> {
         Some(At { value, path: self.path.key(key) })
     }
 
-    /// The value of a key that must be there.
+    /// Returns the value of a required key.
     pub fn need(&self, key: &str) -> Result<At<'a>, Found> {
         self.map()?;
         self.get(key).ok_or_else(|| self.bad(format!("`{key}` is missing")))
@@ -83,7 +83,7 @@ impl<'a> At<'a> {
         Ok(list.iter().enumerate().map(|(index, value)| At { value, path: self.path.index(index) }).collect())
     }
 
-    /// One, or a list of them.
+    /// Returns the elements of a list, or a single value as a list of one.
     pub fn one_or_many(&self) -> Result<Vec<At<'a>>, Found> {
         if self.value.is_array() { self.list() } else { Ok(vec![self.clone()]) }
     }
@@ -113,7 +113,7 @@ impl<'a> At<'a> {
         self.value.as_bool().map_or_else(|| self.expected("true or false"), Ok)
     }
 
-    /// The value of a setting: text, or what can be put as text.
+    /// Reads the value of a setting from a string, a number or a boolean.
     pub fn setting(&self) -> Result<String, Found> {
         match self.value {
             Value::String(text) => Ok(text.clone()),
@@ -122,24 +122,26 @@ impl<'a> At<'a> {
         }
     }
 
-    /// Settings by name.
+    /// Reads an object of settings as name and value pairs.
     pub fn settings(&self) -> Result<Vec<(String, String)>, Found> {
         let pair = |(name, at): (&str, At<'a>)| Ok((name.to_owned(), at.setting()?));
         self.entries()?.into_iter().map(pair).collect()
     }
 
-    /// A partition by name: `orders-0`.
+    /// Reads a partition name such as `orders-0`.
     pub fn partition(&self) -> Result<TopicPartition, Found> {
         self.partition_called(self.text()?)
     }
 
-    /// The partition of this name, which stands here.
+    /// Parses `name` as a partition. An error is located at this value.
     pub fn partition_called(&self, name: &str) -> Result<TopicPartition, Found> {
         let found = TopicPartition::parse(name);
-        found.ok_or_else(|| self.bad(format!("`{name}` is not a partition; expected one as in `orders-0`")))
+        found.ok_or_else(|| {
+            self.bad(format!("`{name}` is not a partition; expected a name such as `orders-0`"))
+        })
     }
 
-    /// A broker or controller by name: `broker-1`, `controller-101`.
+    /// Reads a node id from a number or from a name such as `broker-1` or `controller-101`.
     pub fn node(&self) -> Result<i32, Found> {
         if self.value.is_number() {
             return self.id();
@@ -147,10 +149,10 @@ impl<'a> At<'a> {
         let text = self.text()?;
         let controller = text.strip_prefix("controller-").and_then(|id| id.parse().ok());
         let found = crate::scenario::cluster::broker_id(text).or(controller);
-        found.ok_or_else(|| self.bad(format!("`{text}` is not a broker; expected one as in `broker-1`")))
+        found.ok_or_else(|| self.bad(format!("`{text}` is not a broker; expected a name such as `broker-1`")))
     }
 
-    /// One node, or many.
+    /// Reads one node id or a list of them.
     pub fn nodes(&self) -> Result<Vec<i32>, Found> {
         self.one_or_many()?.iter().map(At::node).collect()
     }

@@ -1,20 +1,20 @@
-//! What a comparison came to, in words.
+//! Formats the output of `trial compare`.
 
 use super::compare::{Comparison, Shown};
 use super::file::Recording;
 use std::fmt::Write;
 
-/// As much of a line is shown before the first difference of two texts.
+/// The number of characters shown before the first difference between two values.
 const CONTEXT: usize = 40;
-/// No side of a difference is longer than this.
+/// The maximum number of characters shown of each differing value.
 const LONGEST: usize = 400;
 
-/// A comparison as text.
+/// Formats the result of a comparison.
 pub fn told(recording: &Recording, comparison: &Comparison) -> String {
     let name = &recording.source.name;
     let steps = recording.steps.len();
     let mut text = String::new();
-    let mut line = |line: String| writeln!(text, "{line}").expect("a string takes all");
+    let mut line = |line: String| writeln!(text, "{line}").expect("writing to a String cannot fail");
     match &comparison.difference {
         None if comparison.needs.is_some() => {
             let part = comparison.needs.as_deref().unwrap_or_default();
@@ -30,8 +30,8 @@ pub fn told(recording: &Recording, comparison: &Comparison) -> String {
             for (about, recorded, ours, place) in &difference.facts {
                 let (recorded, ours) = shortened(recorded, ours);
                 line(format!("  {about} ({place})"));
-                line(format!("    recorded  {recorded}"));
-                line(format!("    ours      {ours}"));
+                line(format!("    recorded   {recorded}"));
+                line(format!("    simulated  {ours}"));
             }
         }
     }
@@ -45,15 +45,15 @@ pub fn told(recording: &Recording, comparison: &Comparison) -> String {
     text
 }
 
-/// What ours shows, step by step: what has changed since the step before.
+/// Formats the state of the simulated cluster step by step, listing only the facts that changed.
 pub fn shown(recording: &Recording, all: &[Shown]) -> String {
     let mut text = format!("{}\n", recording.source.name);
     let mut before = None;
     for (index, shown) in all.iter().enumerate() {
-        writeln!(text, "step {}: {}", index + 1, shown.words).expect("a string takes all");
+        writeln!(text, "step {}: {}", index + 1, shown.words).expect("writing to a String cannot fail");
         for (about, is) in &shown.facts {
             if before.is_none_or(|before: &Shown| before.facts.get(about) != Some(is)) {
-                writeln!(text, "  {about}: {is}").expect("a string takes all");
+                writeln!(text, "  {about}: {is}").expect("writing to a String cannot fail");
             }
         }
         before = Some(shown);
@@ -61,7 +61,7 @@ pub fn shown(recording: &Recording, all: &[Shown]) -> String {
     text
 }
 
-/// Two texts from a little before where they part.
+/// Shortens two texts so that both start a little before their first difference.
 fn shortened(one: &str, other: &str) -> (String, String) {
     let same = one.chars().zip(other.chars()).take_while(|(one, other)| one == other).count();
     let skip = same.saturating_sub(CONTEXT);

@@ -1,4 +1,4 @@
-//! A recorder's look at the cluster, as facts: `then` of a step, and `final`.
+//! Parses the recorded cluster state into facts: the `then` of a step, and `final`.
 
 use super::facts::{self, About, Facts, NOTHING};
 use super::reader::At;
@@ -7,42 +7,42 @@ use crate::scenario::source::{Found, Path};
 use kafka::ids::{Topic, TopicPartition};
 use std::collections::BTreeMap;
 
-/// What was recorded, and where each fact stands.
+/// The recorded facts of one observation, and their locations in the file.
 #[derive(Clone, Debug, Default)]
 pub struct Seen {
-    /// The facts.
+    /// The recorded facts.
     pub facts: Facts,
-    /// The place of each.
+    /// The JSON path of each fact.
     pub places: BTreeMap<About, Path>,
-    /// Topics whose partitions are all listed in the znodes, the metadata, the logs: what is not listed is not there.
+    /// The sections that the recording lists completely. Anything missing from them did not exist in the cluster.
     pub whole: Vec<Whole>,
-    /// So many milliseconds after the step began something happened that was seen.
+    /// The time of the last observed event, in milliseconds after the start of the step.
     pub after: i64,
 }
 
-/// A section that lists all there is of a topic.
+/// A section of an observation that is listed completely.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Whole {
-    /// State znodes.
+    /// The state znodes of all partitions of a topic.
     States(Topic),
-    /// Metadata.
+    /// The Metadata responses for all partitions of a topic.
     Metadata(Topic),
-    /// Logs.
+    /// The logs of all replicas of a topic.
     Logs(Topic),
-    /// All facts of this kind, whatever the topic.
+    /// All facts of this kind, for every topic.
     All(Kind),
 }
 
-/// What a recording of a cluster with controllers lists completely, if it lists it at all.
+/// A kind of fact that a KRaft recording lists either completely or not at all.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Kind {
-    /// Partitions as the metadata log adds up to them.
+    /// The partition states after replaying the metadata log.
     Agreed,
-    /// Metadata.
+    /// The partitions in Metadata responses.
     Metadata,
-    /// Logs.
+    /// The logs of replicas.
     Logs,
-    /// What was appended to the metadata log.
+    /// The records appended to the metadata log.
     Appended,
 }
 
@@ -59,7 +59,7 @@ impl Seen {
     }
 }
 
-/// Reads `then`. `topic` is what partitions without a topic's name belong to.
+/// Parses the `then` of a step. Partitions that are given only by number belong to `topic`.
 pub(super) fn then(at: &At<'_>, topic: Option<Topic>) -> Result<Seen, Found> {
     at.only(&[
         "alive",
@@ -100,11 +100,11 @@ pub(super) fn then(at: &At<'_>, topic: Option<Topic>) -> Result<Seen, Found> {
     Ok(seen)
 }
 
-/// A partition as a broker tells it.
+/// Parses and formats a partition of a recorded Metadata response.
 pub(super) fn metadata(one: &At<'_>) -> Result<String, Found> {
     one.only(&["leader", "leaderEpoch", "replicas", "isr", "error"])?;
     if one.get("error").is_some() && one.get("replicas").is_none() {
-        // The broker knows no such partition.
+        // The broker does not know this partition.
         return Ok(NOTHING.to_owned());
     }
     let epoch = one.get("leaderEpoch").map(|epoch| epoch.id()).transpose()?;
@@ -115,7 +115,7 @@ pub(super) fn metadata(one: &At<'_>) -> Result<String, Found> {
     Ok(facts::with_error(facts::metadata(leader, epoch, replicas, isr), error))
 }
 
-/// Reads `final`: topic, partition, broker.
+/// Parses `final`, which is nested by topic, partition and broker.
 pub(super) fn last(at: &At<'_>) -> Result<Seen, Found> {
     let mut seen = Seen::default();
     for (topic, partitions) in at.entries()? {
@@ -151,7 +151,7 @@ fn zookeeper(at: &At<'_>, topic: Option<Topic>, seen: &mut Seen) -> Result<(), F
         let value = one.need("value")?;
         value.only(&["controller_epoch", "leader", "version", "leader_epoch", "isr"])?;
         let number = |key: &str| value.need(key)?.id();
-        // As Kafka writes it, key by key in its order.
+        // Use the key order in which Kafka writes the znode.
         let is = format!(
             "{{\"controller_epoch\":{},\"leader\":{},\"version\":{},\"leader_epoch\":{},\"isr\":{}}}",
             number("controller_epoch")?,
@@ -212,7 +212,7 @@ fn batch(at: &At<'_>) -> Result<String, Found> {
         false => value.text().map(str::to_owned),
     };
     let values = at.need("values")?.list()?.iter().map(text).collect::<Result<Vec<String>, Found>>()?;
-    // Producer ids are drawn from a block that any broker may have got.
+    // Producer ids are not compared, because they depend on which broker allocated which id block.
     let sequence = at.get("seq").map(|sequence| sequence.integer()).transpose()?;
     let producer_epoch = at.get("pepoch").map_or(Ok(0), |epoch| epoch.integer())?;
     Ok(facts::with_producer_epoch(
@@ -222,11 +222,12 @@ fn batch(at: &At<'_>) -> Result<String, Found> {
     ))
 }
 
-/// A partition by its number, or by topic and number.
+/// Parses a partition given as a number or as `topic-number`.
 fn partition(name: &str, at: &At<'_>, topic: Option<Topic>) -> Result<TopicPartition, Found> {
     if let Ok(partition) = name.parse() {
-        let topic =
-            topic.ok_or_else(|| at.bad(format!("no topic has been created that has a partition {name}")))?;
+        let topic = topic.ok_or_else(|| {
+            at.bad(format!("partition {name} has no topic name, and no topic has been created yet"))
+        })?;
         return Ok(TopicPartition { topic, partition });
     }
     at.partition_called(name)

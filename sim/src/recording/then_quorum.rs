@@ -1,7 +1,8 @@
-//! What a recorder saw of a cluster with controllers: the quorum, registrations, the metadata log and what it adds up to.
+//! Parses the recorded state of a KRaft cluster: the quorum, registrations, the metadata log and partition states.
 //!
-//! The cluster is older than the story: epochs of the quorum and of brokers mean something only against each other. A controller's
-//! epoch is told as "the newest" or "an older one", a broker's not at all: the records that it stands in are.
+//! The cluster is older than the recording, so quorum epochs and broker epochs are only meaningful relative to each
+//! other. A controller's epoch is compared as "the newest epoch" or "an older epoch". Broker epochs are not compared,
+//! but the records that contain them are.
 
 use super::facts::{self, About, NOTHING};
 use super::metadata_log::Appended;
@@ -9,7 +10,7 @@ use super::reader::At;
 use super::then::{self, Kind, Seen, Whole};
 use crate::scenario::source::Found;
 
-/// Reads the parts of `then` that only clusters with controllers have.
+/// Parses the parts of `then` that only KRaft recordings have.
 pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     if let Some(registrations) = at.get("registrations") {
         for (id, one) in registrations.entries()? {
@@ -30,7 +31,7 @@ pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     }
     if let Some(quorum) = at.get("quorum") {
         self::quorum(&quorum, seen)?;
-        // Such a recording lists all there is.
+        // A KRaft recording lists all logs and partitions.
         if let Some(replicas) = at.get("replicas") {
             seen.whole(Whole::All(Kind::Logs));
             replicas.entries()?;
@@ -58,7 +59,7 @@ pub(super) fn read(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     Ok(())
 }
 
-/// By broker and partition, or by partition and broker.
+/// Parses `partitionsPerBroker`, which may be nested by broker and then partition, or the other way round.
 fn per_broker(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     for (outer, all) in at.entries()? {
         for (inner, one) in all.entries()? {
@@ -134,7 +135,7 @@ fn is_recovering(state: &At<'_>) -> Result<bool, Found> {
     }
 }
 
-/// When the last thing happened that the recorder saw, in milliseconds since the step began.
+/// Returns the time of the last recorded event, in milliseconds after the start of the step.
 fn last_event(at: &At<'_>) -> Result<i64, Found> {
     let mut last = 0;
     let transitions = at.get("quorum").and_then(|quorum| quorum.get("transitions"));
@@ -151,17 +152,17 @@ fn number(id: &str, at: &At<'_>) -> Result<i32, Found> {
     name.parse().map_err(|_| at.bad(format!("`{id}` is not a broker or controller")))
 }
 
-/// A partition as the metadata log adds up to it.
+/// The state of a partition after replaying the metadata log.
 pub(super) struct Agreed {
     pub leader: i32,
     pub leader_epoch: i32,
     pub partition_epoch: i32,
     pub is_recovering: bool,
-    /// Replicas and ISR, and what is seldom there.
+    /// The replicas and the ISR, followed by four lists that are shown only when they are not empty.
     pub lists: [(&'static str, Vec<i32>); 6],
 }
 
-/// The same in words.
+/// Formats the state of a partition.
 pub(super) fn agreed(of: &Agreed) -> String {
     let mut text = format!(
         "leader {}, leader epoch {}, partition epoch {}",
@@ -175,13 +176,13 @@ pub(super) fn agreed(of: &Agreed) -> String {
     text + if of.is_recovering { ", recovering" } else { "" }
 }
 
-/// A broker's registration in words.
+/// Formats a broker's registration.
 pub(super) fn registration(fenced: bool, in_controlled_shutdown: bool) -> String {
     let is = if fenced { "fenced" } else { "unfenced" };
     format!("{is}{}", if in_controlled_shutdown { ", in controlled shutdown" } else { "" })
 }
 
-/// A controller in words. Whom it has voted for says something only while there is no leader.
+/// Formats a controller's quorum state. Its vote is included only while there is no leader.
 pub(super) fn quorum_state(process: &str, leader: i32, is_newest: bool, voted: i32) -> String {
     let epoch = if is_newest { "the newest epoch" } else { "an older epoch" };
     match (leader, voted) {

@@ -1,4 +1,4 @@
-//! What a recorder of transactions saw: logs with their producers, both internal topics, and what readers were given.
+//! Parses the recorded state of transactions: logs with their producers, both internal topics, and consumed records.
 
 use super::facts::{About, NOTHING};
 use super::reader::At;
@@ -9,7 +9,7 @@ use super::transaction_facts::{
 use crate::scenario::source::Found;
 use std::collections::BTreeMap;
 
-/// Reads `then`.
+/// Parses the `then` of a step in a recording of transactions.
 pub(super) fn then(at: &At<'_>, firsts: &mut Firsts) -> Result<Seen, Found> {
     at.only(&[
         "alive",
@@ -75,7 +75,7 @@ fn by_broker<'a, T>(
     let Some(at) = at else { return Ok(BTreeMap::new()) };
     let one = |(id, one): (&str, At<'a>)| {
         let id = id.trim_start_matches("broker-").parse();
-        Ok((id.map_err(|_| one.bad("this does not stand under the id of a broker"))?, read(one)?))
+        Ok((id.map_err(|_| one.bad("expected a broker id as the key of this value"))?, read(one)?))
     };
     at.entries()?.into_iter().map(one).collect()
 }
@@ -121,7 +121,7 @@ fn batch(at: &At<'_>) -> Result<BatchShown, Found> {
     };
     let is_marker = matches!(holds, Holds::Marker(..));
     if at.get("control").map_or(Ok(is_marker), |yes| yes.yes_or_no())? != is_marker {
-        return Err(at.bad("a batch is `control` if it has a `marker`, and only then"));
+        return Err(at.bad("`control` must be true exactly when the batch has a `marker`"));
     }
     Ok(BatchShown {
         offsets: (i64::from(first), i64::from(last)),
@@ -133,7 +133,7 @@ fn batch(at: &At<'_>) -> Result<BatchShown, Found> {
     })
 }
 
-/// A record of `__consumer_offsets`, in words.
+/// Formats an offset commit record of `__consumer_offsets`.
 pub(super) fn committed_offset(group: &str, of: &str, offset: i64) -> String {
     format!("{group} {of} at {offset}")
 }
@@ -143,7 +143,7 @@ fn aborted(at: &At<'_>) -> Result<AbortedShown, Found> {
     if let Some(version) = at.get("version")
         && version.integer()? != 0
     {
-        return Err(version.bad("expected 0: entries of `.txnindex` have no other version"));
+        return Err(version.bad("expected 0, the only version of `.txnindex` entries"));
     }
     let number = |key: &str| at.need(key)?.integer();
     Ok(AbortedShown {
@@ -196,7 +196,7 @@ fn reader(at: &At<'_>) -> Result<ReaderShown, Found> {
     Ok(ReaderShown { records: at.need("records")?.texts()?, end, position })
 }
 
-/// What a consumer of each group was told, or the exception that it got.
+/// Parses `committedOffsets`: the offsets that a consumer of each group fetched, or the exception that it got.
 fn committed(at: &At<'_>, seen: &mut Seen) -> Result<(), Found> {
     if let Some(error) = at.get("error") {
         at.only(&["error", "message"])?;
@@ -236,16 +236,16 @@ mod tests {
 
     #[test]
     fn a_recording_of_transactions_is_read() {
-        let recording = read(RECORDING).expect("it is a recording");
+        let recording = read(RECORDING).expect("the recording is valid");
         assert_eq!(recording.controllers, [100]);
-        let facts = &recording.steps[0].then.as_ref().expect("somebody looked").facts;
+        let facts = &recording.steps[0].then.as_ref().expect("the step has a `then`").facts;
         assert_eq!(facts[&About::TransactionState], "0@0:a Empty P1@0 [null], 60000 ms, version 0");
         assert_eq!(facts[&About::Committed("G".to_owned(), TopicPartition::new("t", 0))], "nothing");
         let told = |step: usize| {
             let operations = recording.steps[step].operations.iter();
             operations.map(|done| done.told.as_deref()).collect::<Vec<_>>()
         };
-        // What nobody awaited is compared in the next step.
+        // The result of a call that was not awaited is compared in the next step.
         assert_eq!(told(0), [None, None, Some("nothing"), Some("nothing"), None][..]);
         assert_eq!(told(1), [Some("KafkaException"), Some("offset 0")]);
     }
@@ -263,7 +263,7 @@ mod tests {
             ("\"leader\": 1", "\"leder\": 1", "no key `leder`"),
         ] {
             assert!(RECORDING.contains(from), "{from}");
-            let problem = read(&RECORDING.replacen(from, to, 1)).expect_err("it is bad");
+            let problem = read(&RECORDING.replacen(from, to, 1)).expect_err("the recording is invalid");
             assert!(problem.contains(expected), "{problem}");
         }
     }

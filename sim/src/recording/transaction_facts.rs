@@ -1,71 +1,71 @@
-//! What a cluster shows of its transactions, in words that are the same for a recording and for ours.
+//! Formats the transaction state of a cluster, in the same way for a recording and for the simulated cluster.
 //!
-//! A cluster is older than the story: some numbers mean something only against the first of their kind that was seen.
+//! The recorded cluster is older than the recording, so some numbers are made relative to the first one observed:
 //!
-//! - A producer's id is its place in the order in which producers come: `P1`, `P2`. So the ids of both sides belong to each other one
-//!   to one, over the whole recording.
-//! - Offsets and leader epochs of the two internal topics are counted from the first record that was seen there.
-//! - A marker's coordinator epoch is 0 for whoever was coordinator when that record was written, else so much more than its epoch. It
-//!   may be older than the epoch of its partition, which also grows when a follower dies.
+//! - Producer ids are numbered in order of appearance: `P1`, `P2`. This maps the recorded and simulated ids one to one
+//!   over the whole recording.
+//! - Offsets and leader epochs of the two internal topics are counted from the first record observed there.
+//! - A marker's coordinator epoch is relative to the leader epoch of that first record, and at least 0. It may be older
+//!   than the leader epoch of the coordinator's partition, which also increases when a follower dies.
 
 use super::answers::or_nothing;
 use super::facts::{self, About, Facts};
 use kafka::ids::TopicPartition;
 use std::collections::BTreeMap;
 
-/// All that is seen at once.
+/// One observation of a cluster's transaction state.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct Shown {
-    /// Partitions of the story's topics.
+    /// The partitions of the non-internal topics.
     pub partitions: BTreeMap<TopicPartition, PartitionShown>,
     /// New records of `__transaction_state`.
     pub states: Vec<StateShown>,
     /// New batches of `__consumer_offsets`.
     pub offsets: Vec<BatchShown>,
-    /// What new consumers were given from the beginning, by isolation level and partition.
+    /// The records that new consumers read from the beginning, by isolation level and partition.
     pub readers: BTreeMap<(String, TopicPartition), ReaderShown>,
 }
 
-/// A partition.
+/// The observed state of a partition.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct PartitionShown {
-    /// Who leads it; -1 is nobody.
+    /// The id of the leader, or -1 if there is none.
     pub leader: i32,
-    /// What the leader's log has.
+    /// The batches in the leader's log.
     pub batches: Vec<BatchShown>,
-    /// What its `.txnindex` has.
+    /// The entries of the leader's `.txnindex`.
     pub index: Vec<AbortedShown>,
-    /// The logs of other replicas that differ.
+    /// The logs of the followers that differ from the leader's, by broker id.
     pub other_replicas: BTreeMap<i32, Vec<BatchShown>>,
-    /// Their `.txnindex`, where it differs.
+    /// The `.txnindex` entries of the followers that differ from the leader's, by broker id.
     pub other_indexes: BTreeMap<i32, Vec<AbortedShown>>,
 }
 
-/// A batch.
+/// An observed record batch.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct BatchShown {
-    /// Its first and last offset.
+    /// The first and last offset of the batch.
     pub offsets: (i64, i64),
-    /// Its leader epoch.
+    /// The partition leader epoch of the batch.
     pub epoch: i64,
-    /// Producer id and epoch; -1 is nobody.
+    /// The producer id and epoch. The id is -1 if the batch has none.
     pub producer: (i64, i64),
-    /// The sequence number of its first record.
+    /// The sequence number of the first record in the batch.
     pub sequence: i64,
-    /// Whether it belongs to a transaction.
+    /// Whether the batch belongs to a transaction.
     pub is_transactional: bool,
-    /// What is in it.
+    /// The contents of the batch.
     pub holds: Holds,
 }
 
-/// What is in a batch.
+/// The contents of a batch.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Holds {
-    /// Values.
+    /// The values of ordinary records.
     Values(Vec<String>),
-    /// A marker: which, and the epoch of the coordinator that sent it.
+    /// A transaction marker: its type, and the epoch of the coordinator that sent it.
     Marker(String, i64),
-    /// Committed offsets, in words.
+    /// Formatted offset commits.
     Offsets(Vec<String>),
 }
 
@@ -88,7 +88,7 @@ pub(super) struct StateShown {
     pub producer: (i64, i64),
     pub timeout: i64,
     pub state: String,
-    /// In their order.
+    /// The partitions in the transaction, sorted by name.
     pub partitions: Option<Vec<String>>,
     pub has_started: bool,
     pub previous: Option<i64>,
@@ -96,31 +96,31 @@ pub(super) struct StateShown {
     pub client_version: Option<i64>,
 }
 
-/// What a consumer was given.
+/// What a consumer read from one partition.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(super) struct ReaderShown {
-    /// `offset=value`.
+    /// The records, each as `offset=value`.
     pub records: Vec<String>,
-    /// Where the log ends for it.
+    /// The end offset that the consumer sees with its isolation level.
     pub end: i64,
-    /// Where it stands.
+    /// The position of the consumer after reading.
     pub position: i64,
 }
 
-/// What was seen first.
+/// The first observed producer ids, offsets and epochs, relative to which later ones are formatted.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Firsts {
     producers: Vec<i64>,
-    /// Offset and leader epoch of the first record.
+    /// The offset and leader epoch of the first record observed in `__transaction_state`.
     state: Option<(i64, i64)>,
-    /// The same in `__consumer_offsets`.
+    /// The offset and leader epoch of the first record observed in `__consumer_offsets`.
     offsets: Option<(i64, i64)>,
 }
 
 impl Firsts {
     fn producer(&mut self, id: i64) -> String {
         if id < 0 {
-            return "nobody".to_owned();
+            return "none".to_owned();
         }
         let place = self.producers.iter().position(|known| *known == id).unwrap_or_else(|| {
             self.producers.push(id);
@@ -154,7 +154,7 @@ impl Firsts {
     fn index(&mut self, entries: &[AbortedShown]) -> String {
         let entry = |entry: &AbortedShown| {
             let AbortedShown { producer, first, last, last_stable } = entry;
-            format!("{} {first}..{last}, then stable to {last_stable}", self.producer(*producer))
+            format!("{} {first}..{last}, last stable offset {last_stable}", self.producer(*producer))
         };
         or_nothing(entries.iter().map(entry).collect())
     }
@@ -174,24 +174,25 @@ impl Firsts {
             record.version
         );
         text += if record.has_started { ", started" } else { "" };
-        for (what, id) in [("before", record.previous), ("next", record.next)] {
+        for (what, id) in [("previous", record.previous), ("next", record.next)] {
             if let Some(id) = id.filter(|id| *id >= 0) {
                 text += &format!(", {what} {}", self.producer(id));
             }
         }
-        text + &record.client_version.map_or(String::new(), |version| format!(", client of {version}"))
+        text + &record
+            .client_version
+            .map_or(String::new(), |version| format!(", client transaction version {version}"))
     }
 }
 
 impl Shown {
-    /// The same as facts.
+    /// Converts the observation into facts.
     pub fn facts(&self, firsts: &mut Firsts) -> Facts {
         let mut found = Facts::new();
         let states = self.states.iter().map(|record| firsts.state(record)).collect();
         found.insert(About::TransactionState, or_nothing(states));
         for (of, partition) in &self.partitions {
-            let leader =
-                if partition.leader < 0 { "nobody".to_owned() } else { partition.leader.to_string() };
+            let leader = if partition.leader < 0 { "none".to_owned() } else { partition.leader.to_string() };
             found.insert(About::Leader(*of), leader);
             found.insert(About::Batches(*of), firsts.batches(&partition.batches));
             found.insert(About::AbortedIndex(*of), firsts.index(&partition.index));
@@ -249,7 +250,7 @@ mod tests {
         }
     }
 
-    /// What two steps show, of a cluster whose numbers begin there.
+    /// Returns the facts of two steps in a cluster whose producer ids, offsets and epochs start at the given values.
     fn told(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
         let mut firsts = Firsts::default();
         let one = Shown { states: vec![record(producers[0], offset, epoch)], ..Shown::default() };
@@ -267,7 +268,7 @@ mod tests {
     #[test]
     fn two_clusters_of_another_age_show_the_same() {
         assert_eq!(told([7, 9], 60, 2), told([4000, 3], 0, 0));
-        assert_ne!(told([7, 9], 60, 2), told([7, 7], 60, 2), "one producer is not two");
+        assert_ne!(told([7, 9], 60, 2), told([7, 7], 60, 2), "different producer ids must not compare equal");
         let batches = &told([7, 9], 60, 2)[1][&About::Batches(TopicPartition::new("t", 0))];
         let expected = "1:COMMIT by coordinator 1@0 P2@0 in a transaction; 1:COMMIT by coordinator 0@0 P1@0 in a transaction";
         assert_eq!(batches, expected);
