@@ -1,9 +1,9 @@
-//! Brokers and their sessions (`ClusterControlManager`, `BrokerHeartbeatManager`).
+//! Broker registrations, heartbeats and sessions (`ClusterControlManager`, `BrokerHeartbeatManager`).
 //!
-//! When a broker was last heard of stands in no record: only the active controller knows it, and a new one gives everybody a
-//! full session.
+//! The time of a broker's last heartbeat is not stored in the metadata log. Only the active controller knows it, and a
+//! newly active controller gives each broker a full session timeout.
 
-use super::{Decision, QuorumController, Task};
+use super::{ControllerResult, QuorumController, Task};
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Offset};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -23,33 +23,34 @@ use crate::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Ids in a block (`ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`).
+/// The number of producer ids in a block (`ProducerIdsBlock.PRODUCER_ID_BLOCK_SIZE`).
 const PRODUCER_IDS: i64 = 1000;
 
-/// What a broker has said lately.
+/// The active controller's heartbeat state for one broker.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Contact {
+pub(super) struct BrokerSession {
     last: Time,
-    /// How far it has read the metadata log.
+    /// The metadata offset that the broker reported in its last heartbeat.
     metadata_offset: Offset,
-    /// What others must have read before it may stop.
+    /// The metadata offset that all active brokers must reach before this broker's controlled shutdown completes.
     shutdown_offset: Option<Offset>,
 }
 
-/// All brokers that were heard of.
+/// The heartbeat state of every broker that has a session.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Contacts(BTreeMap<BrokerId, Contact>);
+pub(super) struct BrokerSessions(BTreeMap<BrokerId, BrokerSession>);
 
-impl Contacts {
-    /// A new controller takes all unfenced ones for heard of just now, and perhaps others.
-    pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> Contacts {
-        let contact = Contact { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
+impl BrokerSessions {
+    /// Starts sessions when a controller becomes active: for all unfenced brokers and, depending on `rule`, for fenced
+    /// brokers too.
+    pub(super) fn of(image: &MetadataImage, rule: ValidSession, now: Time) -> BrokerSessions {
+        let contact = BrokerSession { last: now, metadata_offset: Offset::NONE, shutdown_offset: None };
         let given = image.brokers.iter().filter(|(_, broker)| rule.is_given_a_session(broker.fenced));
-        Contacts(given.map(|(broker, _)| (*broker, contact)).collect())
+        BrokerSessions(given.map(|(broker, _)| (*broker, contact)).collect())
     }
 }
 
-/// What a broker is, and is to be.
+/// The state of a broker, as the controller computes it from a heartbeat.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ControlState {
     Fenced,
@@ -59,8 +60,8 @@ enum ControlState {
 }
 
 impl QuorumController {
-    fn is_heard_of(&self, broker: BrokerId, now: Time) -> bool {
-        let contact = self.contacts.0.get(&broker);
+    fn has_valid_session(&self, broker: BrokerId, now: Time) -> bool {
+        let contact = self.sessions.0.get(&broker);
         contact.is_some_and(|contact| now.since(contact.last) < self.config.broker_session_timeout)
     }
 
@@ -71,15 +72,15 @@ impl QuorumController {
         }
     }
 
-    /// Its epoch is the offset of the first record that is written for it.
+    /// Handles a BrokerRegistration request. A new broker epoch is the offset of the first record written for it.
     pub(super) fn register_broker(
         &mut self,
         request: &BrokerRegistrationRequest,
         env: &mut Env<'_>,
-    ) -> Decision {
+    ) -> ControllerResult {
         let refuse = |error| {
             let response = BrokerRegistrationResponse { epoch: Err(error) }.into();
-            Decision { records: Vec::new(), response }
+            ControllerResult { records: Vec::new(), response }
         };
         let broker = request.broker;
         let existing = self.state.brokers.get(&broker);
@@ -87,7 +88,7 @@ impl QuorumController {
         let rule = self.era.rules.valid_session;
         if let Some(before) = existing
             && !is_same
-            && rule.blocks(self.is_heard_of(broker, env.now), before.fenced)
+            && rule.blocks(self.has_valid_session(broker, env.now), before.fenced)
         {
             let (fenced, decided) = (before.fenced, Decided::by(rule));
             env.note(|| Note::Quorum(QuorumNote::RegistrationRefused { broker, fenced, decided }));
@@ -110,8 +111,8 @@ impl QuorumController {
             && env.decide(self.era.rules.former_life, FormerLife::is_removed)
         {
             match request.previous_epoch == Some(before.epoch) {
-                true => self.leave_isrs(broker, &mut records),
-                false => self.shut_down_uncleanly(broker, &mut records),
+                true => self.remove_from_isrs(broker, &mut records),
+                false => self.handle_unclean_shutdown(broker, &mut records),
             }
         }
         let has_directories = version.is_directory_assignment_supported();
@@ -129,22 +130,22 @@ impl QuorumController {
         };
         records.push(register.into());
         if !is_same {
-            // The session of a new incarnation begins with its first heartbeat.
-            self.contacts.0.remove(&broker);
+            // The session of a new incarnation starts with its first heartbeat.
+            self.sessions.0.remove(&broker);
         }
-        self.look_for_stale_brokers(false, env.now);
-        Decision { records, response: BrokerRegistrationResponse { epoch: Ok(epoch) }.into() }
+        self.schedule_stale_broker_check(false, env.now);
+        ControllerResult { records, response: BrokerRegistrationResponse { epoch: Ok(epoch) }.into() }
     }
 
     pub(super) fn process_heartbeat(
         &mut self,
         request: &BrokerHeartbeatRequest,
         env: &mut Env<'_>,
-    ) -> Decision {
+    ) -> ControllerResult {
         let broker = request.broker;
         if let Err(error) = self.check_epoch(broker, request.epoch) {
             let response = BrokerHeartbeatResponse { state: Err(error) }.into();
-            return Decision { records: Vec::new(), response };
+            return ControllerResult { records: Vec::new(), response };
         }
         let registered_at = Offset(request.epoch.0);
         let is_caught_up = request.metadata_offset >= registered_at;
@@ -168,7 +169,7 @@ impl QuorumController {
             records.push(change.into());
         }
         let end = self.written_to + records.len() as i64;
-        let contact = self.contacts.0.entry(broker).or_insert(Contact {
+        let contact = self.sessions.0.entry(broker).or_insert(BrokerSession {
             last: env.now,
             metadata_offset: Offset::NONE,
             shutdown_offset: None,
@@ -184,11 +185,11 @@ impl QuorumController {
             is_fenced: matches!(next, ControlState::Fenced | ControlState::ShutDownNow),
             should_shut_down: next == ControlState::ShutDownNow,
         };
-        self.look_for_stale_brokers(false, env.now);
-        Decision { records, response: BrokerHeartbeatResponse { state: Ok(state) }.into() }
+        self.schedule_stale_broker_check(false, env.now);
+        ControllerResult { records, response: BrokerHeartbeatResponse { state: Ok(state) }.into() }
     }
 
-    /// What a broker is, and what it is to be after this heartbeat (`calculateNextBrokerState`).
+    /// Returns the broker's current state and its state after this heartbeat (`calculateNextBrokerState`).
     fn next_state(
         &self,
         request: &BrokerHeartbeatRequest,
@@ -205,7 +206,7 @@ impl QuorumController {
             };
             return (Fenced, next);
         }
-        let contact = self.contacts.0.get(&request.broker);
+        let contact = self.sessions.0.get(&request.broker);
         let goal = contact.and_then(|contact| contact.shutdown_offset);
         if registration.in_controlled_shutdown || goal.is_some() {
             let waits = leads() || goal.is_some_and(|goal| goal > self.lowest_active_offset());
@@ -220,24 +221,24 @@ impl QuorumController {
         (Unfenced, next)
     }
 
-    /// What every active broker has read.
+    /// Returns the lowest metadata offset that any active broker has reported.
     fn lowest_active_offset(&self) -> Offset {
         let active =
-            self.contacts.0.iter().filter(|(broker, contact)| {
+            self.sessions.0.iter().filter(|(broker, contact)| {
                 contact.shutdown_offset.is_none() && self.state.is_active(**broker)
             });
         active.map(|(_, contact)| contact.metadata_offset).min().unwrap_or(Offset(i64::MAX))
     }
 
-    /// A broker may lead nothing and be in no ISR from now on.
+    /// Adds the records that fence a broker and remove it from its leaderships and ISRs.
     pub(super) fn fence(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let Some(registration) = self.state.brokers.get(&broker) else { return };
-        self.leave_isrs(broker, records);
+        self.remove_from_isrs(broker, records);
         let broker_epoch = registration.epoch;
         records.push(self.fencing(broker, broker_epoch, true));
     }
 
-    /// The record that fences a broker, or ends that.
+    /// Returns the record that fences or unfences a broker.
     fn fencing(&self, id: BrokerId, epoch: BrokerEpoch, fenced: bool) -> MetadataRecord {
         if self.state.metadata_version().is_broker_registration_change_record_supported() {
             let (broker_id, broker_epoch, fenced) = (id, epoch, Some(fenced));
@@ -265,11 +266,11 @@ impl QuorumController {
             };
             records.push(change.into());
         }
-        self.leave_isrs(broker, records);
+        self.remove_from_isrs(broker, records);
     }
 
-    /// Arms the next look for brokers that are silent.
-    pub(super) fn look_for_stale_brokers(&mut self, found: bool, now: Time) {
+    /// Schedules the next check for brokers whose session has expired.
+    pub(super) fn schedule_stale_broker_check(&mut self, found: bool, now: Time) {
         let session = self.config.broker_session_timeout;
         let at = match self.era.rules.stale_brokers.period(session, found) {
             Some(_) if self.tasks.get(Task::FenceStaleBrokers).is_some() => return,
@@ -277,8 +278,8 @@ impl QuorumController {
             None => {
                 let unfenced =
                     |broker: &BrokerId| self.state.brokers.get(broker).is_some_and(|it| !it.fenced);
-                let contacts = self.contacts.0.iter().filter(|(broker, _)| unfenced(broker));
-                match contacts.map(|(_, contact)| contact.last).min() {
+                let sessions = self.sessions.0.iter().filter(|(broker, _)| unfenced(broker));
+                match sessions.map(|(_, contact)| contact.last).min() {
                     Some(oldest) => oldest + session,
                     None => return self.tasks.clear(Task::FenceStaleBrokers),
                 }
@@ -287,7 +288,7 @@ impl QuorumController {
         self.tasks.set(Task::FenceStaleBrokers, at.max(now));
     }
 
-    /// Fences the one that has been silent for longest, if that is too long.
+    /// Fences the broker with the oldest heartbeat, if its session has expired.
     pub(super) fn fence_stale_brokers(&mut self, env: &mut Env<'_>) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
         let session = self.config.broker_session_timeout;
@@ -296,11 +297,11 @@ impl QuorumController {
             let again = rule.fences_again();
             let counts =
                 |broker: &BrokerId| self.state.brokers.get(broker).is_some_and(|it| again || !it.fenced);
-            let is_silent = |(broker, contact): &(&BrokerId, &Contact)| {
+            let is_silent = |(broker, contact): &(&BrokerId, &BrokerSession)| {
                 now.since(contact.last) >= session && counts(broker)
             };
             let silent = self
-                .contacts
+                .sessions
                 .0
                 .iter()
                 .filter(|_| !self.era.rules.planted_in_quorum.fences_nobody())
@@ -309,23 +310,23 @@ impl QuorumController {
         });
         if let Some(broker) = stale {
             self.fence(broker, &mut records);
-            self.contacts.0.remove(&broker);
+            self.sessions.0.remove(&broker);
         }
-        self.look_for_stale_brokers(stale.is_some(), env.now);
+        self.schedule_stale_broker_check(stale.is_some(), env.now);
         records
     }
 
-    /// The next ids that nobody has.
-    pub(super) fn allocate_producer_ids(&self, request: &AllocateProducerIdsRequest) -> Decision {
+    /// Allocates the next block of producer ids to a broker.
+    pub(super) fn allocate_producer_ids(&self, request: &AllocateProducerIdsRequest) -> ControllerResult {
         let (broker_id, broker_epoch) = (request.broker, request.epoch);
         if let Err(error) = self.check_epoch(broker_id, broker_epoch) {
             let response = AllocateProducerIdsResponse { block: Err(error) }.into();
-            return Decision { records: Vec::new(), response };
+            return ControllerResult { records: Vec::new(), response };
         }
         let first = self.state.next_producer_id;
         let next_producer_id = first + PRODUCER_IDS;
         let records = vec![ProducerIdsRecord { broker_id, broker_epoch, next_producer_id }.into()];
-        Decision {
+        ControllerResult {
             records,
             response: AllocateProducerIdsResponse { block: Ok(first..next_producer_id) }.into(),
         }

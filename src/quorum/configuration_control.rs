@@ -1,9 +1,10 @@
-//! Settings of topics and brokers (`ConfigurationControlManager`, `ConfigAdminManager`).
+//! Dynamic topic and broker configurations (`ConfigurationControlManager`, `ConfigAdminManager`).
 //!
-//! Those of a broker are looked at by a broker before the controller hears of them; here the controller does both.
+//! In Kafka, a broker validates a broker configuration change before it forwards the request to the controller. Here
+//! the controller does that validation too.
 
 use super::topic_control::{Outcome, decide};
-use super::{Decision, QuorumController};
+use super::{ControllerResult, QuorumController};
 use crate::command::refuse;
 use crate::config::{Reconfiguration, reconfiguration};
 use crate::error::KafkaError;
@@ -17,17 +18,17 @@ use std::collections::BTreeMap;
 
 pub(super) const MIN_ISR: &str = "min.insync.replicas";
 
-/// What changes: settings by name, `None` to remove one.
+/// Configuration changes by name. A value of `None` deletes the setting.
 type Changes = BTreeMap<String, Option<String>>;
 
-/// What is written of a setting; the broker without a name is all of them.
+/// Returns the ConfigRecord for one setting. A broker resource with an empty name is the cluster-wide default.
 pub(super) fn record(of: (ConfigResourceType, &str), name: &str, value: Option<&str>) -> MetadataRecord {
     let (resource_type, resource_name) = (of.0, of.1.into());
     ConfigRecord { resource_type, resource_name, name: name.into(), value: value.map(Into::into) }.into()
 }
 
 impl QuorumController {
-    pub(super) fn alter_configs(&self, request: &IncrementalAlterConfigsRequest) -> Decision {
+    pub(super) fn alter_configs(&self, request: &IncrementalAlterConfigsRequest) -> ControllerResult {
         let changed = match request.resource {
             ConfigResource::Topic(topic) => {
                 self.find(topic).and_then(|_| self.change_settings(topic, &request.settings))
@@ -37,7 +38,7 @@ impl QuorumController {
         decide(changed, |outcome| IncrementalAlterConfigsResponse { outcome }.into())
     }
 
-    /// Settings of a topic, new or not.
+    /// Validates changes to the configuration of a new or existing topic, and returns the records for them.
     pub(super) fn change_settings(&self, topic: Topic, changes: &Changes) -> Outcome {
         let given: Vec<(String, String)> =
             changes.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
@@ -49,20 +50,20 @@ impl QuorumController {
         for (name, value) in changes {
             if own.and_then(|own| own.get(&**name)).map(|value| &**value) != value.as_deref() {
                 records.push(record((ConfigResourceType::Topic, topic.name()), name, value.as_deref()));
-                forgotten.extend(self.forget_eligible(name, Some(topic)));
+                forgotten.extend(self.clear_elr(name, Some(topic)));
             }
         }
         records.extend(forgotten);
         Ok(records)
     }
 
-    /// Who was eligible was so by the old minimum.
-    fn forget_eligible(&self, changed: &str, of: Option<Topic>) -> Option<MetadataRecord> {
+    /// Returns a ClearElrRecord if `min.insync.replicas` changed, because the ELR was based on the old value.
+    fn clear_elr(&self, changed: &str, of: Option<Topic>) -> Option<MetadataRecord> {
         let counts = self.state.is_elr_enabled() && changed == MIN_ISR;
         counts.then(|| ClearElrRecord { topic_name: of }.into())
     }
 
-    /// Settings of a broker that runs, or of all.
+    /// Validates changes to one broker's configuration or to the cluster-wide default, and returns the records.
     fn reconfigure(&self, broker: Option<BrokerId>, changes: &Changes) -> Outcome {
         let fixed = |name: &&String| reconfiguration(name) == Reconfiguration::Refused;
         let fixed: Vec<&str> = changes.keys().filter(fixed).map(String::as_str).collect();
@@ -94,11 +95,11 @@ impl QuorumController {
             }
         }
         let name = broker.map_or(String::new(), |broker| broker.to_string());
-        // Also what stays as it is: brokers read it again (KAFKA-14136).
+        // Unchanged values are written too, so that brokers reload them (KAFKA-14136).
         let (mut records, mut forgotten) = (Vec::new(), Vec::new());
         for (setting, value) in changes {
             records.push(record((ConfigResourceType::Broker, &name), setting, value.as_deref()));
-            forgotten.extend(self.forget_eligible(setting, None));
+            forgotten.extend(self.clear_elr(setting, None));
         }
         records.extend(forgotten);
         Ok(records)

@@ -1,10 +1,11 @@
-//! In which log directory each replica is (KIP-858, from `metadata.version` 3.7-IV2 on).
+//! The assignment of replicas to log directories (KIP-858, from `metadata.version` 3.7-IV2 on).
 //!
-//! A replica whose directory its broker does not have, since the disk was replaced, leads nothing: it is empty. The broker makes it anew
-//! and says where; then it counts as any other. Nobody elects it at that moment, though: that is left to the next periodic election.
+//! After a broker's disk is replaced, its replicas are empty and assigned to a directory that the broker does not have,
+//! so they cannot become leaders. The broker recreates each replica and reports the new directory, which makes the
+//! replica electable again. The report does not elect it: that is left to the next periodic election.
 
 use super::partition_change::{Election, PartitionChange};
-use super::{Decision, QuorumController};
+use super::{ControllerResult, QuorumController};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, TopicId, TopicPartition};
 use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
@@ -12,7 +13,7 @@ use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::MetadataRecord;
 
 impl QuorumController {
-    /// Where a new replica goes: into the only directory of its broker.
+    /// Returns the directory for a new replica: the broker's log directory, if it has exactly one.
     pub(super) fn directory(&self, broker: BrokerId) -> DirectoryId {
         match self.state.brokers.get(&broker).map(|broker| &broker.directories[..]) {
             Some([]) => DirectoryId::MIGRATING,
@@ -21,16 +22,20 @@ impl QuorumController {
         }
     }
 
-    /// Whether a replica is where its broker still has a disk (`LeaderAcceptor`).
-    pub(super) fn is_replica_there(&self, state: &PartitionRegistration, replica: BrokerId) -> bool {
+    /// Returns whether a replica is assigned to an online directory of its broker (`LeaderAcceptor`).
+    pub(super) fn is_replica_directory_online(
+        &self,
+        state: &PartitionRegistration,
+        replica: BrokerId,
+    ) -> bool {
         self.state.brokers.get(&replica).is_some_and(|broker| broker.has_online(state.directory(replica)))
     }
 
-    /// A broker has replicas in another directory than is written down.
-    pub(super) fn assign_directories(&self, request: &AssignReplicasToDirsRequest) -> Decision {
+    /// Handles AssignReplicasToDirs, in which a broker reports replicas that are not in their recorded directory.
+    pub(super) fn assign_directories(&self, request: &AssignReplicasToDirsRequest) -> ControllerResult {
         let answer = |partitions| AssignReplicasToDirsResponse { partitions }.into();
         if let Err(error) = self.check_epoch(request.broker, request.epoch) {
-            return Decision { records: Vec::new(), response: answer(Err(error)) };
+            return ControllerResult { records: Vec::new(), response: answer(Err(error)) };
         }
         let mut records = Vec::new();
         let mut place = |(id, partition): &(TopicId, i32)| match self.place_replica(
@@ -45,7 +50,7 @@ impl QuorumController {
             Err(error) => Some(error),
         };
         let partitions = request.partitions.iter().map(&mut place).collect();
-        Decision { records, response: answer(Ok(partitions)) }
+        ControllerResult { records, response: answer(Ok(partitions)) }
     }
 
     fn place_replica(

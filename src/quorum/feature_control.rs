@@ -1,11 +1,11 @@
-//! Levels of features, `metadata.version` first of all (`FeatureControlManager`, `ActivationRecordsGenerator`).
+//! Feature levels, such as `metadata.version` (`FeatureControlManager`, `ActivationRecordsGenerator`).
 //!
-//! A level is raised by an operator, after all nodes run a release that knows it; an upgrade of the binaries alone changes
-//! nothing. It goes down only if no metadata is lost.
+//! An operator raises a level after all nodes run a release that supports it. Upgrading the binaries alone changes no
+//! level. A level can be lowered only if no metadata is lost.
 //!
-//! `kraft.version` is the quorum's own affair (rule `fixed-voters`).
+//! `kraft.version` is managed by the Raft layer (rule `fixed-voters`).
 
-use super::Decision;
+use super::ControllerResult;
 use super::QuorumController;
 use super::configuration_control::{MIN_ISR, record};
 use super::topic_control::{Outcome, decide};
@@ -25,20 +25,20 @@ use crate::node::Env;
 use crate::raft::client::RaftClient;
 use std::sync::Arc;
 
-/// The releases whose first records say that the cluster has never had ZooKeeper.
+/// The releases whose bootstrap records include a ZkMigrationStateRecord, which says that there is no migration.
 const WRITES_MIGRATION_STATE: &[ReleaseRange] = &[(Release::new(3, 5, 0), Release::new(4, 0, 0))];
 
 fn level(name: &Arc<str>, feature_level: i16) -> MetadataRecord {
     FeatureLevelRecord { name: Arc::clone(name), feature_level }.into()
 }
 
-/// Eligible leader replicas need one `min.insync.replicas` for the whole cluster.
+/// Returns the record for the cluster-wide `min.insync.replicas`, which eligible leader replicas require.
 fn min_insync_replicas(value: usize) -> MetadataRecord {
     record((ConfigResourceType::Broker, ""), MIN_ISR, Some(&value.to_string()))
 }
 
-/// What a new cluster begins with, formatted with these levels.
-pub(super) fn first_records(release: Release, formatted: &Levels, min_isr: usize) -> Vec<MetadataRecord> {
+/// Returns the bootstrap records of a new cluster that was formatted with these feature levels.
+pub(super) fn bootstrap_records(release: Release, formatted: &Levels, min_isr: usize) -> Vec<MetadataRecord> {
     let levels = features::of_new_cluster(release, formatted);
     let number = levels.get(MetadataVersion::FEATURE_NAME).copied();
     let Some(version) = number.and_then(MetadataVersion::from_feature_level) else { return Vec::new() };
@@ -69,7 +69,7 @@ impl QuorumController {
         request: &UpdateFeaturesRequest,
         raft: &mut RaftClient,
         env: &mut Env<'_>,
-    ) -> Decision {
+    ) -> ControllerResult {
         decide(self.new_level(request, raft, env), |outcome| UpdateFeaturesResponse { outcome }.into())
     }
 
@@ -97,11 +97,11 @@ impl QuorumController {
             }
         }
         let of_controller = |it: &ControllerRegistration| why_unsupported(&it.features, feature, *wanted);
-        if let Some(why) = self.controller_against(raft, of_controller) {
+        if let Some(why) = self.unsupported_by_controller(raft, of_controller) {
             return refuse(&why);
         }
-        let is_quorums_own = &**feature == KRAFT_FEATURE && self.era.rules.fixed_voters.can_change();
-        let present = match is_quorums_own {
+        let is_kraft_version = &**feature == KRAFT_FEATURE && self.era.rules.fixed_voters.can_change();
+        let present = match is_kraft_version {
             true => i16::from(raft.can_voters_change()),
             false => self.state.features.get(feature).copied().unwrap_or(0),
         };
@@ -114,14 +114,14 @@ impl QuorumController {
         if *wanted > present && !goes_up {
             return refuse("Can't downgrade to a newer version.");
         }
-        if is_quorums_own {
+        if is_kraft_version {
             if *wanted < present {
                 return refuse("Can't downgrade the version of this feature.");
             }
             if *wanted > present {
                 raft.free_voters(env)?;
             }
-            // So that there is something to wait for.
+            // Write a no-op record, so that the response waits until the upgrade is committed.
             return Ok(vec![NoOpRecord {}.into()]);
         }
         if &**feature == MetadataVersion::FEATURE_NAME {
@@ -130,7 +130,7 @@ impl QuorumController {
         let mut records = vec![level(feature, *wanted)];
         if &**feature == ELR_FEATURE && *wanted > 0 && present == 0 {
             if !self.state.metadata_version().is_elr_supported() {
-                return refuse("It needs metadata.version 4.0-IV1 or newer.");
+                return refuse("This feature requires metadata.version 4.0-IV1 or newer.");
             }
             let is_set = |(_, settings): &(_, &Settings)| settings.contains_key(MIN_ISR);
             let of_cluster = (ConfigResourceType::Broker, Arc::from(""));
@@ -175,7 +175,7 @@ impl QuorumController {
     }
 }
 
-/// Why a node cannot live with a feature at this level.
+/// Returns the reason why a node does not support a feature at this level, or `None` if it does.
 fn why_unsupported(supported: &[BrokerFeature], name: &str, level: i16) -> Option<String> {
     if features::allows(supported, name, level) {
         return None;

@@ -1,24 +1,25 @@
-//! The controller of clusters without ZooKeeper (`QuorumController`, KIP-631).
+//! The KRaft controller (`QuorumController`, KIP-631).
 //!
-//! 1. Each member of the quorum has one, and takes in what is committed. That of the leader is active.
-//! 2. A write is decided on what the active one has in memory, uncommitted changes included; its records are taken in at once
-//!    and handed to the quorum as one batch; whoever asked is answered when they are committed.
-//! 3. One that leads no more forgets what was not committed, and refuses whoever still waits.
+//! 1. Every controller node has one, which replays the committed metadata log. The one on the Raft leader is active.
+//! 2. The active controller handles a write request against its in-memory state, including uncommitted changes. It
+//!    replays the resulting records immediately, appends them to the Raft log as one batch, and responds when they are
+//!    committed.
+//! 3. A controller that loses the leadership discards its uncommitted changes and fails the waiting requests.
 //!
-//! | file                  | what                                                                        |
-//! |-----------------------|-----------------------------------------------------------------------------|
-//! | `cluster_control`     | brokers: registration, heartbeats, fencing                                  |
-//! | `replication_control` | topics and partitions: elections, ISRs                                      |
-//! | `directories`         | in which log directory each replica is                                      |
-//! | `topic_control`       | what operators want of topics                                               |
-//! | `configuration_control` | settings of topics and brokers                                            |
-//! | `feature_control`     | levels of features, and what a cluster begins with                          |
-//! | `registration`        | which controllers there are, and what they support                          |
-//! | [`partition_change`]  | one partition from one state to the next                                    |
-//! | [`placement`]         | where replicas go                                                           |
-//! | [`server`]            | the process of a member that is nothing else                                |
+//! | file                    | contents                                                  |
+//! |-------------------------|-----------------------------------------------------------|
+//! | `cluster_control`       | broker registration, heartbeats and fencing               |
+//! | `replication_control`   | leader elections and ISR changes                          |
+//! | `directories`           | the assignment of replicas to log directories             |
+//! | `topic_control`         | admin requests for topics and partitions                  |
+//! | `configuration_control` | topic and broker configurations                           |
+//! | `feature_control`       | feature levels and the bootstrap records                  |
+//! | `registration`          | controller registration and supported features            |
+//! | [`partition_change`]    | computing the record for a change to one partition        |
+//! | [`placement`]           | replica placement                                         |
+//! | [`server`]              | the process of a controller-only node                     |
 //!
-//! Left out: quotas, policies, ACLs, directories that fail.
+//! Left out: quotas, policies, ACLs, log directory failures.
 
 mod cluster_control;
 mod configuration_control;
@@ -45,19 +46,19 @@ use crate::metadata::snapshot::SnapshotGenerator;
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, QuorumNote};
 use crate::raft::client::{RaftClient, RaftEvent};
-/// What releases decide differently; a controller asks for some of it.
+/// The rules that differ between releases. The KRaft controller reads some of them.
 pub use crate::rules::Rules as ControllerRules;
 use crate::rules::quorum::oversized_change::{MAX_RECORDS, OversizedChange};
 use crate::time::{Micros, Time, Timers};
-use cluster_control::Contacts;
-use feature_control::first_records;
+use cluster_control::BrokerSessions;
+use feature_control::bootstrap_records;
 use recent_changes::RecentChanges;
 use registration::Registration;
 use replication_control::MAX_ELECTIONS;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// How soon elections go on where one batch was not enough for them.
+/// The delay before periodic elections continue when they did not fit into one batch.
 const NEXT_ELECTIONS: Micros = Micros::from_millis(10);
 
 /// Periodic work of the active controller.
@@ -69,7 +70,7 @@ enum Task {
     ElectUnclean,
 }
 
-/// An answer that waits for a commit.
+/// A response that is held until an offset is committed.
 #[derive(Clone, Debug)]
 struct Waiting {
     /// The offset that must be committed.
@@ -78,7 +79,7 @@ struct Waiting {
     response: Response,
 }
 
-/// One member's controller.
+/// The KRaft controller of one node, active or standby.
 #[derive(Clone, Debug)]
 pub struct QuorumController {
     own: BrokerId,
@@ -86,33 +87,33 @@ pub struct QuorumController {
     config: Arc<BrokerConfig>,
     committed: MetadataImage,
     committed_to: Offset,
-    /// Up to where it last said something new.
+    /// The last offset of the latest committed batch that changed the metadata image.
     changed_at: Offset,
     recent_changes: RecentChanges,
     snapshots: SnapshotGenerator,
-    /// What was committed and not looked at by them.
+    /// The committed bytes that have not been reported to the snapshot generator yet.
     read_bytes: u64,
-    /// The epoch in which it is active.
+    /// The epoch in which this controller is active. `None` on a standby.
     active: Option<LeaderEpoch>,
-    /// While it is active: with all that was written, committed or not.
+    /// The active controller's metadata image, including uncommitted records.
     state: MetadataImage,
     written_to: Offset,
-    contacts: Contacts,
+    sessions: BrokerSessions,
     waiting: VecDeque<Waiting>,
     tasks: Timers<Task>,
     registration: Registration,
-    /// Deleted topics with which new names still collide (rule `deleted-name`).
+    /// Deleted topics whose names still collide with new topic names (rule `deleted-name`).
     deleted_names: Vec<Topic>,
 }
 
-/// What is decided: records to write, and what to answer once they are committed.
-struct Decision {
+/// The result of handling a request: the records to write, and the response to send once they are committed.
+struct ControllerResult {
     records: Vec<MetadataRecord>,
     response: Response,
 }
 
 impl QuorumController {
-    /// Of a process that has not started.
+    /// Creates a standby controller with an empty metadata image.
     pub fn new(own: BrokerId, config: &Arc<BrokerConfig>, era: &Arc<Era>) -> QuorumController {
         QuorumController {
             own,
@@ -127,7 +128,7 @@ impl QuorumController {
             active: None,
             state: MetadataImage::default(),
             written_to: Offset::NONE,
-            contacts: Contacts::default(),
+            sessions: BrokerSessions::default(),
             waiting: VecDeque::new(),
             tasks: Timers::default(),
             registration: Registration::default(),
@@ -135,43 +136,43 @@ impl QuorumController {
         }
     }
 
-    /// The cluster as it is committed, as far as this member knows.
+    /// Returns the metadata image built from the committed records that this controller has replayed.
     pub fn committed(&self) -> &MetadataImage {
         &self.committed
     }
 
-    /// The last offset of what it knows to be committed.
+    /// Returns the offset of the last committed record that this controller has replayed.
     pub fn committed_to(&self) -> Offset {
         self.committed_to
     }
 
-    /// The last offset of what it has taken in: while it is active, uncommitted changes too.
+    /// Returns the offset of the last replayed record. On the active controller this includes uncommitted records.
     pub fn applied_to(&self) -> Offset {
         if self.active.is_some() { self.written_to } else { self.committed_to }
     }
 
-    /// The offset up to which that last changed: who has the same here has read the same.
+    /// Returns the offset at which the committed image last changed. Controllers with equal values have equal images.
     pub fn changed_at(&self) -> Offset {
         self.changed_at
     }
 
-    /// What the records committed after this offset have changed, and perhaps some earlier changes. `None` if that is not known:
-    /// only the changes of the latest point in time are kept.
+    /// Returns the changes committed after `offset`, possibly with some earlier changes. Returns `None` if they are not
+    /// known: only the changes of the latest point in time are kept.
     pub fn committed_changes_since(&self, offset: Offset) -> Option<&[Change]> {
         self.recent_changes.since(offset)
     }
 
-    /// The epoch in which it is active, if it is.
+    /// Returns the epoch in which this controller is active, or `None` on a standby.
     pub fn active_epoch(&self) -> Option<LeaderEpoch> {
         self.active
     }
 
-    /// When it next wants to be woken.
+    /// Returns the time at which the next periodic task is due.
     pub fn deadline(&self) -> Option<Time> {
         self.tasks.deadline()
     }
 
-    /// The quorum has something to tell. A failure is its owner's affair.
+    /// Handles an event from the Raft client. `RaftEvent::Failed` is left to the owning process.
     pub fn on_event(&mut self, event: &RaftEvent, raft: &mut RaftClient, env: &mut Env<'_>) {
         match event {
             RaftEvent::Committed(batch) => self.on_committed(batch, env),
@@ -179,7 +180,7 @@ impl QuorumController {
                 self.committed = image_of(batches);
                 self.deleted_names.clear();
                 self.recent_changes.forget(env.now);
-                self.see_registration();
+                self.check_registration();
                 (self.committed_to, self.changed_at) = (*last, *last);
                 self.snapshots.on_loaded(env.now);
             }
@@ -192,8 +193,11 @@ impl QuorumController {
     }
 
     fn on_committed(&mut self, batch: &RecordBatch, env: &mut Env<'_>) {
-        // Where the quorum has lost what was committed, a batch of the new history need not begin where the last one ended.
-        assert!(batch.header.last_offset() > self.committed_to, "each batch is committed once, in order");
+        // If the quorum has lost committed records, a batch may overlap the previous one, so compare last offsets.
+        assert!(
+            batch.header.last_offset() > self.committed_to,
+            "the controller's committed offset must increase with each batch"
+        );
         self.recent_changes.begin_batch(self.committed_to, env.now);
         self.committed_to = batch.header.last_offset();
         for record in decode(batch) {
@@ -208,7 +212,7 @@ impl QuorumController {
             }
             self.recent_changes.add(&record, change);
             if matches!(record, MetadataRecord::RegisterController(_)) {
-                self.see_registration();
+                self.check_registration();
             }
         }
         self.read_bytes += batch.size();
@@ -218,7 +222,7 @@ impl QuorumController {
         }
     }
 
-    /// After all that was committed at once is taken in: registers, and writes the cluster down, if that is due.
+    /// Writes a snapshot and sends the controller registration, if they are due. Call it after all Raft events.
     pub fn take_snapshot(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         let bytes = std::mem::take(&mut self.read_bytes);
         if bytes > 0 && self.snapshots.on_committed(bytes, env.now) {
@@ -228,38 +232,48 @@ impl QuorumController {
     }
 
     fn activate(&mut self, epoch: LeaderEpoch, raft: &mut RaftClient, env: &mut Env<'_>) {
+        // A single voter can be re-elected without an event in between, so it may still be active in an older epoch.
+        assert!(
+            self.active < Some(epoch),
+            "a controller must become active in a newer epoch: {:?} to {epoch}",
+            self.active
+        );
         self.active = Some(epoch);
         if self.state.features.is_empty() || !self.era.rules.planted_in_quorum.keeps_its_memory() {
             self.state = self.committed.clone();
         }
         self.written_to = self.committed_to;
-        self.contacts = Contacts::of(&self.state, self.era.rules.valid_session, env.now);
+        self.sessions = BrokerSessions::of(&self.state, self.era.rules.valid_session, env.now);
         env.note(|| Note::Quorum(QuorumNote::BecameController { epoch }));
         if self.state.features.is_empty() {
             let min_isr = self.config.topic_defaults.min_insync_replicas;
-            self.write(first_records(self.era.release, &raft.config().features, min_isr), raft, env);
+            self.write(bootstrap_records(self.era.release, &raft.config().features, min_isr), raft, env);
         }
         self.tasks = Timers::default();
         if self.config.metadata_max_idle_interval > Micros::ZERO {
             self.tasks.set(Task::WriteNoOp, env.now + self.config.metadata_max_idle_interval);
         }
-        self.expect_elections(self.are_leaders_elsewhere(), self.are_leaders_missing(), env.now);
-        self.look_for_stale_brokers(false, env.now);
+        self.schedule_elections(self.has_imbalanced_partitions(), self.has_leaderless_partitions(), env.now);
+        self.schedule_stale_broker_check(false, env.now);
     }
 
-    /// It is active no more: what was not committed has never been.
+    /// Makes this controller a standby. Uncommitted changes are discarded, and waiting requests get NOT_CONTROLLER.
     fn renounce(&mut self, env: &mut Env<'_>) {
         if self.active.take().is_some() {
             env.note(|| Note::Quorum(QuorumNote::Resigned));
             self.tasks = Timers::default();
             for Waiting { reply_to, response, .. } in std::mem::take(&mut self.waiting) {
-                let request = response.api().expect("an answer to a request");
+                let request = response.api().expect("a waiting response belongs to an API");
                 env.reply(reply_to, request.not_controller());
             }
         }
+        assert!(
+            self.waiting.is_empty(),
+            "a standby controller must have no responses that wait for a commit"
+        );
     }
 
-    /// Carries out a request. Replies, now or later.
+    /// Handles a controller request. The response is sent immediately, or when its records are committed.
     pub fn on_request(
         &mut self,
         reply_to: ReplyTo,
@@ -304,7 +318,7 @@ impl QuorumController {
             Request::UpdateFeatures(request) => self.update_features(&request, raft, env),
             Request::AlterPartitionReassignments(request) => self.alter_reassignments(&request),
             Request::ListPartitionReassignments(_) => self.list_reassignments(),
-            other => unreachable!("{:?} is not for a controller", other.api()),
+            other => unreachable!("{:?} is not a controller API", other.api()),
         };
         if decision.records.len() > MAX_RECORDS && self.era.rules.oversized_change.bounds(api) {
             return self.on_oversized(reply_to, api, raft, env);
@@ -312,7 +326,7 @@ impl QuorumController {
         if !self.write(decision.records, raft, env) {
             return env.reply(reply_to, api.not_controller());
         }
-        // Also what changes nothing is answered when all before it is committed.
+        // Even a request that changes nothing waits until all earlier records are committed.
         let until = self.written_to;
         if until <= self.committed_to || self.era.rules.planted_in_quorum.answers_at_once() {
             env.reply(reply_to, decision.response);
@@ -332,7 +346,7 @@ impl QuorumController {
         }
     }
 
-    /// A change has more records than a batch can have.
+    /// Rejects a request that needs more records than fit in one batch. In some releases the controller also resigns.
     fn on_oversized(&mut self, reply_to: ReplyTo, api: ApiKey, raft: &mut RaftClient, env: &mut Env<'_>) {
         let (error, message) = env.decide(self.era.rules.oversized_change, OversizedChange::refusal);
         env.reply(reply_to, api.refused(error, message));
@@ -342,7 +356,7 @@ impl QuorumController {
         }
     }
 
-    /// Time has passed.
+    /// Runs the periodic tasks that are due.
     pub fn on_wake(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
         while let Some(task) = self.tasks.pop_due(env.now) {
             let records = match task {
@@ -368,21 +382,25 @@ impl QuorumController {
             };
             self.write(records, raft, env);
             if matches!(task, Task::ElectPreferred | Task::ElectUnclean) {
-                self.expect_elections(self.are_leaders_elsewhere(), self.are_leaders_missing(), env.now);
+                self.schedule_elections(
+                    self.has_imbalanced_partitions(),
+                    self.has_leaderless_partitions(),
+                    env.now,
+                );
             }
         }
     }
 
-    /// After a full batch of elections the next one follows soon.
+    /// Schedules another round of elections soon if this round reached the limit of one batch.
     fn elect_again(&mut self, task: Task, elected: usize, now: Time) {
         if elected == MAX_ELECTIONS {
             self.tasks.set(task, now + NEXT_ELECTIONS);
         }
     }
 
-    /// Arms the periodic elections that are not, where their time runs now (rule `periodic-elections`): whether somebody leads who
-    /// is not the first replica, and whether a partition has no leader.
-    fn expect_elections(&mut self, elsewhere: bool, missing: bool, now: Time) {
+    /// Schedules the periodic elections that are not scheduled yet, as rule `periodic-elections` allows. `elsewhere`
+    /// says that a partition is not led by its preferred replica, and `missing` that a partition has no leader.
+    fn schedule_elections(&mut self, elsewhere: bool, missing: bool, now: Time) {
         let rule = self.era.rules.periodic_elections;
         let preferred = (Task::ElectPreferred, self.config.leader_imbalance_check_interval);
         if self.tasks.get(preferred.0).is_none() && rule.counts(elsewhere) {
@@ -394,7 +412,7 @@ impl QuorumController {
         }
     }
 
-    /// The broker there is taken for dead, as if nobody had heard of it for a whole session.
+    /// Fences the broker on `node` immediately, as if its session had expired.
     pub(crate) fn give_up(&mut self, node: NodeId, raft: &mut RaftClient, env: &mut Env<'_>) {
         let is_there = |(_, broker): &(&BrokerId, &BrokerRegistration)| broker.node == node && !broker.fenced;
         if let Some((broker, _)) = self.state.brokers.iter().find(is_there)
@@ -406,19 +424,20 @@ impl QuorumController {
         }
     }
 
-    /// Takes records in, and hands them to the quorum, in several batches if there are many. False if that is led by another by
-    /// now: then nothing is decided.
+    /// Replays records and appends them to the Raft log, in several batches if there are many. Returns false if this
+    /// node is no longer the Raft leader.
     fn write(&mut self, records: Vec<MetadataRecord>, raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
+        assert!(self.active.is_some(), "only the active controller may write metadata records");
         records.chunks(MAX_RECORDS).all(|batch| self.write_batch(batch, raft, env))
     }
 
     fn write_batch(&mut self, records: &[MetadataRecord], raft: &mut RaftClient, env: &mut Env<'_>) -> bool {
-        // Without any level the least one counts: the first records of a cluster are alike at all levels.
+        // Before `metadata.version` is set, the lowest level applies. Bootstrap records are the same at all levels.
         let version = self.state.metadata_version();
         let values = records.iter().map(|record| record.encode(version.record_version(record))).collect();
-        // Whoever is active without leading hears of it in this very step.
+        // The append fails if this node has lost the Raft leadership and the controller has not resigned yet.
         let Ok(last) = raft.append(values, env) else { return false };
-        // Only what has changed is looked at: a large cluster changes one partition at a time.
+        // Check only the changed partitions, because a large cluster changes one partition at a time.
         let (mut moves_leaders, mut elsewhere, mut missing) = (false, false, false);
         for (at, record) in ((self.written_to + 1).0..).zip(records) {
             let change = self.state.replay(record);
@@ -436,13 +455,13 @@ impl QuorumController {
         }
         self.written_to = last;
         if moves_leaders {
-            self.expect_elections(elsewhere, missing, env.now);
+            self.schedule_elections(elsewhere, missing, env.now);
         }
         true
     }
 }
 
-/// The records of a batch; none if the quorum itself has written it.
+/// Decodes the metadata records of a batch. Returns an empty list for a Raft control batch.
 pub fn decode(batch: &RecordBatch) -> Vec<MetadataRecord> {
     if batch.header.attributes & CONTROL != 0 {
         return Vec::new();
@@ -454,7 +473,7 @@ pub fn decode(batch: &RecordBatch) -> Vec<MetadataRecord> {
     batch.records().filter_map(value).map(|(record, _)| record).collect()
 }
 
-/// The cluster that a snapshot describes.
+/// Builds the metadata image from the batches of a snapshot.
 pub(crate) fn image_of(snapshot: &[RecordBatch]) -> MetadataImage {
     let mut image = MetadataImage::default();
     for record in snapshot.iter().flat_map(decode) {
@@ -463,7 +482,7 @@ pub(crate) fn image_of(snapshot: &[RecordBatch]) -> MetadataImage {
     image
 }
 
-/// The answer to a request of an API that the controller's release, or the cluster's `metadata.version`, does not have.
+/// Returns the response for an API that the controller's release or the cluster's `metadata.version` does not support.
 fn unsupported(api: ApiKey) -> Response {
     api.refused(KafkaError::UnsupportedVersion, &format!("The node does not support {}", api.name()))
 }

@@ -1,8 +1,12 @@
 //! How the controller changes a partition (`PartitionChangeBuilder`).
 //!
-//! Whatever happens to a partition, one record comes of it, in this order: a reassignment that has got what it wanted ends; who
-//! leaves too small an ISR stays eligible (KIP-966); a leader is elected; a new leader epoch where followers have to notice;
-//! then all that is different is written.
+//! Every change to a partition results in one record, which is built in this order:
+//!
+//! 1. Complete the reassignment if it has reached its target.
+//! 2. Move replicas that leave an ISR below `min.insync.replicas` to the eligible leader replicas (ELR, KIP-966).
+//! 3. Elect a leader.
+//! 4. Bump the leader epoch if followers must notice the change.
+//! 5. Write every field that has changed.
 
 use crate::ids::{BrokerId, DirectoryId, TopicId};
 use crate::metadata::fields::LeaderRecoveryState;
@@ -14,30 +18,30 @@ use crate::rules::quorum::last_known_leader::LastKnownLeader;
 use crate::rules::quorum::planted::PlantedInQuorum;
 use crate::rules::quorum::reassignment_end::ReassignmentEnd;
 
-/// Who may be elected.
+/// The type of a leader election, which determines the replicas that may be elected.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Election {
-    /// The first replica, if it can lead.
+    /// Elect the preferred (first) replica, if it can be the leader.
     Preferred,
-    /// The present leader, else any replica that is in sync.
+    /// Keep the current leader, or else elect any in-sync replica.
     Online,
-    /// If there is none, anybody alive.
+    /// Like `Online`, but elect any live replica if no in-sync replica is available.
     Unclean,
 }
 
-/// What the controller knows of the cluster, as far as a change hangs on it.
+/// The cluster state and rules that a partition change depends on.
 pub struct Circumstances<'a> {
-    /// Whether a broker may lead.
+    /// Returns whether a broker is acceptable as the leader.
     pub can_lead: &'a dyn Fn(BrokerId) -> bool,
-    /// The log directory of a broker that gets a replica.
+    /// Returns the log directory for a new replica on a broker.
     pub directory_of: &'a dyn Fn(BrokerId) -> DirectoryId,
-    /// The finalized level.
+    /// The finalized `metadata.version`.
     pub version: MetadataVersion,
     /// `min.insync.replicas` of the topic.
     pub min_isr: usize,
-    /// Whether eligible leader replicas are kept.
+    /// Whether eligible leader replicas (ELR) are enabled.
     pub elr: bool,
-    /// Who may be elected.
+    /// The type of leader election to run.
     pub election: Election,
     /// Rule `reassignment-end`.
     pub reassignment_end: ReassignmentEnd,
@@ -49,23 +53,23 @@ pub struct Circumstances<'a> {
     pub planted: PlantedInQuorum,
 }
 
-/// What a partition is to be.
+/// The target state of a partition, from which a PartitionChangeRecord is built.
 #[derive(Clone, Debug)]
 pub struct PartitionChange<'a> {
     now: &'a PartitionRegistration,
-    /// Its ISR.
+    /// The target ISR.
     pub isr: Vec<BrokerId>,
-    /// Its replicas.
+    /// The target replicas.
     pub replicas: Vec<BrokerId>,
-    /// Those that go.
+    /// The replicas that a reassignment is removing.
     pub removing: Vec<BrokerId>,
-    /// Those that come.
+    /// The replicas that a reassignment is adding.
     pub adding: Vec<BrokerId>,
-    /// Whether its leader came from the ISR.
+    /// The target leader recovery state. A leader is recovering after an unclean election.
     pub recovery: LeaderRecoveryState,
-    /// A broker that has not stopped in order: it may have lost what it had.
+    /// A broker that had an unclean shutdown and may have lost data.
     pub unclean_shutdown: Option<BrokerId>,
-    /// A replica that is in another log directory than was written down.
+    /// A replica whose log directory changes, and the new directory.
     pub placed: Option<(BrokerId, DirectoryId)>,
     elr: Vec<BrokerId>,
 }
@@ -76,7 +80,7 @@ struct Elected {
 }
 
 impl<'a> PartitionChange<'a> {
-    /// Nothing is to change yet.
+    /// Starts a change whose target state equals the current state.
     pub fn of(now: &'a PartitionRegistration) -> PartitionChange<'a> {
         PartitionChange {
             now,
@@ -91,12 +95,12 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// The partition as it is.
+    /// Returns the partition's current state.
     pub fn state(&self) -> &'a PartitionRegistration {
         self.now
     }
 
-    /// The record that brings it about; none if all is so already.
+    /// Builds the record for this change. Returns `None` if nothing changes.
     pub fn build(
         mut self,
         topic_id: TopicId,
@@ -105,7 +109,7 @@ impl<'a> PartitionChange<'a> {
     ) -> Option<PartitionChangeRecord> {
         let mut record = PartitionChangeRecord { topic_id, partition_id, ..PartitionChangeRecord::default() };
         self.complete_reassignment(of);
-        self.keep_eligible(of);
+        self.update_elr(of);
         self.elect(&mut record, of);
         let all_stay = self.now.replicas.iter().all(|replica| self.replicas.contains(replica));
         if record.leader.is_none() && !all_stay {
@@ -120,7 +124,7 @@ impl<'a> PartitionChange<'a> {
         if record.isr.is_none() && (!self.isr.is_empty() || of.elr) && self.isr != self.now.isr {
             record.isr = Some(self.isr.clone());
         }
-        // The last member stays in the ISR that is written, and counts as gone all the same.
+        // Without ELR the last member stays in the written ISR, but its removal still counts as a shrink.
         let shrinks = self.now.isr.iter().any(|one| !self.isr.contains(one));
         if record.leader.is_none() && shrinks && of.version.is_leader_epoch_bump_required_on_isr_shrink() {
             record.leader = Some(self.now.leader);
@@ -150,8 +154,8 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Who leaves an ISR that falls below `min.insync.replicas` still has all that was committed.
-    fn keep_eligible(&mut self, of: &Circumstances<'_>) {
+    /// Updates the ELR. A replica that leaves an ISR below `min.insync.replicas` still has all committed records.
+    fn update_elr(&mut self, of: &Circumstances<'_>) {
         if !of.elr {
             return;
         }
@@ -192,8 +196,8 @@ impl<'a> PartitionChange<'a> {
         {
             return Elected { leader: last, unclean: true };
         }
-        let anybody = self.replicas.iter().find(|replica| (of.can_lead)(**replica));
-        match anybody.filter(|_| of.election == Election::Unclean) {
+        let live_replica = self.replicas.iter().find(|replica| (of.can_lead)(**replica));
+        match live_replica.filter(|_| of.election == Election::Unclean) {
             Some(leader) => Elected { leader: *leader, unclean: true },
             None => clean(BrokerId::NONE),
         }
@@ -272,7 +276,7 @@ mod tests {
         }
     }
 
-    /// What becomes of a partition when the ISR is to be this and these brokers live.
+    /// Returns the partition's state after a change to the target `isr`, with the brokers in `alive` active.
     fn after(
         now: &PartitionRegistration,
         isr: &[i32],
@@ -310,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_stays_in_the_isr_or_becomes_eligible() {
+    fn the_last_member_stays_in_the_isr_or_moves_to_the_elr() {
         let now = partition(&[1, 2], &[1], 1);
         let without = after(&now, &[], &[2], false, 1);
         assert_eq!((without.leader, without.isr, without.elr), (BrokerId::NONE, ids(&[1]), vec![]));
@@ -322,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn who_leaves_below_the_minimum_can_still_lead() {
+    fn a_replica_that_leaves_an_isr_below_min_isr_can_be_elected() {
         let now = partition(&[1, 2, 3], &[1, 2], 1);
         let one = after(&now, &[2], &[2, 3], true, 2);
         assert_eq!((one.leader, one.isr.clone(), one.elr.clone()), (BrokerId(2), ids(&[2]), ids(&[1])));

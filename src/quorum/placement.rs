@@ -1,7 +1,8 @@
-//! Where the replicas of new partitions go (`StripedReplicaPlacer`).
+//! Replica placement for new partitions (`StripedReplicaPlacer`).
 //!
-//! Racks take turns, and in each rack its brokers; where both begin is drawn. The first replica goes to a broker that is not
-//! fenced; fenced ones come last. When each unfenced broker has had its turn as leader, all are shuffled.
+//! Replicas are assigned round-robin over the racks, and over the brokers of each rack, from random starting positions.
+//! The first replica goes to an unfenced broker, and fenced brokers are used last. After as many partitions as there
+//! are unfenced brokers, the racks and brokers are shuffled.
 
 use crate::command::{OperatorError, refuse};
 use crate::error::KafkaError;
@@ -13,15 +14,15 @@ use std::sync::Arc;
 /// A broker on which replicas can be placed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UsableBroker {
-    /// Its id.
+    /// The broker's id.
     pub id: BrokerId,
-    /// `broker.rack`.
+    /// The broker's `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// Whether it is fenced.
+    /// Whether the broker is fenced.
     pub fenced: bool,
 }
 
-/// Brokers that take turns.
+/// A list of brokers that is iterated round-robin.
 #[derive(Default)]
 struct BrokerList {
     brokers: Vec<BrokerId>,
@@ -61,10 +62,11 @@ struct Rack {
     fenced: BrokerList,
 }
 
-/// Places so many replicas of so many partitions.
+/// Returns the replicas for each of `partitions` new partitions.
 ///
 /// # Errors
-/// In Kafka's words: no replica, no broker, more replicas than brokers.
+/// INVALID_REPLICATION_FACTOR, with Kafka's message, if the replication factor is not positive, all brokers are fenced,
+/// or there are more replicas than brokers.
 pub fn place(
     brokers: &[UsableBroker],
     partitions: i32,
@@ -127,7 +129,7 @@ fn place_all(
     placed
 }
 
-/// One partition: a leader that is not fenced, then whoever is next, another rack each time.
+/// Places one partition: an unfenced leader first, then one replica from each rack in turn.
 fn place_one(racks: &mut [Rack], offset: usize, replicas: usize, turn: usize) -> Vec<BrokerId> {
     let count = racks.len();
     let mut first_rack = offset;
@@ -140,7 +142,7 @@ fn place_one(racks: &mut [Rack], offset: usize, replicas: usize, turn: usize) ->
     let (mut placed, mut rack, mut passes_over) = (vec![leader], offset, Some(first_rack));
     while placed.len() < replicas {
         if passes_over == Some(rack) {
-            // The leader's rack has had its turn.
+            // Skip the leader's rack once, because it already has a replica.
             passes_over = None;
         } else {
             let rack = &mut racks[rack];
@@ -191,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_refused_in_kafkas_words() {
+    fn an_impossible_placement_fails_with_kafkas_message() {
         let two = brokers(&[(1, None, false), (2, None, true)]);
         let message = |of: &[UsableBroker], replicas| {
             place(of, 1, replicas, &mut Counting(0)).expect_err("cannot be").message

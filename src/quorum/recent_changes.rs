@@ -1,4 +1,5 @@
-//! What a controller's latest commits have changed, so that an observer need not compare the whole cluster after each commit.
+//! The changes made by a controller's latest commits, so that the simulator need not compare the whole metadata image
+//! after each commit.
 
 use crate::ids::Offset;
 use crate::metadata::image::Change;
@@ -32,12 +33,12 @@ impl RecentChanges {
         }
     }
 
-    /// A snapshot has replaced the whole state.
+    /// Discards the changes, after a snapshot has replaced the whole metadata image.
     pub fn forget(&mut self, now: Time) {
         *self = RecentChanges { at: now, after: None, changes: Vec::new() };
     }
 
-    /// Every change after this offset, and perhaps some earlier ones.
+    /// Returns every change after `offset`, possibly with some earlier ones, or `None` if they are not known.
     pub fn since(&self, offset: Offset) -> Option<&[Change]> {
         self.after.is_some_and(|after| after <= offset).then_some(&self.changes)
     }

@@ -1,10 +1,11 @@
-//! Controllers register, too (`ControllerRegistrationManager`, KIP-919): from `metadata.version` 3.7-IV0 on the active one knows which
-//! levels of features the others support, and raises none that one of them does not.
+//! Controller registration (`ControllerRegistrationManager`, KIP-919). From `metadata.version` 3.7-IV0 on, the active
+//! controller knows the feature levels that the other controllers support, and rejects a level that one of them does
+//! not.
 //!
-//! Each process asks until its registration stands in the log (but see rule `late-registration`).
-//! That of a controller that is gone for good stays there, and counts.
+//! Each controller process retries until its registration is in the metadata log (but see rule `late-registration`).
+//! The registration of a permanently removed controller stays in the log and is still checked.
 //!
-//! Left out: taking it away (KIP-1312, 4.4).
+//! Left out: unregistering a controller (KIP-1312, 4.4).
 
 use super::QuorumController;
 use crate::ids::IncarnationId;
@@ -18,46 +19,46 @@ use crate::node::{Env, Purpose};
 use crate::raft::client::RaftClient;
 use crate::time::{Micros, Time};
 
-/// How long it waits for its record before it asks again.
-const PATIENCE: Micros = Micros::from_millis(2000);
+/// How long a controller waits for its registration record before it retries.
+const REGISTRATION_RETRY_INTERVAL: Micros = Micros::from_millis(2000);
 
 /// This controller's own registration.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Registration {
-    /// Its process; drawn when it registers first.
+    /// The incarnation id of this process, generated at the first registration attempt.
     incarnation: Option<IncarnationId>,
-    /// Whether that stands in the log.
-    is_there: bool,
-    asks_again_at: Time,
-    /// Since when it has asked in vain.
-    asks_since: Option<Time>,
+    /// Whether the committed metadata log has a registration with this incarnation id.
+    is_registered: bool,
+    retry_at: Time,
+    /// The time of the first registration attempt that has not succeeded yet.
+    first_attempt_at: Option<Time>,
 }
 
 impl QuorumController {
-    /// Controllers have registered: whether this one still stands in the log.
-    pub(super) fn see_registration(&mut self) {
+    /// Checks whether the committed metadata image has this controller's current registration.
+    pub(super) fn check_registration(&mut self) {
         let known = self.committed.controllers.get(&self.own).map(|known| known.incarnation);
-        self.registration.is_there = known.is_some() && known == self.registration.incarnation;
-        if self.registration.is_there {
-            self.registration.asks_since = None;
+        self.registration.is_registered = known.is_some() && known == self.registration.incarnation;
+        if self.registration.is_registered {
+            self.registration.first_attempt_at = None;
         }
     }
 
-    /// Registers, unless that is done or not known yet.
+    /// Registers this controller, unless it is registered, a retry is not due, or `metadata.version` is too low.
     pub(super) fn register(&mut self, raft: &mut RaftClient, env: &mut Env<'_>) {
-        let is_due = !self.registration.is_there && self.registration.asks_again_at <= env.now;
+        let is_due = !self.registration.is_registered && self.registration.retry_at <= env.now;
         if !is_due || !self.committed.metadata_version().is_controller_registration_supported() {
             return;
         }
-        let waited = env.now.since(*self.registration.asks_since.get_or_insert(env.now));
+        let waited = env.now.since(*self.registration.first_attempt_at.get_or_insert(env.now));
         if env.decide(self.era.rules.late_registration, |rule| rule.has_given_up(waited)) {
-            self.registration.asks_again_at = Time::NEVER;
+            self.registration.retry_at = Time::NEVER;
             return;
         }
         let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));
         let incarnation =
             *self.registration.incarnation.get_or_insert_with(|| IncarnationId(draw() << 64 | draw()));
-        self.registration.asks_again_at = env.now + PATIENCE;
+        self.registration.retry_at = env.now + REGISTRATION_RETRY_INTERVAL;
         let features = features::supported_by(self.era.release);
         let request = ControllerRegistrationRequest { controller: self.own, incarnation, features };
         if self.active.is_some() {
@@ -68,7 +69,7 @@ impl QuorumController {
         }
     }
 
-    /// Another controller registers. It is answered at once, and sees in the log when it is done.
+    /// Handles another controller's registration. Responds immediately: that controller sees the result in the log.
     pub(super) fn on_registration(
         &mut self,
         request: ControllerRegistrationRequest,
@@ -79,8 +80,9 @@ impl QuorumController {
         ControllerRegistrationResponse { error: None }
     }
 
-    /// Which controller cannot live with a level of a feature, and why; none if all can, or nothing is known of them.
-    pub(super) fn controller_against(
+    /// Returns the reason why another controller blocks a feature level. Returns `None` if all support the level, or if
+    /// `metadata.version` has no controller registrations.
+    pub(super) fn unsupported_by_controller(
         &self,
         raft: &RaftClient,
         why: impl Fn(&ControllerRegistration) -> Option<String>,
@@ -91,7 +93,7 @@ impl QuorumController {
         let mut others = self.state.controllers.iter().filter(|(id, _)| **id != self.own);
         let against = others.find_map(|(id, known)| Some(format!("Controller {id} {}", why(known)?)));
         let silent = || {
-            // Where voters can change the settings name none.
+            // Only the voters of a static quorum are required to have registered.
             let fixed = if raft.can_voters_change() { &[] } else { raft.voters() };
             let unknown =
                 |id: &crate::ids::BrokerId| *id != self.own && !self.state.controllers.contains_key(id);

@@ -1,7 +1,7 @@
-//! Leaders and ISRs (`ReplicationControlManager`).
+//! Leader elections and ISR changes in the KRaft controller (`ReplicationControlManager`).
 
 use super::partition_change::{Circumstances, Election, PartitionChange};
-use super::{Decision, QuorumController};
+use super::{ControllerResult, QuorumController};
 use crate::config::{parse_boolean, parse_number};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
@@ -12,11 +12,11 @@ use crate::metadata::fields::{ConfigResourceType, LeaderRecoveryState};
 use crate::metadata::image::PartitionRegistration;
 use crate::metadata::records::MetadataRecord;
 
-/// The most elections of one periodic look (`MAX_ELECTIONS_PER_IMBALANCE`).
+/// The maximum number of elections in one run of a periodic task (`MAX_ELECTIONS_PER_IMBALANCE`).
 pub(super) const MAX_ELECTIONS: usize = 1000;
 
 impl QuorumController {
-    /// A dynamic setting of a topic: its own, else that of this node, else that of all brokers
+    /// Returns a dynamic setting of a topic: the topic's own value, else this node's, else the cluster-wide default
     /// (`KafkaConfigSchema.resolveEffectiveTopicConfig`).
     fn topic_setting(&self, topic: Topic, name: &str) -> Option<&str> {
         let own = self.state.topic_settings(topic).and_then(|settings| settings.get(name));
@@ -25,8 +25,9 @@ impl QuorumController {
         own.or_else(|| of_broker(&self.own.to_string())).or_else(|| of_broker("")).map(|value| &**value)
     }
 
-    /// Never more than the first partition has replicas (`getTopicEffectiveMinIsr`): else who has left a partition with few of them
-    /// would stay eligible for ever.
+    /// Returns the topic's `min.insync.replicas`, capped at the replica count of partition 0
+    /// (`getTopicEffectiveMinIsr`). Without the cap, a replica that left the ISR of such a topic would stay in the ELR
+    /// forever.
     fn min_isr(&self, topic: Topic) -> usize {
         let set = self.topic_setting(topic, "min.insync.replicas").and_then(parse_number);
         let first = self.state.partition(TopicPartition { topic, partition: 0 });
@@ -40,7 +41,7 @@ impl QuorumController {
         self.era.rules.unclean_election.is_allowed(allowed)
     }
 
-    /// The record that brings a change about, if it is one.
+    /// Builds the record for a partition change. Returns `None` if nothing changes.
     pub(super) fn change(
         &self,
         (id, partition): (TopicId, TopicPartition),
@@ -48,16 +49,16 @@ impl QuorumController {
         election: Option<Election>,
         can_lead: &dyn Fn(BrokerId) -> bool,
     ) -> Option<MetadataRecord> {
-        let otherwise =
+        let default_election =
             if self.allows_unclean(partition.topic) { Election::Unclean } else { Election::Online };
         let state = change.state();
         let circumstances = Circumstances {
-            can_lead: &|replica| can_lead(replica) && self.is_replica_there(state, replica),
+            can_lead: &|replica| can_lead(replica) && self.is_replica_directory_online(state, replica),
             directory_of: &|broker| self.directory(broker),
             version: self.state.metadata_version(),
             min_isr: self.min_isr(partition.topic),
             elr: self.state.is_elr_enabled(),
-            election: election.unwrap_or(otherwise),
+            election: election.unwrap_or(default_election),
             reassignment_end: self.era.rules.reassignment_end,
             last_known_leader: self.era.rules.last_known_leader,
             eligible_replicas: self.era.rules.eligible_replicas,
@@ -66,8 +67,8 @@ impl QuorumController {
         change.build(id, partition.partition, &circumstances).map(MetadataRecord::from)
     }
 
-    /// A broker is out of every ISR that it can leave, and leads nothing.
-    pub(super) fn leave_isrs(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
+    /// Adds the records that remove a broker from every ISR that it can leave, and from its leaderships.
+    pub(super) fn remove_from_isrs(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
             if state.isr.contains(&broker) {
@@ -78,8 +79,8 @@ impl QuorumController {
         }
     }
 
-    /// A broker that has not stopped in order is there again: it may have lost what it had.
-    pub(super) fn shut_down_uncleanly(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
+    /// Adds the records that remove a broker from all ISRs and ELRs after an unclean shutdown, which may lose data.
+    pub(super) fn handle_unclean_shutdown(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other != broker && self.state.is_active(other);
         for (id, partition, state) in self.state.partitions() {
             if state.isr.contains(&broker) || state.elr.contains(&broker) {
@@ -91,7 +92,7 @@ impl QuorumController {
         }
     }
 
-    /// A broker may lead from now on: perhaps it is what a partition without a leader has waited for.
+    /// Runs an election for every partition without a leader, after `broker` has been unfenced.
     pub(super) fn elect_where_leaderless(&self, broker: BrokerId, records: &mut Vec<MetadataRecord>) {
         let can_lead = |other: BrokerId| other == broker || self.state.is_active(other);
         for (id, partition, state) in self.state.partitions().filter(|(_, _, state)| !state.has_leader()) {
@@ -99,17 +100,17 @@ impl QuorumController {
         }
     }
 
-    /// Whether a leader is not the first replica.
-    pub(super) fn are_leaders_elsewhere(&self) -> bool {
+    /// Returns whether any partition is not led by its preferred replica.
+    pub(super) fn has_imbalanced_partitions(&self) -> bool {
         self.state.partitions().any(|(_, _, state)| !state.has_preferred_leader())
     }
 
-    /// Whether a partition has no leader.
-    pub(super) fn are_leaders_missing(&self) -> bool {
+    /// Returns whether any partition has no leader.
+    pub(super) fn has_leaderless_partitions(&self) -> bool {
         self.state.partitions().any(|(_, _, state)| !state.has_leader())
     }
 
-    /// Moves leaders back to the first replicas.
+    /// Returns the records that move leaderships back to the preferred replicas.
     pub(super) fn elect_preferred_leaders(&self) -> Vec<MetadataRecord> {
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let imbalanced = self.state.partitions().filter(|(_, _, state)| !state.has_preferred_leader());
@@ -119,7 +120,7 @@ impl QuorumController {
         imbalanced.filter_map(elect).take(MAX_ELECTIONS).collect()
     }
 
-    /// Has anybody alive lead what nobody leads, where the settings allow it.
+    /// Runs an unclean election for each partition without a leader whose configuration allows it.
     pub(super) fn elect_unclean_leaders(&self) -> Vec<MetadataRecord> {
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let leaderless = self
@@ -132,19 +133,19 @@ impl QuorumController {
         leaderless.filter_map(elect).take(MAX_ELECTIONS).collect()
     }
 
-    /// A leader wants another ISR.
-    pub(super) fn alter_partition(&self, request: &AlterPartitionRequest) -> Decision {
+    /// Handles an AlterPartition request, in which a partition leader proposes a new ISR.
+    pub(super) fn alter_partition(&self, request: &AlterPartitionRequest) -> ControllerResult {
         let registration = self.state.brokers.get(&request.broker);
         if registration.is_none_or(|registration| registration.epoch != request.broker_epoch) {
             let error = Some(KafkaError::StaleBrokerEpoch);
             let response = AlterPartitionResponse { error, partitions: Vec::new() }.into();
-            return Decision { records: Vec::new(), response };
+            return ControllerResult { records: Vec::new(), response };
         }
         let mut records = Vec::new();
         let answer =
             |change: &IsrChange| (change.partition, self.alter_isr(request.broker, change, &mut records));
         let partitions = request.partitions.iter().map(answer).collect();
-        Decision { records, response: AlterPartitionResponse { error: None, partitions }.into() }
+        ControllerResult { records, response: AlterPartitionResponse { error: None, partitions }.into() }
     }
 
     fn alter_isr(
@@ -154,7 +155,7 @@ impl QuorumController {
         records: &mut Vec<MetadataRecord>,
     ) -> Result<AlteredPartition, KafkaError> {
         let partition = wanted.partition;
-        // Kafka answers a change for a deleted topic with UNKNOWN_TOPIC_ID.
+        // Kafka responds to a change for a deleted topic with UNKNOWN_TOPIC_ID.
         let id = self.state.topic_ids.get(&partition.topic).copied();
         let id = id.filter(|id| wanted.topic_id.is_none_or(|named| named == *id));
         let id = id.ok_or(KafkaError::UnknownTopicOrPartition)?;
@@ -162,7 +163,7 @@ impl QuorumController {
         self.validate_isr(leader, wanted, state)?;
         let mut change = PartitionChange::of(state);
         change.isr.clone_from(&wanted.new_isr);
-        // A leader that asks for anything has recovered.
+        // Any AlterPartition request from the leader means that it has finished recovery.
         change.recovery = LeaderRecoveryState::Recovered;
         let is_active = |broker: BrokerId| self.state.is_active(broker);
         let record = self.change((id, partition), change, None, &is_active);
@@ -182,8 +183,8 @@ impl QuorumController {
         })
     }
 
-    /// Whether a member of an ISR was in sync in an earlier life: it may have lost what it had (KIP-903).
-    fn is_of_old(&self, wanted: &IsrChange) -> bool {
+    /// Returns whether a proposed ISR member has a stale broker epoch. That broker may have lost data since (KIP-903).
+    fn has_stale_broker_epoch(&self, wanted: &IsrChange) -> bool {
         let mut members = wanted.new_isr.iter().zip(&wanted.lives);
         members.any(|(member, life)| {
             let registered = self.state.brokers.get(member).map(|broker| broker.epoch);
@@ -191,7 +192,7 @@ impl QuorumController {
         })
     }
 
-    /// Every reason to refuse an ISR (`validateAlterPartitionData`).
+    /// Validates a proposed ISR change (`validateAlterPartitionData`).
     fn validate_isr(
         &self,
         leader: BrokerId,
@@ -214,7 +215,7 @@ impl QuorumController {
         } else if !is_isr {
             Err(KafkaError::InvalidRequest)
         } else if (!wanted.new_isr.iter().all(|member| self.state.is_active(*member))
-            || self.is_of_old(wanted))
+            || self.has_stale_broker_epoch(wanted))
             && !planted.admits_the_fenced()
         {
             Err(KafkaError::IneligibleReplica)

@@ -1,4 +1,4 @@
-//! A member of the quorum as a process of its own (`ControllerServer`).
+//! The process of a KRaft node that has only the controller role (`ControllerServer`).
 
 use super::QuorumController;
 use crate::config::BrokerConfig;
@@ -38,7 +38,7 @@ pub(crate) fn dispatch(
     }
 }
 
-/// The process.
+/// A controller-only KRaft process: a Raft client and a controller.
 #[derive(Clone, Debug)]
 pub struct ControllerServer {
     id: BrokerId,
@@ -49,7 +49,7 @@ pub struct ControllerServer {
 }
 
 impl ControllerServer {
-    /// A process that has not started. `own` is its `node.id`.
+    /// Creates a process that has not started. `own` is its `node.id`.
     pub fn new(own: BrokerId, config: BrokerConfig, quorum: Arc<QuorumConfig>, era: Era) -> ControllerServer {
         let (config, era) = (Arc::new(config), Arc::new(era));
         ControllerServer {
@@ -61,17 +61,17 @@ impl ControllerServer {
         }
     }
 
-    /// `node.id`.
+    /// Returns the `node.id` of this controller.
     pub fn id(&self) -> BrokerId {
         self.id
     }
 
-    /// Its part in the quorum.
+    /// Returns this node's Raft client.
     pub fn raft(&self) -> &RaftClient {
         &self.raft
     }
 
-    /// Its controller, active or not.
+    /// Returns this node's controller, which may be active or standby.
     pub fn controller(&self) -> &QuorumController {
         &self.controller
     }
@@ -79,7 +79,8 @@ impl ControllerServer {
 
 impl Node for ControllerServer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        // What is due comes before what has arrived: a leader that was frozen resigns before it reads who leads now.
+        // Handle expired timers before the input, so that a leader that was paused resigns before it learns of the new
+        // leader.
         if !matches!(input, Input::Start) && self.raft.deadline().is_some_and(|deadline| deadline <= env.now)
         {
             self.raft.on_wake(env);
@@ -87,7 +88,7 @@ impl Node for ControllerServer {
         match input {
             Input::Start => {
                 self.raft.start(env);
-                // If the disk fails the quorum has noticed.
+                // A disk error is ignored here, because the Raft client has already detected it.
                 let _ = meta_properties::format(LOG_DIRECTORY, self.id, &self.era, env.now, &mut *env.disk);
             }
             Input::Channel { to, channel: Channel::Raft, event } => self.raft.on_channel(to, event, env),
@@ -108,7 +109,7 @@ impl Node for ControllerServer {
             }
             Input::Command(_) | Input::PeerGone { .. } | Input::Pushed { .. } | Input::Channel { .. } => {}
         }
-        // What the controller has written may be due at once.
+        // Poll again, because the records that the controller has just written may be due for appending.
         self.raft.on_wake(env);
         while let Some(event) = self.raft.next_event() {
             if matches!(event, RaftEvent::Failed(_)) && self.raft.ends_process() {

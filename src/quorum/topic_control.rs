@@ -1,8 +1,8 @@
-//! What operators want of topics (`ReplicationControlManager`).
+//! Admin requests for topics and partitions in the KRaft controller (`ReplicationControlManager`).
 
 use super::partition_change::{Election, PartitionChange};
 use super::placement::{UsableBroker, place};
-use super::{Decision, QuorumController};
+use super::{ControllerResult, QuorumController};
 use crate::admin::topic_name;
 use crate::command::{OperatorError, Placement, refuse};
 use crate::error::KafkaError;
@@ -24,21 +24,21 @@ use crate::metadata::records::{MetadataRecord, RemoveTopicRecord, TopicRecord};
 use crate::node::{Env, Purpose};
 use crate::rules::quorum::oversized_change::MAX_RECORDS;
 
-/// Records to write, or why not.
+/// The records to write for a request, or the error that rejects it.
 pub(super) type Outcome = Result<Vec<MetadataRecord>, OperatorError>;
 
 pub(super) fn decide(
     outcome: Outcome,
     answer: impl FnOnce(Result<(), OperatorError>) -> Response,
-) -> Decision {
+) -> ControllerResult {
     match outcome {
-        Ok(records) => Decision { records, response: answer(Ok(())) },
-        Err(refusal) => Decision { records: Vec::new(), response: answer(Err(refusal)) },
+        Ok(records) => ControllerResult { records, response: answer(Ok(())) },
+        Err(refusal) => ControllerResult { records: Vec::new(), response: answer(Err(refusal)) },
     }
 }
 
 impl QuorumController {
-    pub(super) fn create_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> Decision {
+    pub(super) fn create_topic(&self, request: CreateTopicsRequest, env: &mut Env<'_>) -> ControllerResult {
         decide(self.new_topic(request, env), |outcome| CreateTopicsResponse { outcome }.into())
     }
 
@@ -90,13 +90,13 @@ impl QuorumController {
             rack: broker.rack.clone(),
             fenced: !broker.is_active(),
         };
-        // Who is leaving gets nothing new.
+        // A broker in controlled shutdown gets no new replicas.
         let stays =
             |(_, broker): &(&BrokerId, &BrokerRegistration)| broker.fenced || !broker.in_controlled_shutdown;
         self.state.brokers.iter().filter(stays).map(usable).collect()
     }
 
-    /// The ISR of a new partition is whoever of its replicas is alive; the first of them leads.
+    /// Returns the records for new partitions. The ISR is the replicas on active brokers, and the first of them leads.
     fn new_partitions(
         &self,
         id: TopicId,
@@ -174,7 +174,7 @@ impl QuorumController {
         }
     }
 
-    pub(super) fn delete_topic(&self, request: &DeleteTopicsRequest) -> Decision {
+    pub(super) fn delete_topic(&self, request: &DeleteTopicsRequest) -> ControllerResult {
         let found = match self.config.delete_topic_enable {
             true => self.find(request.topic),
             false => Err(OperatorError::topic_deletion_disabled()),
@@ -190,7 +190,11 @@ impl QuorumController {
         request.assignment.is_none() && existing.is_ok_and(|has| wanted.saturating_sub(has) > MAX_RECORDS)
     }
 
-    pub(super) fn create_partitions(&self, request: CreatePartitionsRequest, env: &mut Env<'_>) -> Decision {
+    pub(super) fn create_partitions(
+        &self,
+        request: CreatePartitionsRequest,
+        env: &mut Env<'_>,
+    ) -> ControllerResult {
         decide(self.more_partitions(request, env), |outcome| CreatePartitionsResponse { outcome }.into())
     }
 
@@ -223,7 +227,7 @@ impl QuorumController {
         self.new_partitions(id, has, replicas, &assignment)
     }
 
-    pub(super) fn elect_leaders(&self, request: &ElectLeadersRequest) -> Decision {
+    pub(super) fn elect_leaders(&self, request: &ElectLeadersRequest) -> ControllerResult {
         let election = if request.unclean { Election::Unclean } else { Election::Preferred };
         let named = !request.partitions.is_empty();
         let partitions = match named {
@@ -240,9 +244,9 @@ impl QuorumController {
                 Err(_) => {}
             }
         }
-        // One refusal does not keep the others from being elected.
+        // A failed election for one partition does not prevent the elections for the others.
         let outcome = refused.map_or(Ok(()), Err);
-        Decision { records, response: ElectLeadersResponse { outcome }.into() }
+        ControllerResult { records, response: ElectLeadersResponse { outcome }.into() }
     }
 
     fn elect(&self, partition: TopicPartition, election: Election) -> Result<MetadataRecord, OperatorError> {
@@ -250,11 +254,11 @@ impl QuorumController {
             let message = format!("No such partition as {partition}");
             return refuse(KafkaError::UnknownTopicOrPartition, message);
         };
-        let (is_so, unavailable) = match election {
+        let (is_not_needed, unavailable) = match election {
             Election::Unclean => (state.has_leader(), KafkaError::EligibleLeadersNotAvailable),
             _ => (state.replicas.first() == Some(&state.leader), KafkaError::PreferredLeaderNotAvailable),
         };
-        if is_so {
+        if is_not_needed {
             let message = "Leader election not needed for topic partition.";
             return refuse(KafkaError::ElectionNotNeeded, message);
         }
@@ -264,7 +268,10 @@ impl QuorumController {
         record.map_or_else(|| refuse(unavailable, "The preferred leader was not available."), Ok)
     }
 
-    pub(super) fn alter_reassignments(&self, request: &AlterPartitionReassignmentsRequest) -> Decision {
+    pub(super) fn alter_reassignments(
+        &self,
+        request: &AlterPartitionReassignmentsRequest,
+    ) -> ControllerResult {
         let mut records = Vec::new();
         let mut refused = None;
         for (partition, target) in &request.partitions {
@@ -274,10 +281,10 @@ impl QuorumController {
             }
         }
         let outcome = refused.map_or(Ok(()), Err);
-        Decision { records, response: AlterPartitionReassignmentsResponse { outcome }.into() }
+        ControllerResult { records, response: AlterPartitionReassignmentsResponse { outcome }.into() }
     }
 
-    pub(super) fn list_reassignments(&self) -> Decision {
+    pub(super) fn list_reassignments(&self) -> ControllerResult {
         let moving = self.state.partitions().filter(|(_, _, state)| state.is_moving());
         let mut moving: Vec<OngoingReassignment> = moving
             .map(|(_, partition, state)| OngoingReassignment {
@@ -289,7 +296,7 @@ impl QuorumController {
             .collect();
         moving.sort_by_key(|one| one.partition);
         let response = ListPartitionReassignmentsResponse { outcome: Ok(moving) }.into();
-        Decision { records: Vec::new(), response }
+        ControllerResult { records: Vec::new(), response }
     }
 
     fn reassign(
@@ -315,7 +322,7 @@ impl QuorumController {
                     target.iter().copied().filter(|replica| !state.replicas.contains(replica)).collect();
                 adding.sort_unstable();
                 change.replicas = target.iter().chain(&removing).copied().collect();
-                // Of a move that is under way stays whatever this one has none of.
+                // An ongoing reassignment keeps its adding or removing list if the new reassignment's list is empty.
                 if !removing.is_empty() {
                     change.removing = removing;
                 }
@@ -333,7 +340,7 @@ impl QuorumController {
                 change.replicas.retain(|replica| !state.adding.contains(replica));
                 change.isr.retain(|replica| !state.adding.contains(replica));
                 if change.isr.is_empty() && self.allows_unclean(partition.topic) {
-                    // Whoever comes first, whatever it lacks.
+                    // Make the first replica the ISR, even though it may be missing committed records.
                     change.isr.extend(change.replicas.first());
                 }
                 if change.isr.is_empty() {
@@ -346,7 +353,7 @@ impl QuorumController {
             }
         }
         let is_active = |broker: BrokerId| self.state.is_active(broker);
-        // A move elects nobody uncleanly, its end may.
+        // Starting a reassignment never causes an unclean election, but cancelling one may.
         let election = target.map(|_| Election::Online);
         Ok(self.change((id, partition), change, election, &is_active))
     }

@@ -1,21 +1,21 @@
-//! One member of a quorum, or somebody who only reads its log (`KafkaRaftClient`).
+//! The Raft client of one node, which is a voter or an observer of the metadata quorum (`KafkaRaftClient`).
 //!
-//! Each step of the process that owns it is a turn: it takes what has come, does what its role wants, and hands over what
-//! was committed. Whoever owns it passes on what comes over [`Channel::Raft`], and takes [`RaftClient::next_event`] until
-//! there is none.
+//! In each step of the owning process, the client handles the input, does the work of its current role, and delivers
+//! newly committed records. The process forwards everything that arrives on [`Channel::Raft`], and calls
+//! [`RaftClient::next_event`] until it returns `None`.
 //!
-//! 1. A voter that has not heard of a leader for too long wants to be elected (rule `pre-vote`).
-//! 2. A new leader writes a LeaderChange, and makes itself known (rule `begin-quorum-epoch`).
-//! 3. Followers fetch from the leader, which says no more than where the logs part if they do not agree. A voter flushes what it
-//!    has appended before it fetches again, since its fetch is its acknowledgement. The leader flushes after it has
-//!    answered waiting fetches.
-//! 4. What is committed is handed over in whole batches, in order. The process hears that it leads when it has been handed
-//!    everything from before its epoch.
-//! 5. A leader that is told to stop resigns first, and names its successors.
+//! 1. A voter that has not heard from a leader for too long starts an election (rule `pre-vote`).
+//! 2. A new leader writes a LeaderChange record and sends BeginQuorumEpoch to the voters (rule `begin-quorum-epoch`).
+//! 3. Followers fetch from the leader. If their logs diverge, the response only contains the diverging epoch. A voter
+//!    flushes what it has appended before it fetches again, since its fetch is its acknowledgement. The leader flushes
+//!    after it has responded to waiting fetches.
+//! 4. Committed records are delivered in order, in whole batches. The process is notified that it is the leader only
+//!    after all records of earlier epochs have been delivered.
+//! 5. A leader that shuts down resigns first, and names its preferred successors.
 
-use super::errands::Errands;
 use super::metadata_log::MetadataLog;
 use super::peers::{Peer, Peers};
+use super::pending_requests::PendingRequests;
 use super::quorum_state::{Campaign, Election, Role, Start};
 use super::voter_change::VoterChange;
 use super::voters::{self, Voters};
@@ -41,46 +41,46 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// How long a leader that stops waits for another one.
+/// How long a leader that is shutting down waits for a new leader to be elected.
 const SHUTDOWN_TIMEOUT: Micros = Micros::from_millis(5000);
 
-/// What the quorum has to tell.
+/// An event that the Raft client delivers to the process that owns it.
 #[derive(Clone, PartialEq, Debug)]
 pub enum RaftEvent {
     /// A batch is committed.
     Committed(RecordBatch),
-    /// All that was committed up to here, in place of what was handed over before.
+    /// A snapshot of the committed log, which replaces everything that was delivered before.
     Snapshot {
-        /// The offset of the last record that it stands for.
+        /// The offset of the last record that the snapshot covers.
         last: Offset,
-        /// The records that make the same.
+        /// The record batches of the snapshot.
         batches: Vec<RecordBatch>,
     },
-    /// This node believes in another leader, in none, or in another epoch.
+    /// The leader or the epoch known to this node has changed.
     Leader {
-        /// Who.
+        /// The leader of the quorum, if one is known.
         leader: Option<BrokerId>,
-        /// In which epoch.
+        /// The current epoch of the quorum.
         epoch: LeaderEpoch,
     },
-    /// It cannot go on.
+    /// The Raft client has hit a fatal error and has stopped.
     Failed(RaftFailure),
 }
 
-/// Why a node cannot go on.
+/// A fatal error of the Raft client.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RaftFailure {
-    /// The leader wants something cut that was committed.
+    /// A fetch response asked this node to truncate committed records.
     TruncationBelowHighWatermark,
-    /// Two leaders of one epoch, or none of the quorum's.
+    /// A message named a second leader for the current epoch, or wrongly named this node as the leader.
     InconsistentLeader,
-    /// The disk failed, or what stands there cannot be read.
+    /// The disk failed, or a file on it cannot be read.
     Disk,
-    /// A snapshot is not whole.
+    /// A snapshot file is incomplete or corrupt.
     Snapshot,
 }
 
-/// A fetch that waits for more.
+/// A fetch request that waits on the leader for new records or a new high watermark.
 #[derive(Clone, Debug)]
 pub(super) struct ParkedFetch {
     pub reply_to: ReplyTo,
@@ -88,7 +88,7 @@ pub(super) struct ParkedFetch {
     pub until: Time,
 }
 
-/// One node's part in a quorum.
+/// The Raft state of one voter or observer of the metadata quorum.
 #[derive(Clone, Debug)]
 pub struct RaftClient {
     pub(super) own: BrokerId,
@@ -98,52 +98,52 @@ pub struct RaftClient {
     log_defaults: TopicConfig,
     pub(super) network: NetworkClient,
     pub(super) peers: Peers,
-    /// None before the start.
+    /// The metadata log. `None` until `start` has opened it.
     pub(super) log: Option<MetadataLog>,
     pub(super) election: Election,
     pub(super) role: Role,
-    /// Elections lost in a row.
+    /// The number of consecutive elections that this node has lost.
     pub(super) losses: u32,
     pub(super) high_watermark: Option<Offset>,
     pub(super) parked: Vec<ParkedFetch>,
     events: VecDeque<RaftEvent>,
-    /// It has noticed that its leader is silent.
-    pub(super) hesitates: bool,
-    /// Its disk, if its release knows that (KIP-853).
+    /// Whether the fetch timeout has expired and this follower is in the random delay before it starts an election.
+    pub(super) is_election_delayed: bool,
+    /// The directory id of this node, in releases that have directory ids (KIP-853).
     pub(super) directory: DirectoryId,
-    knows_disks: bool,
-    pub(super) errands: Errands,
+    supports_directory_ids: bool,
+    pub(super) pending_requests: PendingRequests,
     pub(super) voters: Voters,
-    /// What an operator wants of them.
+    /// The AddRaftVoter or RemoveRaftVoter request that is in progress.
     pub(super) voter_change: Option<VoterChange>,
-    /// The next record that is handed over.
-    pub(super) handed_over: Offset,
-    /// The epoch and the time of the last one that was.
-    pub(super) last_handed_over: Option<(LeaderEpoch, Timestamp)>,
-    /// The snapshot that is copied from the leader, and how much of it is there.
+    /// The offset of the next committed record to deliver.
+    pub(super) next_to_deliver: Offset,
+    /// The epoch and timestamp of the last record that was delivered.
+    pub(super) last_delivered: Option<(LeaderEpoch, Timestamp)>,
+    /// The snapshot that is being fetched from the leader, and the number of bytes received so far.
     pub(super) fetching: Option<(OffsetAndEpoch, u64)>,
-    /// When old snapshots are looked for.
+    /// The time of the next check for snapshots and log segments to delete.
     pub(super) cleans_at: Option<Time>,
     pub(super) started_at: Time,
-    /// `metadata.max.retention.*`.
+    /// The values of `metadata.max.retention.bytes` and `metadata.max.retention.ms`.
     pub(super) retention: (Option<u64>, Option<Micros>),
-    /// The most that is copied of a snapshot at once.
-    pub(super) piece_bytes: u32,
-    told: Option<(Option<BrokerId>, LeaderEpoch)>,
-    /// It is to stop, by then at the latest.
+    /// The maximum number of bytes to request in one FetchSnapshot request.
+    pub(super) snapshot_chunk_bytes: u32,
+    last_delivered_leader: Option<(Option<BrokerId>, LeaderEpoch)>,
+    /// The deadline of the graceful shutdown, once one has started.
     stops_at: Option<Time>,
-    /// When it had its last turn: whatever was due then is done, or nobody's to do.
-    last_turn: Time,
+    /// The time of the last poll. Deadlines up to this time have been handled or need no action.
+    last_poll: Time,
     pub(super) failed: bool,
 }
 
 impl RaftClient {
-    /// Of a process that has not started. `own` is its `node.id`; whoever is none of the voters only reads.
+    /// Creates a client that has not started. `own` is the `node.id`. A node that is not a voter is an observer.
     pub fn new(own: BrokerId, config: Arc<QuorumConfig>, era: &Era, settings: &BrokerConfig) -> RaftClient {
-        let (retention, piece_bytes) =
+        let (retention, snapshot_chunk_bytes) =
             ((settings.metadata_retention_bytes, settings.metadata_retention), settings.snapshot_piece_bytes);
         let config = Arc::new(settings.quorum_timeouts.applied_to(&config));
-        let errands = Errands::new(settings.quorum_auto_join);
+        let pending_requests = PendingRequests::new(settings.quorum_auto_join);
         let log_defaults = settings.topic_defaults.clone();
         let settings = ClientSettings {
             request_timeout: config.request_timeout,
@@ -168,78 +168,78 @@ impl RaftClient {
             high_watermark: None,
             parked: Vec::new(),
             events: VecDeque::new(),
-            hesitates: false,
+            is_election_delayed: false,
             directory: DirectoryId::default(),
-            knows_disks: ApiKey::AddRaftVoter.newest_version(era.release).is_some(),
-            errands,
+            supports_directory_ids: ApiKey::AddRaftVoter.newest_version(era.release).is_some(),
+            pending_requests,
             voters: Voters::new(if config.has_dynamic_voters() { Vec::new() } else { config.voters.clone() }),
             voter_change: None,
-            handed_over: Offset::ZERO,
-            last_handed_over: None,
+            next_to_deliver: Offset::ZERO,
+            last_delivered: None,
             fetching: None,
             cleans_at: None,
             started_at: Time::ZERO,
             retention,
-            piece_bytes,
-            told: None,
+            snapshot_chunk_bytes,
+            last_delivered_leader: None,
             stops_at: None,
-            last_turn: Time::ZERO,
+            last_poll: Time::ZERO,
             failed: false,
             config,
         }
     }
 
-    /// Its role.
+    /// Returns the current Raft role of this node.
     pub fn role(&self) -> &Role {
         &self.role
     }
 
-    /// Its epoch, the leader that it believes in, and its vote.
+    /// Returns this node's current epoch, known leader and vote.
     pub fn election(&self) -> Election {
         self.election
     }
 
-    /// Up to where it knows the log to be committed.
+    /// Returns the high watermark of the metadata log, if this node knows it.
     pub fn high_watermark(&self) -> Option<Offset> {
         self.high_watermark
     }
 
-    /// Who votes, as far as it knows.
+    /// Returns the latest voter set that this node knows.
     pub fn voters(&self) -> &[Voter] {
         self.voters.now()
     }
 
-    /// The id of its disk; 0 where that does not matter.
+    /// Returns this node's directory id, or 0 if the quorum does not use directory ids.
     pub fn directory(&self) -> DirectoryId {
         self.directory
     }
 
-    /// Its settings.
+    /// Returns the quorum configuration.
     pub fn config(&self) -> &QuorumConfig {
         &self.config
     }
 
-    /// Its log, once it has started.
+    /// Returns the metadata log, or `None` before the client has started.
     pub fn log(&self) -> Option<&MetadataLog> {
         self.log.as_ref()
     }
 
-    /// Whether it is one of the voters.
+    /// Returns whether this node is a voter.
     pub fn is_voter(&self) -> bool {
         self.voters.now().iter().any(|voter| voter.is(self.own, self.directory))
     }
 
-    /// Whether the process ends when this part of it cannot go on.
+    /// Returns whether a fatal error of the Raft client terminates the process.
     pub fn ends_process(&self) -> bool {
         self.rules.quorum_failure.ends_process()
     }
 
-    /// Whether a call of this node was made here.
+    /// Returns whether `call` was sent by the Raft client rather than by another component of this node.
     pub fn has_made(&self, call: CallId) -> bool {
         call.part() == Component::Raft.number()
     }
 
-    /// The process has started.
+    /// Opens the metadata log and restores the role from the `quorum-state` file. Called when the process starts.
     pub fn start(&mut self, env: &mut Env<'_>) {
         let opened = MetadataLog::open(self.log_rules, &self.log_defaults, env.now, &mut *env.disk);
         let Ok(log) = opened else { return self.fail(RaftFailure::Disk) };
@@ -249,16 +249,16 @@ impl RaftClient {
         let (election, start) = Election::after_restart(stored, self.own, log.end());
         self.log = Some(log);
         let is_controller = self.config.node(self.own).is_some();
-        if self.knows_disks && (is_controller || self.config.has_dynamic_voters()) {
+        if self.supports_directory_ids && (is_controller || self.config.has_dynamic_voters()) {
             let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));
             let id = || DirectoryId(draw() << 64 | draw());
-            let Ok(id) = voters::disk_id(self.own, id, &mut *env.disk) else {
+            let Ok(id) = voters::read_or_create_directory_id(self.own, id, &mut *env.disk) else {
                 return self.fail(RaftFailure::Disk);
             };
             self.directory = id;
         }
-        if self.knows_disks {
-            self.learn_voters(env);
+        if self.supports_directory_ids {
+            self.load_voters(env);
         }
         self.election = election;
         self.started_at = env.now;
@@ -268,28 +268,28 @@ impl RaftClient {
                 Role::Follower { until: env.now + self.config.fetch_timeout, has_fetched: false }
             }
             _ if !self.is_voter() => Role::Unattached { until: Time::NEVER },
-            Start::HasLed => Role::Resigned { until, unheard: self.others(), successors: Vec::new() },
-            Start::HasStood => Role::Candidate(self.campaign(until)),
+            Start::WasLeader => Role::Resigned { until, unheard: self.others(), successors: Vec::new() },
+            Start::WasCandidate => Role::Candidate(self.campaign(until)),
             Start::Waits => Role::Unattached { until },
         };
         if self.voters.now().len() == 1 && self.is_voter() {
-            self.stand(env);
+            self.start_election(env);
         }
         self.poll(env);
     }
 
-    /// The leader hands in records, which are committed together or not at all. Returns the offset of the last.
+    /// Appends records on the leader as one batch, which is committed atomically. Returns the last record's offset.
     ///
     /// # Errors
-    /// If this node does not lead.
+    /// If this node is not the leader.
     pub fn append(&mut self, values: Vec<Bytes>, env: &mut Env<'_>) -> Result<Offset, NotLeader> {
         let Role::Leader(leader) = &mut self.role else { return Err(NotLeader) };
         let plain = |value| ProducerRecord { key: None, value: Some(value), headers: Vec::new() };
         let batch = records::build_at(env.wall, &values.into_iter().map(plain).collect::<Vec<_>>());
-        Ok(leader.hand_in(batch, env.now + self.config.append_linger))
+        Ok(leader.append(batch, env.now + self.config.append_linger))
     }
 
-    /// The leader gives up: what runs on it has failed (`resign`).
+    /// Resigns the leadership, if this node has it, after the controller on top has failed (`resign`).
     pub fn resign(&mut self, env: &mut Env<'_>) {
         if matches!(self.role, Role::Leader(_)) {
             self.become_resigned(env);
@@ -297,7 +297,7 @@ impl RaftClient {
         }
     }
 
-    /// The process is to stop in order.
+    /// Starts a graceful shutdown. A leader resigns first.
     pub fn shut_down(&mut self, env: &mut Env<'_>) {
         self.stops_at = Some(env.now + SHUTDOWN_TIMEOUT);
         if matches!(self.role, Role::Leader(_)) {
@@ -306,7 +306,8 @@ impl RaftClient {
         self.poll(env);
     }
 
-    /// Whether it may stop now: somebody else leads, or nobody could.
+    /// Returns whether the graceful shutdown is complete: another node leads, there is no election to wait for, or the
+    /// shutdown has timed out.
     pub fn is_shut_down(&self, now: Time) -> bool {
         let has_remote_leader = self.election.leader.is_some_and(|leader| leader != self.own);
         self.failed
@@ -316,12 +317,12 @@ impl RaftClient {
             || self.stops_at.is_some_and(|at| at <= now)
     }
 
-    /// The next thing that it has to tell.
+    /// Removes and returns the next event for the owning process.
     pub fn next_event(&mut self) -> Option<RaftEvent> {
         self.events.pop_front()
     }
 
-    /// When it next wants to be woken.
+    /// Returns the time at which the client next needs to be woken.
     pub fn deadline(&self) -> Option<Time> {
         if self.failed || self.log.is_none() {
             return None;
@@ -335,44 +336,44 @@ impl RaftClient {
             }
             Role::Leader(leader) => leader.deadline(self.rules.check_quorum.resigns(self.voters.now().len())),
         };
-        // Asked after every step of a broker: plain loops, since one chain of all would take several times as long.
-        let mut first = self.network.deadline(self.last_turn);
-        let mut look = |at: Time| {
-            if at > self.last_turn && at < first {
+        // This runs after every step of a broker. Plain loops are several times faster than one chained iterator.
+        let mut first = self.network.deadline(self.last_poll);
+        let mut consider = |at: Time| {
+            if at > self.last_poll && at < first {
                 first = at;
             }
         };
-        look(of_role);
-        self.peers.values().for_each(|peer| look(peer.backs_off_until));
-        self.parked.iter().for_each(|parked| look(parked.until));
-        [self.stops_at, self.cleans_at].into_iter().flatten().for_each(&mut look);
-        self.voter_change.iter().for_each(|change| look(change.until));
+        consider(of_role);
+        self.peers.values().for_each(|peer| consider(peer.backs_off_until));
+        self.parked.iter().for_each(|parked| consider(parked.until));
+        [self.stops_at, self.cleans_at].into_iter().flatten().for_each(&mut consider);
+        self.voter_change.iter().for_each(|change| consider(change.until));
         (first != Time::NEVER).then_some(first)
     }
 
-    /// One turn: does what its role wants, as long as that changes the role, and hands over what is committed.
+    /// Does the work of the current role, repeats that while the role changes, and delivers committed records.
     pub(super) fn poll(&mut self, env: &mut Env<'_>) {
         if self.log.is_none() {
             return;
         }
-        self.last_turn = env.now;
-        while !self.failed && self.turn(env) {}
-        self.give_up_waiting(env);
+        self.last_poll = env.now;
+        while !self.failed && self.poll_current_role(env) {}
+        self.expire_waiting_fetches(env);
         self.clean_if_due(env);
-        self.hand_over(env);
+        self.deliver_committed(env);
     }
 
-    /// True if its role is another one now.
-    fn turn(&mut self, env: &mut Env<'_>) -> bool {
+    /// Does the work of the current role. Returns whether the role changed.
+    fn poll_current_role(&mut self, env: &mut Env<'_>) -> bool {
         let now = env.now;
         let stops = self.stops_at.is_some();
         match &self.role {
-            Role::Unattached { until } if *until <= now && !stops => self.stand(env),
+            Role::Unattached { until } if *until <= now && !stops => self.start_election(env),
             Role::Follower { until, .. } if *until <= now && !stops && self.is_voter() => {
-                return self.hesitate_or_stand(env);
+                return self.on_fetch_timeout(env);
             }
             Role::Unattached { .. } | Role::Follower { .. } => {
-                self.run_errands(env);
+                self.send_pending_requests(env);
                 self.fetch(env);
                 return false;
             }
@@ -381,17 +382,17 @@ impl RaftClient {
                 if *until > now || stops {
                     return false;
                 }
-                self.stand(env);
+                self.start_election(env);
             }
             Role::Candidate(campaign) if campaign.until <= now => return self.lose_election(env),
             Role::Prospective(_) | Role::Candidate(_) => {
-                self.ask_for_votes(env);
+                self.send_vote_requests(env);
                 return false;
             }
             Role::Leader(leader) => {
                 let resigns = self.rules.check_quorum.resigns(self.voters.now().len());
                 if !(resigns && leader.check_until <= now) {
-                    self.lead(env);
+                    self.poll_leader(env);
                     return false;
                 }
                 env.decide(self.rules.check_quorum, |rule| rule.resigns(self.voters.now().len()));
@@ -399,7 +400,7 @@ impl RaftClient {
             }
             Role::Resigned { until, .. } => {
                 if *until > now || stops {
-                    self.say_goodbye(env);
+                    self.send_end_quorum_epoch(env);
                     return false;
                 }
                 match self.rules.pre_vote.asks_first() || !self.is_voter() {
@@ -411,13 +412,9 @@ impl RaftClient {
         true
     }
 
-    /// Takes a new role. What must outlive this process is on disk before anybody hears of it.
+    /// Changes the role and the election state. The election state is written to disk before any other node can see it.
     pub(super) fn transition(&mut self, election: Election, role: Role, env: &mut Env<'_>) {
-        let before = self.election;
-        assert!(election.epoch >= before.epoch, "an epoch does not go back");
-        let votes_again =
-            election.epoch == before.epoch && election.voted.is_some() && before.voted.is_some();
-        assert!(!votes_again || election.voted == before.voted, "nobody votes twice in one epoch");
+        self.assert_valid_transition(election, &role);
         if election != self.election {
             let directory = self.log.as_ref().map(|log| log.directory().to_owned()).unwrap_or_default();
             if election.write(&directory, &self.voters, &mut *env.disk).is_err() {
@@ -426,26 +423,26 @@ impl RaftClient {
             self.election = election;
         }
         self.role = role;
-        (self.fetching, self.hesitates) = (None, false);
+        (self.fetching, self.is_election_delayed) = (None, false);
         env.note(|| {
             let (role, Election { epoch, leader, .. }) = (self.role.name(), self.election);
             Note::Quorum(QuorumNote::BecameMember { role, epoch, leader })
         });
         self.peers.forget_requests();
-        self.refuse_waiting(env);
+        self.fail_waiting_requests(env);
     }
 
-    /// Appends what waits, and makes itself known.
-    fn lead(&mut self, env: &mut Env<'_>) {
+    /// Appends the accumulated batches, sends BeginQuorumEpoch, and advances a pending voter change.
+    fn poll_leader(&mut self, env: &mut Env<'_>) {
         let (epoch, own, now) = (self.election.epoch, self.own, env.now);
         let (Role::Leader(leader), Some(log)) = (&mut self.role, &mut self.log) else { return };
         let batches = leader.drain(now);
         if leader.tells_again_at <= now {
-            leader.tell_again(self.rules.begin_quorum_epoch, own, &self.config, now);
+            leader.schedule_begin_epoch_resend(self.rules.begin_quorum_epoch, own, &self.config, now);
         }
         if !batches.is_empty() {
             for batch in batches {
-                if self.voters.learn(log.end().offset, &batch) {
+                if self.voters.apply_batch(log.end().offset, &batch) {
                     leader.set_voters(self.voters.now(), now);
                     env.note(|| {
                         let voters = self.voters.now().iter().map(|voter| voter.id).collect();
@@ -458,14 +455,14 @@ impl RaftClient {
             }
             leader.on_append(own, log.end().offset);
             self.raise_high_watermark();
-            self.answer_waiting(env);
+            self.complete_waiting_fetches(env);
             self.flush(env);
         }
-        self.make_itself_known(env);
+        self.send_begin_quorum_epoch(env);
         self.change_voters(env);
     }
 
-    /// Looks what a majority has.
+    /// Advances the leader's high watermark to the offset that a majority of the voters has reached.
     pub(super) fn raise_high_watermark(&mut self) {
         let Role::Leader(leader) = &self.role else { return };
         let committed = leader.committed(self.rules.planted_in_quorum);
@@ -481,37 +478,37 @@ impl RaftClient {
         }
     }
 
-    /// Hands over what was committed, and says who leads.
-    fn hand_over(&mut self, env: &mut Env<'_>) {
-        if !self.hand_over_snapshot(env) {
+    /// Queues events for newly committed batches and for a change of leader or epoch.
+    fn deliver_committed(&mut self, env: &mut Env<'_>) {
+        if !self.deliver_snapshot_if_needed(env) {
             return;
         }
         if let (Some(high_watermark), Some(log)) = (self.high_watermark, &self.log) {
-            while self.handed_over < high_watermark {
-                let read = log.read(self.handed_over, high_watermark, &mut *env.disk);
+            while self.next_to_deliver < high_watermark {
+                let read = log.read(self.next_to_deliver, high_watermark, &mut *env.disk);
                 let Ok(batches) = read else { return self.fail(RaftFailure::Disk) };
                 let Some(last) = batches.last() else { break };
-                self.handed_over = last.header.next_offset();
-                self.last_handed_over = Some((last.header.partition_leader_epoch, last.header.max_timestamp));
+                self.next_to_deliver = last.header.next_offset();
+                self.last_delivered = Some((last.header.partition_leader_epoch, last.header.max_timestamp));
                 self.events.extend(batches.into_iter().map(RaftEvent::Committed));
             }
         }
         let knows_all = match &self.role {
-            Role::Leader(leader) => self.handed_over > leader.epoch_start,
+            Role::Leader(leader) => self.next_to_deliver > leader.epoch_start,
             Role::Resigned { .. } => false,
             _ => true,
         };
         let leader = (self.election.leader, self.election.epoch);
-        if knows_all && self.told != Some(leader) {
-            self.told = Some(leader);
+        if knows_all && self.last_delivered_leader != Some(leader) {
+            self.last_delivered_leader = Some(leader);
             self.events.push_back(RaftEvent::Leader { leader: leader.0, epoch: leader.1 });
         }
     }
 
-    /// In place of all that was handed over before.
-    pub(super) fn hand_over_whole(&mut self, id: OffsetAndEpoch, batches: Vec<RecordBatch>) {
-        self.handed_over = id.offset;
-        self.last_handed_over = None;
+    /// Queues a snapshot event, which replaces everything that was delivered before.
+    pub(super) fn deliver_snapshot(&mut self, id: OffsetAndEpoch, batches: Vec<RecordBatch>) {
+        self.next_to_deliver = id.offset;
+        self.last_delivered = None;
         self.events.push_back(RaftEvent::Snapshot { last: Offset(id.offset.0 - 1), batches });
     }
 
@@ -522,8 +519,8 @@ impl RaftClient {
         }
     }
 
-    /// Sends somebody a request, unless the last one is not answered or has failed just now.
-    pub(super) fn ask(
+    /// Sends a request to a peer, unless a request to it is in flight or its retry backoff has not passed.
+    pub(super) fn maybe_send(
         &mut self,
         to: NodeId,
         request: impl FnOnce(&RaftClient) -> Request,
@@ -537,8 +534,10 @@ impl RaftClient {
         match self.network.ready(route, env) {
             Readiness::Ready => {
                 let request = request(self);
-                let version =
-                    self.network.version(route, request.api()).expect("all voters know the quorum's APIs");
+                let version = self
+                    .network
+                    .version(route, request.api())
+                    .expect("every quorum node supports the Raft APIs");
                 let call = self.network.send(route, version, request, true, env);
                 let backs_off_until = Time::ZERO;
                 *self.peers.entry(to) = Peer { in_flight: Some(call), is_forgotten: false, backs_off_until };
@@ -548,13 +547,13 @@ impl RaftClient {
         }
     }
 
-    /// Which API versions it speaks with a peer.
-    pub(super) fn speaks(&self, to: NodeId, api: ApiKey) -> Option<i16> {
+    /// Returns the version of `api` negotiated with a peer, if there is one.
+    pub(super) fn api_version(&self, to: NodeId, api: ApiKey) -> Option<i16> {
         self.network.version(Route { node: to, channel: Channel::Raft }, api)
     }
 }
 
-/// This node does not lead the quorum.
+/// The error of appending on a node that is not the quorum leader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct NotLeader;
 

@@ -1,19 +1,19 @@
-//! Control records of the metadata log: what the quorum itself writes, beside the controller's records.
+//! Control records of the metadata log, which the Raft layer writes alongside the controller's records.
 //!
 //! | type | record                   | written                                                                   |
 //! |------|--------------------------|---------------------------------------------------------------------------|
 //! | 2    | [`LeaderChangeMessage`]  | by each new leader, before anything else                                  |
 //! | 3    | [`SnapshotHeaderRecord`] | first in each snapshot                                                    |
 //! | 4    | [`SnapshotFooterRecord`] | last in each snapshot                                                     |
-//! | 5    | [`KRaftVersionRecord`]   | where voters can change (KIP-853, from 3.9 on), before the first voters   |
-//! | 6    | [`VotersRecord`]         | there, whenever the voters have changed                                   |
+//! | 5    | [`KRaftVersionRecord`]   | in a dynamic quorum (KIP-853, from 3.9 on), before the first voter set    |
+//! | 6    | [`VotersRecord`]         | in a dynamic quorum, whenever the voter set changes                       |
 //!
-//! In snapshots, 5 and 6 share the header's batch. They also share the batch of a LeaderChange, if the log does not say
-//! yet what that leader knows of the voters.
+//! In snapshots, types 5 and 6 are in the same batch as the header. They are also added to the batch of a LeaderChange
+//! record if the log does not yet contain the voter set that the leader knows.
 //!
-//! A record's key is its type. Its value begins with a version, which is 0 in all releases: the schema of
-//! LeaderChangeMessage has a version 1 with directory ids, but nobody writes it. Types 0 and 1 end transactions
-//! ([`crate::log::records::ControlRecord`]).
+//! A record's key is its type. Its value starts with a version, which is 0 in all releases: the schema of
+//! LeaderChangeMessage has a version 1 with directory ids, but no release writes it. Types 0 and 1 are transaction
+//! markers ([`crate::log::records::ControlRecord`]).
 
 use crate::command::ProducerRecord;
 use crate::ids::{BrokerId, DirectoryId};
@@ -25,7 +25,7 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The version of all keys and values.
+/// The schema version of all control record keys and values.
 const VERSION: i16 = 0;
 
 macro_rules! control_records {
@@ -57,23 +57,23 @@ macro_rules! control_records {
 }
 
 flexible! {
-    /// A voter, as a new leader names it.
+    /// A voter listed in a LeaderChange record.
     LeaderChangeVoter {
-        /// The voter.
+        /// The node id of the voter.
         voter_id: BrokerId,
     }
 }
 
 flexible! {
-    /// A voter, and where it can be reached.
+    /// A voter and its endpoints, as listed in a VotersRecord.
     Voter {
-        /// The voter.
+        /// The node id of the voter.
         voter_id: BrokerId,
-        /// Its disk: a voter with another one is another voter.
+        /// The directory id of the voter. The same node id with a different directory id is a different voter.
         voter_directory_id: DirectoryId,
-        /// Where it listens.
+        /// The listeners of the voter.
         endpoints: Vec<VoterEndpoint>,
-        /// The levels of `kraft.version` that it supports.
+        /// The levels of `kraft.version` that the voter supports.
         kraft_version_feature: KRaftVersionFeature,
     }
 }
@@ -83,9 +83,9 @@ flexible! {
     VoterEndpoint {
         /// The listener's name.
         name: Arc<str>,
-        /// Host.
+        /// The host name of the listener.
         host: Arc<str>,
-        /// Port.
+        /// The port of the listener.
         port: u16,
     }
 }
@@ -93,42 +93,42 @@ flexible! {
 flexible! {
     /// The levels of `kraft.version` that a voter supports.
     KRaftVersionFeature {
-        /// The least level.
+        /// The lowest supported level of `kraft.version`.
         min_supported_version: i16,
-        /// The newest level.
+        /// The highest supported level of `kraft.version`.
         max_supported_version: i16,
     }
 }
 
 control_records! {
-    /// A leader begins its epoch.
+    /// The first record that a leader writes in its epoch.
     LeaderChange(LeaderChangeMessage) = 2 {
-        /// The leader.
+        /// The node id of the new leader.
         leader_id: BrokerId,
-        /// All voters.
+        /// All voters of the quorum.
         voters: Vec<LeaderChangeVoter>,
-        /// Those who voted for it.
+        /// The voters that voted for the new leader.
         granting_voters: Vec<LeaderChangeVoter>,
     }
 
-    /// A snapshot begins.
+    /// The first record of a snapshot.
     SnapshotHeader(SnapshotHeaderRecord) = 3 {
-        /// When the last record that it contains was appended.
+        /// The append time of the last log record that the snapshot covers.
         last_contained_log_timestamp: Timestamp,
     }
 
-    /// A snapshot ends.
+    /// The last record of a snapshot.
     SnapshotFooter(SnapshotFooterRecord) = 4 {}
 
-    /// The quorum's own protocol has a new level.
+    /// Sets the level of `kraft.version`, the version of the Raft protocol.
     KRaftVersion(KRaftVersionRecord) = 5 {
         /// The level of `kraft.version`.
         kraft_version: i16,
     }
 
-    /// The voters from here on.
+    /// Sets the voter set from this offset on.
     KRaftVoters(VotersRecord) = 6 {
-        /// All of them.
+        /// The complete new voter set.
         voters: Vec<Voter>,
     }
 }
@@ -152,10 +152,10 @@ impl ControlRecord {
     /// Reads a control record's key and value.
     ///
     /// # Errors
-    /// If they are none of the quorum.
+    /// If the key or value is not that of a Raft control record.
     pub fn decode(key: &Bytes, value: &Bytes) -> Result<ControlRecord, Malformed> {
         let mut key = Reader::new(key);
-        // Kafka reads keys of later versions as those of version 0, too.
+        // Kafka also parses keys of later versions as version 0.
         let (key_version, record_type) = (key.int16()?, key.int16()?);
         let mut value = Reader::flexible(value);
         if key_version < 0 || value.int16()? != VERSION {
@@ -164,21 +164,21 @@ impl ControlRecord {
         ControlRecord::read(record_type, value)
     }
 
-    /// The batch that holds these records, most often one. Its offsets begin at 0 and it has no leader epoch: both
-    /// stand outside the CRC, and whoever appends the batch fills them in.
+    /// Builds a control batch from these records. Its base offset is 0 and it has no leader epoch: the CRC covers
+    /// neither field, and both are set when the batch is appended.
     ///
     /// # Panics
-    /// Without any record.
+    /// If `control` is empty.
     pub fn build(timestamp: Timestamp, control: &[ControlRecord]) -> RecordBatch {
         let plain: Vec<ProducerRecord> = control.iter().map(ControlRecord::to_record).collect();
         let batch = records::build_at(timestamp, &plain);
         records::seal(BatchHeader { attributes: CONTROL, ..batch.header }, batch.records)
     }
 
-    /// Reads all records of a batch; none if it is no control batch.
+    /// Decodes all records of a control batch. Returns an empty list for a data batch.
     ///
     /// # Errors
-    /// If one of them is none of the quorum.
+    /// If a record is not a Raft control record.
     pub fn of(batch: &RecordBatch) -> Result<Vec<ControlRecord>, Malformed> {
         if batch.header.attributes & CONTROL == 0 {
             return Ok(Vec::new());
@@ -231,7 +231,7 @@ mod tests {
                 let second = voter(102, "AAAAAAAAAAAAAAAAAAAAZg", vec![]);
                 ControlRecord::KRaftVoters(VotersRecord { voters: vec![first, second] })
             }
-            _ => panic!("{name} has no row here"),
+            _ => panic!("there is no example record for {name}"),
         }
     }
 
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn cut_and_foreign_records_are_errors() {
+    fn truncated_and_non_raft_records_are_errors() {
         for name in ["LeaderChangeMessage", "SnapshotHeaderRecord", "KRaftVersionRecord", "VotersRecord"] {
             let record = example(name);
             let (key, value) = (record.key(), record.value());
@@ -262,7 +262,7 @@ mod tests {
             assert_eq!(ControlRecord::decode(&key, &[&value[..], &[0]].concat().into()), Err(Malformed));
             assert_eq!(ControlRecord::decode(&key.slice(..3), &value), Err(Malformed));
         }
-        // The end of a transaction is no affair of the quorum.
+        // A transaction marker is not a Raft control record.
         let marker = records::ControlRecord::Commit { coordinator_epoch: 9 };
         let marker = marker.build(7, 1, Timestamp(5)).expect("a marker");
         assert_eq!(ControlRecord::of(&marker), Err(Malformed));

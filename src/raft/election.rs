@@ -1,6 +1,7 @@
-//! How a member of the quorum takes another role (`KafkaRaftClient.transitionTo…`, `QuorumState`).
+//! Role transitions of a quorum node (`KafkaRaftClient.transitionTo…`, `QuorumState`).
 //!
-//! A voter that misses its leader stands for election, and is elected by a majority of votes. Whoever hears of a newer epoch enters it.
+//! A voter that loses contact with its leader starts an election, and wins it with a majority of the votes. A node that
+//! learns of a newer epoch moves to that epoch.
 
 use super::client::RaftClient;
 use super::control_record::{ControlRecord, LeaderChangeMessage, LeaderChangeVoter};
@@ -14,6 +15,52 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeSet;
 
 impl RaftClient {
+    /// Asserts that this node may move from its current state to `role` and `election` (`QuorumState`).
+    ///
+    /// The conditions depend only on this node's code. Stale or conflicting messages are rejected earlier.
+    pub(super) fn assert_valid_transition(&self, election: Election, role: &Role) {
+        let (before, from, to) = (self.election, self.role.name(), role.name());
+        assert!(
+            election.epoch >= before.epoch,
+            "the Raft epoch must not decrease: {before:?} to {election:?}"
+        );
+        let is_new_epoch = election.epoch > before.epoch;
+        let votes_again = !is_new_epoch && election.voted.is_some() && before.voted.is_some();
+        assert!(
+            !votes_again || election.voted == before.voted,
+            "a Raft voter must vote for only one candidate in each epoch: {before:?} to {election:?}"
+        );
+        let is_valid = match (&self.role, role) {
+            (Role::Candidate(_), Role::Leader(_)) | (Role::Leader(_), Role::Resigned { .. }) => {
+                !is_new_epoch && election.leader == Some(self.own)
+            }
+            (_, Role::Leader(_) | Role::Resigned { .. })
+            | (Role::Leader(_), Role::Prospective(_) | Role::Candidate(_))
+            | (Role::Resigned { .. }, Role::Prospective(_)) => false,
+            (_, Role::Prospective(_)) => !is_new_epoch,
+            (_, Role::Candidate(_)) => is_new_epoch && election.voted == Some(self.own),
+            (Role::Leader(_) | Role::Resigned { .. }, Role::Follower { .. }) => {
+                is_new_epoch && election.leader.is_some()
+            }
+            (_, Role::Follower { .. }) => election.leader.is_some(),
+            (Role::Unattached { .. } | Role::Prospective(_), Role::Unattached { .. }) => {
+                election.leader.is_none()
+            }
+            (_, Role::Unattached { .. }) => is_new_epoch && election.leader.is_none(),
+        };
+        assert!(
+            is_valid,
+            "invalid Raft role transition from {from} with {before:?} to {to} with {election:?}"
+        );
+    }
+
+    /// Starts or ends a pre-vote. The election state does not change, so nothing is written to disk.
+    fn transition_in_memory(&mut self, role: Role) {
+        self.assert_valid_transition(self.election, &role);
+        self.role = role;
+        self.peers.forget_requests();
+    }
+
     pub(super) fn election_timeout(&self, env: &mut Env<'_>) -> Time {
         let least = self.config.election_timeout.0;
         env.now + Micros(least + env.entropy.draw(Purpose::Election) % least)
@@ -27,25 +74,24 @@ impl RaftClient {
         Campaign { granted: BTreeSet::from([self.own]), until, ..Campaign::default() }
     }
 
-    /// The leader is silent. True if its role is another one now.
-    pub(super) fn hesitate_or_stand(&mut self, env: &mut Env<'_>) -> bool {
+    /// Starts an election, in some releases after a random delay. Returns whether the role changed.
+    pub(super) fn on_fetch_timeout(&mut self, env: &mut Env<'_>) -> bool {
         if let (Some(spread), Role::Follower { until, .. }, false) =
-            (self.rules.pre_vote.spread(), &mut self.role, self.hesitates)
+            (self.rules.pre_vote.spread(), &mut self.role, self.is_election_delayed)
         {
-            self.hesitates = true;
+            self.is_election_delayed = true;
             *until = env.now + Micros(1 + env.entropy.draw(Purpose::Election) % spread.0);
             return false;
         }
-        self.stand(env);
+        self.start_election(env);
         true
     }
 
-    /// It wants to be elected.
-    pub(super) fn stand(&mut self, env: &mut Env<'_>) {
+    /// Starts an election: becomes Prospective in releases with pre-vote, and Candidate in the others.
+    pub(super) fn start_election(&mut self, env: &mut Env<'_>) {
         if self.voters.now().len() > 1 && env.decide(self.rules.pre_vote, PreVote::asks_first) {
             let until = self.election_timeout(env);
-            self.role = Role::Prospective(self.campaign(until));
-            self.peers.forget_requests();
+            self.transition_in_memory(Role::Prospective(self.campaign(until)));
         } else {
             self.become_candidate(env);
         }
@@ -59,13 +105,13 @@ impl RaftClient {
             Role::Candidate(self.campaign(until)),
             env,
         );
-        // Its vote counts only if it is on disk.
+        // The candidate's own vote counts only if it was written to disk.
         if self.election.epoch == epoch {
             self.count_votes(env);
         }
     }
 
-    /// Its own vote may be enough.
+    /// Ends the pre-vote or election if the votes so far decide it. A single voter wins with its own vote.
     pub(super) fn count_votes(&mut self, env: &mut Env<'_>) {
         let voters = self.voters.now().len();
         match &self.role {
@@ -79,21 +125,23 @@ impl RaftClient {
         }
     }
 
-    /// Nobody would elect it now: it goes back to whom it followed, or waits.
+    /// Ends a lost pre-vote: follows the last known leader again, or becomes Unattached if there is none.
     pub(super) fn lose_pre_vote(&mut self, env: &mut Env<'_>) {
-        self.hesitates = false;
-        self.role = match self.election.leader {
+        self.is_election_delayed = false;
+        let role = match self.election.leader {
             Some(_) => Role::Follower { until: env.now + self.config.fetch_timeout, has_fetched: false },
             None => Role::Unattached { until: self.election_timeout(env) },
         };
-        self.peers.forget_requests();
+        self.transition_in_memory(role);
     }
 
-    /// It was not elected. True if its role is another one now.
+    /// Handles a lost or timed-out election: backs off or starts the next one. Returns whether the role changed.
     pub(super) fn lose_election(&mut self, env: &mut Env<'_>) -> bool {
         let rule = self.rules.lost_election;
         env.note(|| Note::Ruled(Decided::by(rule)));
-        let Role::Candidate(campaign) = &mut self.role else { return false };
+        let Role::Candidate(campaign) = &mut self.role else {
+            unreachable!("only a Raft candidate can lose an election")
+        };
         let draw = || env.entropy.draw(Purpose::Election);
         let (losses, longest) = (self.losses + 1, self.config.election_backoff_max);
         match rule.back_off(losses, longest, draw) {
@@ -104,7 +152,7 @@ impl RaftClient {
             }
             None if campaign.until <= env.now => {
                 self.losses = losses;
-                self.stand(env);
+                self.start_election(env);
                 true
             }
             None => false,
@@ -112,8 +160,10 @@ impl RaftClient {
     }
 
     fn become_leader(&mut self, env: &mut Env<'_>) {
-        let Role::Candidate(campaign) = &self.role else { return };
-        let Some(log) = &mut self.log else { return };
+        let Role::Candidate(campaign) = &self.role else {
+            unreachable!("only a Raft candidate can become the leader, but the role is {}", self.role.name())
+        };
+        let log = self.log.as_ref().expect("a Raft candidate has opened its metadata log");
         let voter = |id: BrokerId| LeaderChangeVoter { voter_id: id };
         let change = ControlRecord::LeaderChange(LeaderChangeMessage {
             leader_id: self.own,
@@ -122,11 +172,11 @@ impl RaftClient {
         });
         let voters = self.voters.now();
         let mut leader = LeaderState::new(&self.config, voters, self.own, log.end().offset, env.now);
-        // The first leader writes down who the voters are.
+        // The first leader of a dynamic quorum writes the voter set to the empty log.
         let in_log = log.end().offset > Offset::ZERO;
         let of_voters = if in_log { Vec::new() } else { self.voters.to_records() };
         let records: Vec<ControlRecord> = [change].into_iter().chain(of_voters).collect();
-        leader.hand_in(ControlRecord::build(env.wall, &records), env.now);
+        leader.append(ControlRecord::build(env.wall, &records), env.now);
         self.high_watermark = None;
         let election = Election { leader: Some(self.own), ..self.election };
         self.transition(election, Role::Leader(Box::new(leader)), env);
@@ -141,8 +191,8 @@ impl RaftClient {
         self.losses = 0;
     }
 
-    /// A new epoch whose leader is not known. A voter whose election timer is running keeps the remaining time; a follower
-    /// draws a new election timeout (`QuorumState.transitionToUnattached`).
+    /// Moves to a new epoch whose leader is unknown. A voter whose election timer is running keeps the remaining time.
+    /// A follower picks a new random election timeout (`QuorumState.transitionToUnattached`).
     pub(super) fn become_unattached(&mut self, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let until = match &self.role {
             _ if !self.is_voter() => Time::NEVER,
@@ -161,7 +211,9 @@ impl RaftClient {
     }
 
     pub(super) fn become_resigned(&mut self, env: &mut Env<'_>) {
-        let Role::Leader(leader) = &self.role else { return };
+        let Role::Leader(leader) = &self.role else {
+            unreachable!("only the Raft leader can resign, but the role is {}", self.role.name())
+        };
         let successors = leader.successors(self.own);
         let until = self.election_timeout(env);
         self.high_watermark = None;

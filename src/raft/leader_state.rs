@@ -1,9 +1,9 @@
-//! What only the leader of a quorum knows (`LeaderState`, `BatchAccumulator`).
+//! The state that only the quorum leader keeps (`LeaderState`, `BatchAccumulator`).
 //!
-//! 1. How far each voter's log goes: it says so with each fetch. What a majority has is committed, but not before something
-//!    of this leader's own epoch is.
-//! 2. Who has fetched lately: without a majority it resigns (rule `check-quorum`).
-//! 3. What is to be appended. Batches wait for each other until the first is `append.linger.ms` old.
+//! 1. The log end offset of each voter, taken from its fetches. An offset that a majority has reached is committed, but
+//!    only once a record of the leader's own epoch is committed.
+//! 2. The voters that have fetched recently. Without a majority of them the leader resigns (rule `check-quorum`).
+//! 3. The batches to append. They accumulate until the oldest has waited for `append.linger.ms`.
 
 use super::{QuorumConfig, Voter};
 use crate::ids::{BrokerId, ConnectionId, DirectoryId, Offset};
@@ -13,29 +13,37 @@ use crate::rules::quorum::planted::PlantedInQuorum;
 use crate::time::{Micros, Time};
 use std::collections::BTreeSet;
 
-/// How far somebody else has copied the log (`LeaderState.ReplicaState`).
+/// The replication progress of one voter or observer, as the leader sees it (`LeaderState.ReplicaState`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Progress {
-    /// Who.
+    /// The node id of the replica that this progress belongs to.
     pub id: BrokerId,
-    /// With which disk; 0 is any.
+    /// The directory id that identifies the replica. 0 matches any directory.
     pub directory: DirectoryId,
-    /// With which disk it fetched last.
-    disk: DirectoryId,
-    /// Where its log ends; not known before its first fetch.
+    /// The directory id in the replica's last fetch.
+    last_fetch_directory: DirectoryId,
+    /// The replica's log end offset. `None` before its first fetch.
     pub end: Option<Offset>,
-    /// When it fetched last.
+    /// The time of the replica's last fetch.
     pub last_fetch: Time,
-    /// When it last had everything.
+    /// The last time that the replica fetched from the leader's log end offset.
     pub last_caught_up: Time,
-    /// What it was told to be committed, and over which connection: if that broke, it may not have heard.
+    /// The last high watermark sent to the replica, and the connection used. If that connection broke, the replica may
+    /// not have received the value.
     pub told: Option<(ConnectionId, Offset)>,
 }
 
 impl Progress {
     fn of((id, directory): (BrokerId, DirectoryId), last_fetch: Time) -> Progress {
-        let disk = directory;
-        Progress { id, directory, disk, end: None, last_fetch, last_caught_up: Time::ZERO, told: None }
+        Progress {
+            id,
+            directory,
+            last_fetch_directory: directory,
+            end: None,
+            last_fetch,
+            last_caught_up: Time::ZERO,
+            told: None,
+        }
     }
 
     fn is(&self, (id, directory): (BrokerId, DirectoryId)) -> bool {
@@ -43,38 +51,38 @@ impl Progress {
     }
 }
 
-/// A leader's memory.
+/// The in-memory state of the quorum leader for one epoch.
 #[derive(Clone, Debug)]
 pub struct LeaderState {
     own: BrokerId,
-    /// Where its epoch begins in the log.
+    /// The offset of the first record of this leader's epoch.
     pub epoch_start: Offset,
-    /// The voters, itself among them.
+    /// The progress of each voter, including the leader.
     pub voters: Vec<Progress>,
-    /// Others that have fetched, by id.
+    /// The progress of each observer that has fetched.
     pub observers: Vec<Progress>,
-    /// Voters that are to be told of it.
+    /// Voters that must still be sent BeginQuorumEpoch.
     pub unheard: BTreeSet<BrokerId>,
-    /// When they are next gathered anew.
+    /// The time at which the leader next selects voters to resend BeginQuorumEpoch to.
     pub tells_again_at: Time,
-    /// When it gives up unless a majority has fetched.
+    /// The time at which the leader resigns unless a majority of the voters has fetched.
     pub check_until: Time,
-    /// Voters that have fetched since that was last so.
+    /// The voters that have fetched since the check-quorum timer was last reset.
     fetched: BTreeSet<BrokerId>,
     waiting: Vec<RecordBatch>,
-    /// When what waits is appended.
+    /// The time at which the accumulated batches are appended to the log.
     drains_at: Time,
-    /// The offset of the next record that is handed in.
+    /// The offset that the next accumulated record will get.
     next_offset: Offset,
 }
 
-/// One and a half fetch time-outs (`CHECK_QUORUM_TIMEOUT_FACTOR`).
+/// Returns 1.5 times the fetch timeout (`CHECK_QUORUM_TIMEOUT_FACTOR`).
 fn check_quorum_timeout(config: &QuorumConfig) -> Micros {
     Micros(config.fetch_timeout.0 * 3 / 2)
 }
 
 impl LeaderState {
-    /// Elected just now, with a log that ends there.
+    /// Creates the state of a newly elected leader whose log ends at `log_end`.
     pub(super) fn new(
         config: &QuorumConfig,
         voters: &[Voter],
@@ -100,15 +108,15 @@ impl LeaderState {
         }
     }
 
-    /// Hands in a batch, which is appended at this time at the latest. Returns the offset of its last record.
-    pub(super) fn hand_in(&mut self, batch: RecordBatch, at: Time) -> Offset {
+    /// Accumulates a batch, to be appended to the log no later than `at`. Returns the offset of its last record.
+    pub(super) fn append(&mut self, batch: RecordBatch, at: Time) -> Offset {
         self.next_offset += i64::from(batch.header.last_offset_delta) + 1;
         self.waiting.push(batch);
         self.drains_at = self.drains_at.min(at);
         Offset(self.next_offset.0 - 1)
     }
 
-    /// What is to be appended now.
+    /// Removes and returns the accumulated batches, if their linger time has passed.
     pub(super) fn drain(&mut self, now: Time) -> Vec<RecordBatch> {
         if self.drains_at > now {
             return Vec::new();
@@ -117,18 +125,18 @@ impl LeaderState {
         std::mem::take(&mut self.waiting)
     }
 
-    /// When it next has something to do.
+    /// Returns the time at which the leader's next timer expires.
     pub(super) fn deadline(&self, resigns: bool) -> Time {
         let check = if resigns { self.check_until } else { Time::NEVER };
         self.drains_at.min(self.tells_again_at).min(check)
     }
 
-    /// Somebody's log ends there, as its fetch says. `everything` is where the leader's own ends.
+    /// Records a fetch from a replica whose log ends at `end`. `leader_end` is the leader's log end offset.
     pub(super) fn on_fetch(
         &mut self,
         id: (BrokerId, DirectoryId),
         end: Offset,
-        everything: Offset,
+        leader_end: Offset,
         config: &QuorumConfig,
         now: Time,
     ) {
@@ -138,8 +146,8 @@ impl LeaderState {
             others.len() - 1
         });
         let progress = &mut others[index];
-        (progress.end, progress.last_fetch, progress.disk) = (Some(end), now, id.1);
-        if end >= everything {
+        (progress.end, progress.last_fetch, progress.last_fetch_directory) = (Some(end), now, id.1);
+        if end >= leader_end {
             progress.last_caught_up = now;
         }
         self.on_contact(id, config, now);
@@ -149,18 +157,18 @@ impl LeaderState {
         self.voters.iter().any(|voter| voter.is(id))
     }
 
-    /// With which disk a voter has fetched.
-    pub(super) fn disk_of(&self, id: BrokerId) -> Option<DirectoryId> {
-        self.voters.iter().find(|voter| voter.id == id).map(|voter| voter.disk)
+    /// Returns the directory id in a voter's last fetch.
+    pub(super) fn directory_of(&self, id: BrokerId) -> Option<DirectoryId> {
+        self.voters.iter().find(|voter| voter.id == id).map(|voter| voter.last_fetch_directory)
     }
 
-    /// The voters are others from now on. What is known of somebody stays known.
+    /// Replaces the voter set. A replica keeps its progress when it changes between voter and observer.
     pub(super) fn set_voters(&mut self, voters: &[Voter], now: Time) {
         let mut known = std::mem::take(&mut self.voters);
         known.append(&mut self.observers);
         for voter in voters {
             let id = (voter.id, voter.directory);
-            let index = known.iter().position(|one| (one.id, one.disk) == id);
+            let index = known.iter().position(|one| (one.id, one.last_fetch_directory) == id);
             let progress = index.map_or_else(|| Progress::of(id, now), |index| known.remove(index));
             self.voters.push(Progress { directory: voter.directory, ..progress });
         }
@@ -168,12 +176,12 @@ impl LeaderState {
         self.unheard.retain(|id| voters.iter().any(|voter| voter.id == *id));
     }
 
-    /// Somebody copies the log, or a snapshot of it.
+    /// Counts a Fetch or FetchSnapshot request from a voter towards the check-quorum majority.
     pub(super) fn on_contact(&mut self, id: (BrokerId, DirectoryId), config: &QuorumConfig, now: Time) {
         if self.is_voter(id) {
             self.unheard.remove(&id.0);
             self.fetched.insert(id.0);
-            // It has its own vote, if it still votes.
+            // The leader counts towards the majority only while it is a voter.
             let votes = self.voters.iter().any(|voter| voter.id == self.own);
             if self.fetched.len() + usize::from(votes) > self.voters.len() / 2 {
                 self.fetched.clear();
@@ -182,28 +190,28 @@ impl LeaderState {
         }
     }
 
-    /// What somebody knows to be committed, if it has heard what it was told over this connection.
-    pub(super) fn told(&self, id: BrokerId, over: ConnectionId) -> Option<Offset> {
+    /// Returns the last high watermark sent to a replica, if it was sent over this connection.
+    pub(super) fn high_watermark_sent(&self, id: BrokerId, over: ConnectionId) -> Option<Offset> {
         let known = self.voters.iter().chain(&self.observers).find(|known| known.id == id)?;
         known.told.filter(|(connection, _)| *connection == over).map(|(_, committed)| committed)
     }
 
-    /// Somebody is told what is committed.
-    pub(super) fn tell(&mut self, id: BrokerId, over: ConnectionId, committed: Offset) {
+    /// Records the high watermark that is being sent to a replica.
+    pub(super) fn record_high_watermark_sent(&mut self, id: BrokerId, over: ConnectionId, committed: Offset) {
         let known = self.voters.iter_mut().chain(&mut self.observers).find(|known| known.id == id);
         if let Some(known) = known {
             known.told = Some((over, committed));
         }
     }
 
-    /// Its own log ends there.
+    /// Records the leader's own log end offset after an append.
     pub(super) fn on_append(&mut self, own: BrokerId, end: Offset) {
         if let Some(progress) = self.voters.iter_mut().find(|voter| voter.id == own) {
             progress.end = Some(end);
         }
     }
 
-    /// What a majority has, if that is something of this epoch.
+    /// Returns the highest offset that a majority of the voters has reached, if it is after the start of this epoch.
     pub fn committed(&self, planted: PlantedInQuorum) -> Option<Offset> {
         let ends = self.voters.iter().map(|voter| voter.end.unwrap_or(Offset::NONE));
         let least = if planted.commits_old_epochs() { Offset::ZERO } else { self.epoch_start };
@@ -212,8 +220,8 @@ impl LeaderState {
         ends.clone().filter(is_held).max().filter(|end| *end > least)
     }
 
-    /// Gathers the voters that are to be told once more who leads.
-    pub(super) fn tell_again(
+    /// Selects the voters to resend BeginQuorumEpoch to.
+    pub(super) fn schedule_begin_epoch_resend(
         &mut self,
         rule: BeginQuorumEpoch,
         own: BrokerId,
@@ -228,7 +236,7 @@ impl LeaderState {
         self.tells_again_at = now + period;
     }
 
-    /// The other voters, the one with the longest log first.
+    /// Returns the other voters, ordered by descending log end offset.
     pub(super) fn successors(&self, own: BrokerId) -> Vec<BrokerId> {
         let mut others: Vec<&Progress> = self.voters.iter().filter(|voter| voter.id != own).collect();
         others.sort_by_key(|voter| std::cmp::Reverse(voter.end));

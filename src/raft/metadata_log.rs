@@ -1,8 +1,8 @@
 //! The metadata log on disk, `__cluster_metadata-0` (`KafkaMetadataLog`, `ReplicatedLog`).
 //!
-//! An ordinary log of Kafka's, in the directory of a broker's other logs. What a follower has beyond the leader is found with
-//! the epoch of its last record, as for any partition, and cut off. Whoever ends before the log begins needs a snapshot
-//! ([`super::snapshot`]).
+//! This is an ordinary Kafka log, in the same log directory as a broker's partitions. As for any partition, a
+//! follower's divergent records are found by the epoch of its last record and truncated. A follower whose log ends
+//! before the leader's log start offset needs a snapshot ([`super::snapshot`]).
 
 use super::OffsetAndEpoch;
 use crate::config::TopicConfig;
@@ -19,7 +19,7 @@ use std::sync::LazyLock;
 
 /// `metadata.log.segment.bytes`.
 const SEGMENT_BYTES: u64 = 1 << 30;
-/// The largest batch (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`), and the most that one read returns.
+/// The maximum size of a batch (`KafkaRaftClient.MAX_BATCH_SIZE_BYTES`), and of the result of one read.
 pub const MAX_BATCH_SIZE: u32 = 8 << 20;
 
 /// The id of the topic (`Uuid.METADATA_TOPIC_ID`).
@@ -29,33 +29,33 @@ const METADATA_TOPIC_ID: TopicId = TopicId(1);
 #[derive(Clone, Debug)]
 pub struct MetadataLog {
     log: PartitionLog,
-    /// Its snapshots, oldest first.
+    /// The ids of the snapshots on disk, oldest first.
     pub(super) snapshots: BTreeSet<OffsetAndEpoch>,
 }
 
-/// Where somebody else's log stands, seen from this one (`ValidOffsetAndEpoch`).
+/// The result of validating a fetcher's offset and epoch against this log (`ValidOffsetAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Reader {
-    /// It has nothing that is not here, and can read on.
+    /// The fetcher's log is a prefix of this log, so it can continue to fetch.
     GoesOn,
-    /// The newest epoch of both, and where it ends here.
+    /// The logs diverge. Holds the latest epoch not above the fetcher's, and its end offset in this log.
     Diverges(OffsetAndEpoch),
-    /// It needs this snapshot.
+    /// The fetcher must fetch this snapshot first.
     NeedsSnapshot(OffsetAndEpoch),
 }
 
 impl MetadataLog {
-    /// The partition that it is.
+    /// Returns the metadata partition, `__cluster_metadata-0`.
     pub fn partition() -> TopicPartition {
-        // Looking a name up takes a lock, which trials on other threads want, too.
+        // Cached, because interning a topic name takes a lock that is shared with trials on other threads.
         static PARTITION: LazyLock<TopicPartition> = LazyLock::new(|| TopicPartition::new(METADATA_TOPIC, 0));
         *PARTITION
     }
 
-    /// Opens the log, making it if there is none. What was not flushed when the last life ended is looked through.
+    /// Opens the log, or creates it if it does not exist. Runs log recovery, as after an unclean shutdown.
     ///
     /// # Errors
-    /// If it cannot be read, or the disk fails.
+    /// If the log cannot be read, or the disk fails.
     pub fn open(
         rules: LogRules,
         defaults: &TopicConfig,
@@ -86,17 +86,17 @@ impl MetadataLog {
         Ok(log)
     }
 
-    /// The directory of the log itself.
+    /// Returns the path of the metadata partition's directory.
     pub fn directory(&self) -> &str {
         self.log.directory()
     }
 
-    /// The log as any other.
+    /// Returns the underlying partition log.
     pub fn log(&self) -> &PartitionLog {
         &self.log
     }
 
-    /// Where it ends. An empty log goes on where its snapshot ends.
+    /// Returns the log end offset and the last epoch. An empty log continues from the end of its latest snapshot.
     pub fn end(&self) -> OffsetAndEpoch {
         let offset = self.log.end_offset();
         let of_snapshot = || self.latest_snapshot().filter(|id| id.offset == offset).map(|id| id.epoch);
@@ -104,15 +104,15 @@ impl MetadataLog {
         OffsetAndEpoch { epoch, offset }
     }
 
-    /// Where the newest epoch ends that is not above the one asked for (`endOffsetForEpoch`).
+    /// Returns the latest epoch that is not above `asked`, and its end offset (`endOffsetForEpoch`).
     fn end_of(&self, asked: LeaderEpoch) -> OffsetAndEpoch {
         let Some((epoch, offset)) = self.log.end_offset_for(asked) else { return self.end() };
-        // Below the oldest epoch of the log, that of the oldest snapshot counts.
+        // For an epoch older than any in the log, use the epoch of the oldest snapshot.
         let is_oldest = |id: &OffsetAndEpoch| id.offset == offset && epoch == asked;
         self.earliest_snapshot().filter(is_oldest).unwrap_or(OffsetAndEpoch { epoch, offset })
     }
 
-    /// What somebody whose log ends there can be given.
+    /// Decides whether a fetcher whose log ends at `reader` can continue, must truncate, or needs a snapshot.
     pub fn validate(&self, reader: OffsetAndEpoch, rule: EmptyFollower) -> Reader {
         if let (Some(earliest), Some(latest)) = (self.earliest_snapshot(), self.latest_snapshot()) {
             let start = self.log.start_offset();
@@ -133,18 +133,22 @@ impl MetadataLog {
         if is_here { Reader::GoesOn } else { Reader::Diverges(end) }
     }
 
-    /// Empties the log, and starts it there.
-    pub(super) fn start_anew(&mut self, offset: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
+    /// Deletes all records and restarts the log at `offset`.
+    pub(super) fn truncate_fully_and_start_at(
+        &mut self,
+        offset: Offset,
+        disk: &mut dyn Disk,
+    ) -> Result<(), LogError> {
         self.log.truncate_fully_and_start_at(offset, disk)
     }
 
-    /// Forgets what is below an offset.
-    pub(super) fn begin_at(&mut self, offset: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
+    /// Advances the log start offset to `offset` and deletes the segments below it.
+    pub(super) fn delete_before(&mut self, offset: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
         self.log.advance_start_offset(offset, disk)?;
         self.log.delete_old_segments(disk).map(|_| ())
     }
 
-    /// Whole batches from an offset on, up to a limit.
+    /// Reads whole batches from offset `from` up to offset `limit`.
     ///
     /// # Errors
     /// If the offset is outside the log, or the disk fails.
@@ -157,7 +161,7 @@ impl MetadataLog {
         self.log.read(from, limit, MAX_BATCH_SIZE, true, disk)
     }
 
-    /// The leader appends. Nothing is flushed.
+    /// Appends a batch as the leader, without flushing.
     ///
     /// # Errors
     /// As [`PartitionLog::append_as_leader`].
@@ -171,7 +175,7 @@ impl MetadataLog {
         self.log.append_as_leader(batch, epoch, now, wall, disk).map(|_| ())
     }
 
-    /// A follower appends what the leader sent.
+    /// Appends batches fetched from the leader.
     ///
     /// # Errors
     /// As [`PartitionLog::append_as_follower`].
@@ -184,7 +188,7 @@ impl MetadataLog {
         batches.iter().try_for_each(|batch| self.log.append_as_follower(batch, now, disk))
     }
 
-    /// Makes everything durable.
+    /// Flushes the log to disk.
     ///
     /// # Errors
     /// If the disk fails.
@@ -192,7 +196,7 @@ impl MetadataLog {
         self.log.flush(now, disk)
     }
 
-    /// Where the log is to be cut if the leader's epoch ends there.
+    /// Returns the offset to truncate to, given the diverging epoch and end offset in the leader's fetch response.
     pub fn truncation_point(&self, diverging: OffsetAndEpoch) -> Offset {
         if diverging.epoch == LeaderEpoch(0) {
             return self.log.end_offset().min(diverging.offset);
@@ -204,7 +208,7 @@ impl MetadataLog {
         }
     }
 
-    /// Cuts the log.
+    /// Truncates the log to `offset`.
     ///
     /// # Errors
     /// If the disk fails.

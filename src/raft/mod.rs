@@ -1,4 +1,4 @@
-//! A log that a quorum agrees on (`org.apache.kafka.raft`, KIP-595): the metadata log of clusters without ZooKeeper.
+//! The Raft protocol that replicates the metadata log of a KRaft cluster (`org.apache.kafka.raft`, KIP-595).
 //!
 //! ```text
 //!   Unattached --> Prospective --> Candidate --> Leader --> Resigned
@@ -6,31 +6,31 @@
 //!       |______________ Follower <____|________________________|
 //! ```
 //!
-//! | file             | what                                                                        |
-//! |------------------|-----------------------------------------------------------------------------|
-//! | [`client`]       | one member of the quorum, or somebody who only reads: its turns             |
-//! | `election`       | how it takes another role                                                   |
-//! | `requests`       | what it answers, and what it learns from answers                            |
-//! | [`quorum_state`] | its epoch, leader, vote, and role; what of it stands on disk                |
-//! | [`leader_state`] | what only a leader knows: how far the others are, what is to be appended    |
-//! | [`metadata_log`] | the log on disk                                                             |
-//! | [`snapshot`]     | what it adds up to, on disk                                                 |
-//! | `snapshot_fetch` | who makes snapshots, and who copies them                                    |
-//! | [`voters`]       | who votes, and with which disk                                              |
-//! | `voter_change`   | operators add voters, and remove them                                       |
-//! | `voter_upgrade`  | voters of the settings become voters that can change                        |
-//! | `errands`        | a controller registers, and asks for a vote                                 |
-//! | [`control_record`] | what the quorum itself writes into it                                     |
+//! | file               | contents                                                            |
+//! |--------------------|---------------------------------------------------------------------|
+//! | [`client`]         | the Raft client of one voter or observer, and its poll loop         |
+//! | `election`         | role transitions and their invariants                               |
+//! | `requests`         | request and response handlers                                       |
+//! | [`quorum_state`]   | epoch, leader, vote and role; the `quorum-state` file               |
+//! | [`leader_state`]   | the leader's state: replica progress and accumulated batches        |
+//! | [`metadata_log`]   | the log on disk                                                     |
+//! | [`snapshot`]       | snapshot files                                                      |
+//! | `snapshot_fetch`   | creating, fetching and deleting snapshots                           |
+//! | [`voters`]         | the voter set and directory ids                                     |
+//! | `voter_change`     | AddRaftVoter and RemoveRaftVoter                                    |
+//! | `voter_upgrade`    | the upgrade from a static to a dynamic quorum                       |
+//! | `pending_requests` | controller registration and auto-join                               |
+//! | [`control_record`] | the control records that the Raft layer writes                      |
 //!
 //! Left out: the cluster id.
 
 pub mod client;
 pub mod control_record;
 mod election;
-mod errands;
 pub mod leader_state;
 pub mod metadata_log;
 mod peers;
+mod pending_requests;
 pub mod quorum_state;
 mod requests;
 pub mod snapshot;
@@ -42,5 +42,5 @@ mod voter_upgrade;
 pub mod voters;
 
 pub use crate::common::{OffsetAndEpoch, QuorumConfig, Voter};
-/// What releases decide differently; a quorum asks for some of it.
+/// The rules that differ between releases. The Raft client reads some of them.
 pub use crate::rules::Rules as QuorumRules;

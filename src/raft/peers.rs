@@ -1,20 +1,20 @@
-//! Whom a member of the quorum has asked something, and whom it may ask next (`RequestManager`).
+//! Tracks the in-flight request and the retry backoff for each peer of a quorum node (`RequestManager`).
 
 use crate::ids::{CallId, NodeId};
 use crate::time::Time;
 
-/// What is known of a connection to somebody (`RequestManager.ConnectionState`).
+/// The request state of the connection to one peer (`RequestManager.ConnectionState`).
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct Peer {
-    /// The request that is not answered.
+    /// The request that is waiting for a response.
     pub in_flight: Option<CallId>,
-    /// Whether it was asked in another role, so that its answer is of no interest.
+    /// Whether the in-flight request was sent in an earlier role, so that its response is ignored.
     pub is_forgotten: bool,
-    /// Nothing is asked before.
+    /// No request is sent to the peer before this time.
     pub backs_off_until: Time,
 }
 
-/// All that were ever asked. They are few, and looked at after every step.
+/// Every peer that this node has sent a request to. A `Vec`, because there are few and every step scans them.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Peers(Vec<(NodeId, Peer)>);
 
@@ -23,7 +23,7 @@ impl Peers {
         self.0.iter().find(|(known, _)| *known == node).map(|(_, peer)| peer)
     }
 
-    /// The same, known from now on.
+    /// Returns the state of a peer, and adds the peer if it is new.
     pub fn entry(&mut self, node: NodeId) -> &mut Peer {
         let place = self.0.iter().position(|(known, _)| *known == node).unwrap_or_else(|| {
             self.0.push((node, Peer::default()));
@@ -32,8 +32,8 @@ impl Peers {
         &mut self.0[place].1
     }
 
-    /// Who has yet to answer this call.
-    pub fn asked_by(&mut self, call: CallId) -> Option<&mut (NodeId, Peer)> {
+    /// Returns the peer whose in-flight request is `call`.
+    pub fn with_in_flight(&mut self, call: CallId) -> Option<&mut (NodeId, Peer)> {
         self.0.iter_mut().find(|(_, peer)| peer.in_flight == Some(call))
     }
 
@@ -41,7 +41,7 @@ impl Peers {
         self.0.iter().map(|(_, peer)| peer)
     }
 
-    /// What was asked in another role is of no interest (`resetConnections`).
+    /// Clears all backoffs and marks in-flight requests to be ignored, after a role change (`resetConnections`).
     pub fn forget_requests(&mut self) {
         for (_, peer) in &mut self.0 {
             (peer.backs_off_until, peer.is_forgotten) = (Time::ZERO, true);

@@ -1,8 +1,8 @@
-//! What a node believes about its quorum: epoch, leader, vote, and its own role (`QuorumState`, `FileQuorumStateStore`).
+//! A quorum node's epoch, known leader, vote and role (`QuorumState`, `FileQuorumStateStore`).
 //!
-//! The first three stand in the file `quorum-state`, so that nobody votes twice in one epoch. It is written to a second file,
-//! flushed and renamed before anybody hears of the change. Version 1, where voters can change, names no voters, and the disk that was
-//! voted for.
+//! Epoch, leader and vote are stored in the file `quorum-state`, so that a node cannot vote twice in one epoch. Each
+//! change is written to a temporary file, flushed and renamed before any other node can see it. Version 1 of the file,
+//! used in dynamic quorums, omits the voters and adds the directory id of the candidate that was voted for.
 //!
 //! ```text
 //! {"clusterId":"","leaderId":102,"leaderEpoch":7,"votedId":-1,"appliedOffset":0,"currentVoters":[{"voterId":101}],"data_version":0}
@@ -17,79 +17,79 @@ use crate::time::Time;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 
-/// The file's name, beside the log.
+/// The name of the quorum state file, which is in the metadata log's directory.
 pub const FILE_NAME: &str = "quorum-state";
 
-/// What stands on disk (`ElectionState`).
+/// The election state that is stored in the `quorum-state` file (`ElectionState`).
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Election {
-    /// The newest epoch heard of.
+    /// The latest epoch that this node knows.
     pub epoch: LeaderEpoch,
-    /// Who leads in it, if that is known.
+    /// The leader of the epoch, if known.
     pub leader: Option<BrokerId>,
-    /// For whom this node has voted in it.
+    /// The candidate that this node has voted for in the epoch.
     pub voted: Option<BrokerId>,
 }
 
-/// What a node does in its quorum (`EpochState`).
+/// The Raft role of a node, with the state that belongs to that role (`EpochState`).
 #[derive(Clone, Debug)]
 pub enum Role {
-    /// It knows no leader, and waits.
+    /// The node knows no leader and waits for one.
     Unattached {
-        /// Until then; for ever if it is no voter.
+        /// The time at which the election timeout expires. Never, for an observer.
         until: Time,
     },
-    /// It asks whether it would be elected (KIP-996).
+    /// The node sends pre-vote requests to find out whether it could win an election (KIP-996).
     Prospective(Campaign),
-    /// It has voted for itself, and asks for votes.
+    /// The node has voted for itself and requests votes from the other voters.
     Candidate(Campaign),
-    /// It leads.
+    /// The node is the leader of the current epoch.
     Leader(Box<LeaderState>),
-    /// It has led in this epoch, and leads no more.
+    /// The node was the leader of the current epoch and has resigned.
     Resigned {
-        /// When it wants to be elected again.
+        /// The time at which the election timeout expires and the node moves to the next epoch.
         until: Time,
-        /// Who has not heard of it.
+        /// Voters that must still be sent EndQuorumEpoch.
         unheard: BTreeSet<BrokerId>,
-        /// Who should come next, the longest log first.
+        /// The preferred successors, ordered by descending log end offset.
         successors: Vec<BrokerId>,
     },
-    /// It copies the leader's log.
+    /// The node replicates the leader's log.
     Follower {
-        /// When the leader has been silent for too long.
+        /// The time at which the fetch timeout expires.
         until: Time,
-        /// Whether this leader has answered a fetch.
+        /// Whether the node has received a successful fetch response from this leader.
         has_fetched: bool,
     },
 }
 
-/// Votes, so far.
+/// The state of one election or pre-vote.
 #[derive(Clone, Default, Debug)]
 pub struct Campaign {
-    /// Who has said yes.
+    /// The voters that have granted their vote.
     pub granted: BTreeSet<BrokerId>,
-    /// Who has said no.
+    /// The voters that have rejected the vote request.
     pub rejected: BTreeSet<BrokerId>,
-    /// When it ends undecided.
+    /// The time at which the election times out.
     pub until: Time,
-    /// When it is tried again after it was lost.
+    /// The end of the backoff before the next election, once this one is lost.
     pub backs_off_until: Option<Time>,
 }
 
 impl Campaign {
-    /// Whether so many of the voters are enough to win.
+    /// Returns whether a majority of the `voters` voters has granted its vote.
     pub fn is_won(&self, voters: usize) -> bool {
         self.granted.len() > voters / 2
     }
 
-    /// Whether it cannot be won any more.
+    /// Returns whether so many voters have rejected the request that a majority is impossible.
     pub fn is_lost(&self, voters: usize) -> bool {
         voters - self.rejected.len() <= voters / 2
     }
 }
 
 impl Role {
-    /// As a word: `Leader`.
+    /// Returns the name of the role, such as `Leader`.
     pub fn name(&self) -> &'static str {
         match self {
             Role::Unattached { .. } => "Unattached",
@@ -103,7 +103,7 @@ impl Role {
 }
 
 impl Election {
-    /// As Kafka writes it.
+    /// Returns the contents of the `quorum-state` file, in Kafka's JSON format.
     fn text(&self, voters: &Voters) -> String {
         let id = |id: Option<BrokerId>| id.map_or(-1, |id| id.0);
         if voters.can_change() {
@@ -140,10 +140,10 @@ impl Election {
         })
     }
 
-    /// Reads the file in a directory; nothing if there is none.
+    /// Reads the `quorum-state` file in `directory`. Returns `None` if the file does not exist.
     ///
     /// # Errors
-    /// If it is damaged ([`DiskError::Io`]), or the disk fails.
+    /// If the file is corrupt ([`DiskError::Io`]), or the disk fails.
     pub fn read(directory: &str, disk: &mut dyn Disk) -> Result<Option<Election>, DiskError> {
         let path = format!("{directory}/{FILE_NAME}");
         if !disk.exists(&path) {
@@ -157,10 +157,10 @@ impl Election {
         election.map(Some).ok_or(DiskError::Io)
     }
 
-    /// Writes the file, so that it outlives a power failure.
+    /// Writes the `quorum-state` file atomically and flushes it, so that it survives a power failure.
     ///
     /// # Errors
-    /// If the disk fails: the old one stands.
+    /// If the disk fails. The previous file is then kept.
     pub fn write(&self, directory: &str, voters: &Voters, disk: &mut dyn Disk) -> Result<(), DiskError> {
         let path = format!("{directory}/{FILE_NAME}");
         let next = format!("{path}.tmp");
@@ -173,7 +173,7 @@ impl Election {
         disk.flush_directory(directory)
     }
 
-    /// The role of a node that starts with this, and with a log that ends there.
+    /// Returns the election state and initial role of a starting node, given its `quorum-state` file and log end.
     pub(super) fn after_restart(
         stored: Option<Election>,
         own: BrokerId,
@@ -182,9 +182,9 @@ impl Election {
         match stored {
             Some(stored) if stored.epoch >= log_end.epoch => {
                 let start = if stored.leader == Some(own) {
-                    Start::HasLed
+                    Start::WasLeader
                 } else if stored.voted == Some(own) {
-                    Start::HasStood
+                    Start::WasCandidate
                 } else if stored.leader.is_some() {
                     Start::Follows
                 } else {
@@ -198,16 +198,16 @@ impl Election {
     }
 }
 
-/// How a node takes up its work.
+/// Selects the initial role of a node after a start.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Start {
-    /// It has led in this epoch, and may not lead on: it does not know what was committed.
-    HasLed,
-    /// It has voted for itself.
-    HasStood,
-    /// It knows a leader.
+    /// The node was the leader of this epoch. It must resign, because it does not know what was committed.
+    WasLeader,
+    /// The node has voted for itself in this epoch.
+    WasCandidate,
+    /// The node knows the leader of this epoch.
     Follows,
-    /// It knows none.
+    /// The node knows no leader.
     Waits,
 }
 
@@ -245,18 +245,24 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_does_first_hangs_on_its_file_and_its_log() {
+    fn the_initial_role_depends_on_the_state_file_and_the_log() {
         let end = |epoch, offset| OffsetAndEpoch { epoch: LeaderEpoch(epoch), offset: Offset(offset) };
         for (situation, stored, log_end, expected, start) in [
             ("new", None, end(0, 0), election(0, -1, -1), Start::Waits),
-            ("led", Some(election(3, 1, 1)), end(3, 9), election(3, 1, 1), Start::HasLed),
-            ("voted for itself", Some(election(3, -1, 1)), end(2, 9), election(3, -1, 1), Start::HasStood),
+            ("led", Some(election(3, 1, 1)), end(3, 9), election(3, 1, 1), Start::WasLeader),
+            (
+                "voted for itself",
+                Some(election(3, -1, 1)),
+                end(2, 9),
+                election(3, -1, 1),
+                Start::WasCandidate,
+            ),
             (
                 "voted for itself, then followed",
                 Some(election(3, 2, 1)),
                 end(3, 9),
                 election(3, 2, 1),
-                Start::HasStood,
+                Start::WasCandidate,
             ),
             ("followed", Some(election(3, 2, -1)), end(3, 9), election(3, 2, -1), Start::Follows),
             ("voted for another", Some(election(3, -1, 2)), end(2, 9), election(3, -1, 2), Start::Waits),

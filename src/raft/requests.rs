@@ -1,7 +1,7 @@
-//! What a member of the quorum answers, and what it learns from answers (`KafkaRaftClient.handle…`).
+//! The Raft client's request and response handlers (`KafkaRaftClient.handle…`).
 //!
-//! Every request and every answer names an epoch, and most a leader. Whoever hears of a newer epoch enters it; whoever is ahead
-//! says so, and nothing else happens.
+//! Every request and response carries an epoch, and most carry a leader. A node that sees a newer epoch moves to it. A
+//! node that receives a request from an older epoch rejects it and responds with its own epoch.
 
 use super::OffsetAndEpoch;
 use super::client::{ParkedFetch, RaftClient, RaftFailure};
@@ -20,16 +20,16 @@ use crate::node::{Channel, ChannelEvent, Disconnected, Env, Input, Purpose, Repl
 use crate::note::{Note, QuorumNote};
 use crate::time::{Micros, Time};
 
-/// How long a fetch waits for more (`MAX_FETCH_WAIT_MS`).
+/// The maximum time that a fetch waits for new records (`MAX_FETCH_WAIT_MS`).
 const FETCH_MAX_WAIT: Micros = Micros::from_millis(500);
-/// The first version of Vote that knows pre-votes.
+/// The first version of the Vote API that supports pre-vote.
 const HAS_PRE_VOTE: i16 = 2;
 
 impl RaftClient {
-    /// Somebody asks something of the quorum. Replies, now or later.
+    /// Handles a Raft request. The response is sent immediately or in a later step.
     pub fn on_request(&mut self, reply_to: ReplyTo, request: Request, env: &mut Env<'_>) {
         if self.failed {
-            return; // nobody is there to answer
+            return; // a failed Raft client sends no responses
         }
         let response = match request {
             Request::Vote(request) => self.on_vote(&request, env).into(),
@@ -43,25 +43,25 @@ impl RaftClient {
             Request::FetchSnapshot(request) => self.on_fetch_snapshot(&request, env).into(),
             Request::AddRaftVoter(request) => return self.on_add_voter(reply_to, request, env),
             Request::RemoveRaftVoter(request) => return self.on_remove_voter(reply_to, &request, env),
-            other => unreachable!("{:?} is no affair of the quorum", other.api()),
+            other => unreachable!("{:?} is not a Raft API", other.api()),
         };
         env.reply(reply_to, response);
         self.poll(env);
     }
 
-    /// A connection of [`Channel::Raft`] has changed.
+    /// Handles a change in the state of a [`Channel::Raft`] connection.
     pub fn on_channel(&mut self, to: NodeId, event: ChannelEvent, env: &mut Env<'_>) {
         let input = Input::Channel { to, channel: Channel::Raft, event };
         self.network.handle(input, env);
-        self.take_lost(env);
+        self.handle_lost_requests(env);
         self.poll(env);
     }
 
-    /// A call was answered, or its connection was lost.
+    /// Handles the response to a request, or the loss of its connection.
     pub fn on_answer(&mut self, call: CallId, answer: Result<Response, Disconnected>, env: &mut Env<'_>) {
         let answered = self.network.handle(Input::Answer { call, answer }, env);
         if let Some((call, response)) = answered
-            && let Some((from, peer)) = self.peers.asked_by(call)
+            && let Some((from, peer)) = self.peers.with_in_flight(call)
         {
             peer.in_flight = None;
             let (from, counts) = (*from, !peer.is_forgotten);
@@ -69,20 +69,20 @@ impl RaftClient {
                 self.back_off(from, env.now);
             }
         }
-        self.take_lost(env);
+        self.handle_lost_requests(env);
         self.poll(env);
     }
 
-    /// Time has passed.
+    /// Handles expired timers.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         self.network.poll(env);
-        self.take_lost(env);
+        self.handle_lost_requests(env);
         self.poll(env);
     }
 
-    fn take_lost(&mut self, env: &mut Env<'_>) {
+    fn handle_lost_requests(&mut self, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
-            let lost = self.peers.asked_by(call);
+            let lost = self.peers.with_in_flight(call);
             if let Some((node, peer)) = lost {
                 peer.in_flight = None;
                 let node = *node;
@@ -95,13 +95,13 @@ impl RaftClient {
         self.peers.entry(from).backs_off_until = now + self.config.retry_backoff;
     }
 
-    /// A request from whoever leads, or wants to, in this epoch: refused if that is over.
+    /// Rejects a request from a leader or candidate whose epoch is older than this node's.
     fn validate_epoch(&self, epoch: LeaderEpoch) -> Result<(), KafkaError> {
         if epoch < self.election.epoch { Err(KafkaError::FencedLeaderEpoch) } else { Ok(()) }
     }
 
-    /// Why a reader that knows another epoch is refused.
-    pub(super) fn refuses_epoch(&self, asked: LeaderEpoch) -> Option<KafkaError> {
+    /// Returns the error for a Fetch or FetchSnapshot request whose epoch differs from this node's.
+    pub(super) fn fetch_epoch_error(&self, asked: LeaderEpoch) -> Option<KafkaError> {
         match asked.cmp(&self.election.epoch) {
             std::cmp::Ordering::Less => Some(KafkaError::FencedLeaderEpoch),
             std::cmp::Ordering::Greater => Some(KafkaError::UnknownLeaderEpoch),
@@ -118,17 +118,17 @@ impl RaftClient {
         if let Err(error) = self.validate_epoch(request.epoch) {
             return answer(self, Some(error), false);
         }
-        // A disk that was formatted again has no vote.
+        // A node whose disk was reformatted has a new directory id and is not the voter that the request is for.
         if request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)) {
             return answer(self, Some(KafkaError::InvalidVoterKey), false);
         }
-        // Even by somebody who only asks.
+        // A newer epoch is adopted even from a pre-vote request.
         if request.epoch > self.election.epoch {
             self.become_unattached(request.epoch, env);
         }
-        let has_all = self.log().is_some_and(|log| request.log_end >= log.end())
+        let is_log_up_to_date = self.log().is_some_and(|log| request.log_end >= log.end())
             || self.rules.planted_in_quorum.elects_shorter_logs();
-        let granted = self.grants(request.candidate, has_all, pre_vote);
+        let granted = self.can_grant_vote(request.candidate, is_log_up_to_date, pre_vote);
         if granted && !pre_vote && self.election.voted.is_none() {
             let until = env.now + self.config.election_timeout;
             let until = until + Micros(env.entropy.draw(Purpose::Election) % self.config.election_timeout.0);
@@ -141,21 +141,21 @@ impl RaftClient {
         answer(self, None, granted)
     }
 
-    /// Whether a candidate has this node's vote (`canGrantVote`).
-    fn grants(&self, candidate: BrokerId, has_all: bool, pre_vote: bool) -> bool {
+    /// Returns whether this node grants its vote or pre-vote to a candidate (`canGrantVote`).
+    fn can_grant_vote(&self, candidate: BrokerId, is_log_up_to_date: bool, pre_vote: bool) -> bool {
         let waits = matches!(self.role, Role::Unattached { .. } | Role::Prospective(_));
         if pre_vote {
-            let follows_in_vain = matches!(self.role, Role::Follower { has_fetched: false, .. });
+            let has_not_fetched = matches!(self.role, Role::Follower { has_fetched: false, .. });
             let undecided = waits || matches!(self.role, Role::Candidate(_) | Role::Resigned { .. });
-            return has_all && (undecided || follows_in_vain);
+            return is_log_up_to_date && (undecided || has_not_fetched);
         }
         match self.election.voted.filter(|_| !self.rules.planted_in_quorum.votes_twice()) {
             Some(voted) => voted == candidate && !matches!(self.role, Role::Candidate(_)),
-            None => waits && self.election.leader.is_none() && has_all,
+            None => waits && self.election.leader.is_none() && is_log_up_to_date,
         }
     }
 
-    /// Somebody says that it leads, or has led, in this epoch (`maybeTransition`).
+    /// Handles the leader and epoch in a BeginQuorumEpoch or EndQuorumEpoch request (`maybeTransition`).
     fn on_leader_named(
         &mut self,
         leader: BrokerId,
@@ -196,60 +196,69 @@ impl RaftClient {
         {
             let successors = &request.preferred_successors;
             let position = successors.iter().position(|id| *id == self.own).unwrap_or(successors.len());
-            *until = env.now + successor_waits(position, successors.len(), self.config.election_backoff_max);
+            *until =
+                env.now + successor_backoff(position, successors.len(), self.config.election_backoff_max);
         }
         let Election { leader, epoch, .. } = self.election;
         EndQuorumEpochResponse { error, leader, epoch }
     }
 
-    /// Somebody reads the log.
+    /// Handles a Fetch request for the metadata log. A fetch with nothing to return waits up to its `max_wait`.
     fn on_fetch(&mut self, reply_to: ReplyTo, request: FetchRequest, env: &mut Env<'_>) {
         let committed = self.high_watermark;
-        let answer = self.read_for(&request, env);
+        let answer = self.try_complete_fetch(&request, env);
         let is_empty = answer.error.is_none()
             && answer.records.is_empty()
             && answer.diverging_epoch.is_none()
             && answer.snapshot.is_none();
-        let waits = is_empty && !self.has_news(reply_to, request.replica);
+        let waits = is_empty && !self.has_new_high_watermark(reply_to, request.replica);
         if waits && request.max_wait > Micros::ZERO {
             let until = env.now + request.max_wait;
             self.parked.push(ParkedFetch { reply_to, request, until });
         } else {
-            self.answer(reply_to, request.replica, answer, env);
+            self.send_fetch_response(reply_to, request.replica, answer, env);
         }
         if self.high_watermark > committed {
-            self.answer_waiting(env);
+            self.complete_waiting_fetches(env);
         }
         self.poll(env);
     }
 
-    /// Whether something is committed of which somebody has not heard, and is to hear at once.
-    fn has_news(&self, reply_to: ReplyTo, replica: BrokerId) -> bool {
+    /// Returns whether a fetch must complete immediately to give the replica a new high watermark.
+    fn has_new_high_watermark(&self, reply_to: ReplyTo, replica: BrokerId) -> bool {
         let Role::Leader(leader) = &self.role else { return false };
-        self.rules.commit_news.answers(leader.told(replica, reply_to.connection), self.high_watermark)
+        self.rules
+            .commit_news
+            .answers(leader.high_watermark_sent(replica, reply_to.connection), self.high_watermark)
     }
 
-    fn answer(&mut self, reply_to: ReplyTo, replica: BrokerId, answer: FetchedPartition, env: &mut Env<'_>) {
+    fn send_fetch_response(
+        &mut self,
+        reply_to: ReplyTo,
+        replica: BrokerId,
+        answer: FetchedPartition,
+        env: &mut Env<'_>,
+    ) {
         if let Role::Leader(leader) = &mut self.role
             && answer.high_watermark != Offset::NONE
         {
-            leader.tell(replica, reply_to.connection, answer.high_watermark);
+            leader.record_high_watermark_sent(replica, reply_to.connection, answer.high_watermark);
         }
         env.reply(reply_to, FetchResponse::of(vec![answer]).into());
     }
 
-    /// Takes in how far somebody's log goes, and reads on from there (`tryCompleteFetchRequest`).
-    fn read_for(&mut self, request: &FetchRequest, env: &mut Env<'_>) -> FetchedPartition {
+    /// Validates a fetch, records the replica's progress, and reads from the fetch offset (`tryCompleteFetchRequest`).
+    fn try_complete_fetch(&mut self, request: &FetchRequest, env: &mut Env<'_>) -> FetchedPartition {
         let Some(asked) = request.partitions.first() else {
-            return self.fetched(Some(KafkaError::InvalidRequest));
+            return self.empty_fetch_response(Some(KafkaError::InvalidRequest));
         };
         let epoch = asked.current_leader_epoch.unwrap_or(LeaderEpoch::NONE);
-        let refused = self.refuses_epoch(epoch);
+        let refused = self.fetch_epoch_error(epoch);
         let (Role::Leader(leader), Some(log)) = (&mut self.role, &self.log) else {
-            return self.fetched(refused.or(Some(KafkaError::NotLeaderOrFollower)));
+            return self.empty_fetch_response(refused.or(Some(KafkaError::NotLeaderOrFollower)));
         };
         if refused.is_some() {
-            return self.fetched(refused);
+            return self.empty_fetch_response(refused);
         }
         let last_epoch = asked.last_fetched_epoch.unwrap_or(LeaderEpoch(0));
         let follower = OffsetAndEpoch { epoch: last_epoch, offset: asked.fetch_offset };
@@ -258,25 +267,25 @@ impl RaftClient {
             Reader::GoesOn => {}
             Reader::Diverges(end) => {
                 let diverging_epoch = Some(DivergingEpoch { epoch: end.epoch, end_offset: end.offset });
-                return FetchedPartition { diverging_epoch, ..self.fetched(None) };
+                return FetchedPartition { diverging_epoch, ..self.empty_fetch_response(None) };
             }
             Reader::NeedsSnapshot(id) => {
                 leader.on_contact(reader, &self.config, env.now);
-                return FetchedPartition { snapshot: Some(id), ..self.fetched(None) };
+                return FetchedPartition { snapshot: Some(id), ..self.empty_fetch_response(None) };
             }
         }
         let end = log.end().offset;
         leader.on_fetch(reader, asked.fetch_offset, end, &self.config, env.now);
         let Ok(records) = log.read(asked.fetch_offset, end, &mut *env.disk) else {
             self.fail(RaftFailure::Disk);
-            return self.fetched(Some(KafkaError::UnknownServerError));
+            return self.empty_fetch_response(Some(KafkaError::UnknownServerError));
         };
         self.raise_high_watermark();
-        FetchedPartition { records, ..self.fetched(None) }
+        FetchedPartition { records, ..self.empty_fetch_response(None) }
     }
 
-    /// An answer without records.
-    fn fetched(&self, error: Option<KafkaError>) -> FetchedPartition {
+    /// Builds a fetch response without records.
+    fn empty_fetch_response(&self, error: Option<KafkaError>) -> FetchedPartition {
         let Election { leader, epoch, .. } = self.election;
         FetchedPartition {
             last_stable_offset: None,
@@ -293,42 +302,43 @@ impl RaftClient {
         }
     }
 
-    /// There is more in the log, or more of it is committed: whoever waits for that is answered.
-    pub(super) fn answer_waiting(&mut self, env: &mut Env<'_>) {
+    /// Completes the waiting fetches for which there are new records or a new high watermark.
+    pub(super) fn complete_waiting_fetches(&mut self, env: &mut Env<'_>) {
         let end = self.log().map_or(Offset::ZERO, |log| log.end().offset);
         let mut waiting = std::mem::take(&mut self.parked);
-        let is_worth_it = |parked: &mut ParkedFetch| {
+        let is_completable = |parked: &mut ParkedFetch| {
             parked.request.partitions[0].fetch_offset < end
-                || self.has_news(parked.reply_to, parked.request.replica)
+                || self.has_new_high_watermark(parked.reply_to, parked.request.replica)
         };
-        let ready: Vec<ParkedFetch> = waiting.extract_if(.., is_worth_it).collect();
+        let ready: Vec<ParkedFetch> = waiting.extract_if(.., is_completable).collect();
         self.parked = waiting;
         for ParkedFetch { reply_to, request, .. } in ready {
-            let answer = self.read_for(&request, env);
-            self.answer(reply_to, request.replica, answer, env);
+            let answer = self.try_complete_fetch(&request, env);
+            self.send_fetch_response(reply_to, request.replica, answer, env);
         }
     }
 
-    /// Whoever has waited long enough is told that there is nothing.
-    pub(super) fn give_up_waiting(&mut self, env: &mut Env<'_>) {
+    /// Completes the waiting fetches whose `max_wait` has passed, with empty responses.
+    pub(super) fn expire_waiting_fetches(&mut self, env: &mut Env<'_>) {
         while let Some(late) = self.parked.iter().position(|parked| parked.until <= env.now) {
             let ParkedFetch { reply_to, request, .. } = self.parked.remove(late);
-            self.answer(reply_to, request.replica, self.fetched(None), env);
+            self.send_fetch_response(reply_to, request.replica, self.empty_fetch_response(None), env);
         }
     }
 
-    /// It leads no more: nobody waits here any longer.
-    pub(super) fn refuse_waiting(&mut self, env: &mut Env<'_>) {
+    /// If this node is not the leader, fails the waiting fetches and the pending voter change.
+    pub(super) fn fail_waiting_requests(&mut self, env: &mut Env<'_>) {
         if !matches!(self.role, Role::Leader(_)) {
-            self.give_up_change(env);
+            self.fail_voter_change(env);
             for ParkedFetch { reply_to, .. } in std::mem::take(&mut self.parked) {
-                let answer = self.fetched(Some(KafkaError::NotLeaderOrFollower));
+                let answer = self.empty_fetch_response(Some(KafkaError::NotLeaderOrFollower));
                 env.reply(reply_to, FetchResponse::of(vec![answer]).into());
             }
         }
     }
 
-    /// Copies the leader's log. Who knows no leader asks any voter; whether a voter does is rule `leaderless-voter`.
+    /// Fetches from the leader. An observer that knows no leader fetches from a random voter. Whether a voter does that
+    /// too depends on rule `leaderless-voter`.
     pub(super) fn fetch(&mut self, env: &mut Env<'_>) {
         let known = self.election.leader.and_then(|leader| self.config.node(leader));
         let is_silent = match &self.role {
@@ -342,7 +352,7 @@ impl RaftClient {
         };
         let to = match known {
             Some(node) if self.is_voter() || !(is_silent || backs_off(&node)) => node,
-            _ if self.is_voter() && !self.asks_for_a_leader() => return,
+            _ if self.is_voter() && !self.fetches_to_find_leader() => return,
             _ if self.peers.values().any(|peer| peer.in_flight.is_some()) => return,
             _ => {
                 let free: Vec<NodeId> = self
@@ -361,10 +371,10 @@ impl RaftClient {
         };
         let request =
             |client: &RaftClient| client.fetch_snapshot_request().unwrap_or_else(|| client.fetch_request());
-        self.ask(to, request, env);
+        self.maybe_send(to, request, env);
     }
 
-    fn asks_for_a_leader(&self) -> bool {
+    fn fetches_to_find_leader(&self) -> bool {
         matches!(self.role, Role::Unattached { .. }) && self.rules.leaderless_voter.asks()
     }
 
@@ -394,8 +404,8 @@ impl RaftClient {
         .into()
     }
 
-    /// Asks those who have not answered.
-    pub(super) fn ask_for_votes(&mut self, env: &mut Env<'_>) {
+    /// Sends Vote requests to the voters that have not responded yet.
+    pub(super) fn send_vote_requests(&mut self, env: &mut Env<'_>) {
         let (Role::Prospective(campaign) | Role::Candidate(campaign)) = &self.role else { return };
         let pre_vote = matches!(self.role, Role::Prospective(_));
         let (granted, rejected) = (campaign.granted.clone(), campaign.rejected.clone());
@@ -403,8 +413,9 @@ impl RaftClient {
             if granted.contains(&voter.id) || rejected.contains(&voter.id) {
                 continue;
             }
-            // Up to 3.9 nobody knows pre-votes: then there is no use in asking.
-            if pre_vote && self.speaks(voter.node, ApiKey::Vote).is_some_and(|version| version < HAS_PRE_VOTE)
+            // Voters up to 3.9 do not support pre-vote, so skip the pre-vote and start the election.
+            if pre_vote
+                && self.api_version(voter.node, ApiKey::Vote).is_some_and(|version| version < HAS_PRE_VOTE)
             {
                 self.become_candidate(env);
                 return self.poll(env);
@@ -417,24 +428,24 @@ impl RaftClient {
                 VoteRequest { candidate, epoch, log_end, voter: directory, candidate_directory, pre_vote }
                     .into()
             };
-            self.ask(voter.node, request, env);
+            self.maybe_send(voter.node, request, env);
         }
     }
 
-    /// A leader tells voters of itself.
-    pub(super) fn make_itself_known(&mut self, env: &mut Env<'_>) {
+    /// Sends BeginQuorumEpoch to the voters that have not acknowledged this leader.
+    pub(super) fn send_begin_quorum_epoch(&mut self, env: &mut Env<'_>) {
         let Role::Leader(leader) = &self.role else { return };
         for id in leader.unheard.clone() {
             let Some(to) = self.config.node(id) else { continue };
             let request = |client: &RaftClient| {
                 BeginQuorumEpochRequest { leader: client.own, epoch: client.election.epoch }.into()
             };
-            self.ask(to, request, env);
+            self.maybe_send(to, request, env);
         }
     }
 
-    /// A leader that has resigned says so.
-    pub(super) fn say_goodbye(&mut self, env: &mut Env<'_>) {
+    /// Sends EndQuorumEpoch to the voters that have not acknowledged this leader's resignation.
+    pub(super) fn send_end_quorum_epoch(&mut self, env: &mut Env<'_>) {
         let Role::Resigned { unheard, successors, .. } = &self.role else { return };
         let preferred_successors = successors.clone();
         for id in unheard.clone() {
@@ -444,11 +455,11 @@ impl RaftClient {
                 EndQuorumEpochRequest { leader, epoch, preferred_successors: preferred_successors.clone() }
                     .into()
             };
-            self.ask(to, request, env);
+            self.maybe_send(to, request, env);
         }
     }
 
-    /// An answer. An error that says nothing about epochs is a reason to pause.
+    /// Handles a response. Returns any error that is not about the epoch or leader, so that the caller backs off.
     fn on_response(&mut self, from: NodeId, response: Response, env: &mut Env<'_>) -> Result<(), KafkaError> {
         let (error, leader, epoch) = match &response {
             Response::Vote(answer) => (answer.error, answer.leader, answer.epoch),
@@ -463,15 +474,17 @@ impl RaftClient {
             Response::FetchSnapshot(answer) => {
                 (answer.error, answer.current_leader.leader, answer.current_leader.epoch)
             }
-            // Whether it was done stands in the log, sooner or later.
+            // These responses are ignored: the outcome eventually appears in the metadata log.
             Response::AddRaftVoter(_)
             | Response::RemoveRaftVoter(_)
             | Response::ControllerRegistration(_) => {
                 return Ok(());
             }
-            other => unreachable!("nobody has asked for {:?}", other.api()),
+            other => {
+                unreachable!("the Raft client received a response to {:?}, which it never sends", other.api())
+            }
         };
-        // Of an epoch that is over here, or has not begun there.
+        // Ignore a response from an older epoch, or from a node that has not reached this node's epoch.
         if epoch < self.election.epoch || error == Some(KafkaError::UnknownLeaderEpoch) {
             return Ok(());
         }
@@ -503,25 +516,25 @@ impl RaftClient {
             }
             (Response::Fetch(answer), Role::Follower { until, has_fetched }) => {
                 (*until, *has_fetched) = (env.now + self.config.fetch_timeout, true);
-                self.hesitates = false;
+                self.is_election_delayed = false;
                 let Some(fetched) = answer.partitions.into_iter().next() else { return Ok(()) };
-                self.take_in(fetched, env);
+                self.apply_fetch_response(fetched, env);
             }
             (Response::FetchSnapshot(answer), Role::Follower { until, .. }) => {
                 *until = env.now + self.config.fetch_timeout;
-                self.hesitates = false;
-                self.on_piece(answer, env);
+                self.is_election_delayed = false;
+                self.on_fetch_snapshot_response(answer, env);
             }
             _ => {}
         }
         Ok(())
     }
 
-    /// A follower appends what it was sent, or cuts what the leader does not have.
-    fn take_in(&mut self, fetched: FetchedPartition, env: &mut Env<'_>) {
+    /// Applies a fetch response on a follower: appends the records, truncates, or starts to fetch a snapshot.
+    fn apply_fetch_response(&mut self, fetched: FetchedPartition, env: &mut Env<'_>) {
         let Some(log) = &mut self.log else { return };
         if let Some(id) = fetched.snapshot {
-            return self.begin_to_fetch(id, env);
+            return self.start_snapshot_fetch(id, env);
         }
         if let Some(DivergingEpoch { epoch, end_offset }) = fetched.diverging_epoch {
             if let Some(committed) = self.high_watermark.filter(|committed| end_offset < *committed) {
@@ -532,16 +545,16 @@ impl RaftClient {
             if log.truncate_to(to, &mut *env.disk).is_err() {
                 return self.fail(RaftFailure::Disk);
             }
-            return self.voters.cut(to);
+            return self.voters.truncate_to(to);
         }
         if !fetched.records.is_empty() {
             if log.append_as_follower(&fetched.records, env.now, &mut *env.disk).is_err() {
                 return self.fail(RaftFailure::Disk);
             }
             for batch in &fetched.records {
-                self.voters.learn(batch.header.base_offset, batch);
+                self.voters.apply_batch(batch.header.base_offset, batch);
             }
-            // Its next fetch says that it has them: that must stay true.
+            // A voter must flush now, because its next fetch acknowledges these records.
             if self.is_voter() && !self.rules.planted_in_quorum.counts_what_is_not_flushed() {
                 self.flush(env);
             }
@@ -554,8 +567,9 @@ impl RaftClient {
     }
 }
 
-/// How long a successor waits before it stands: the first not at all (`strictExponentialElectionBackoffMs`).
-fn successor_waits(position: usize, successors: usize, longest: Micros) -> Micros {
+/// Returns how long a preferred successor waits before it starts an election. The first successor does not wait
+/// (`strictExponentialElectionBackoffMs`).
+fn successor_backoff(position: usize, successors: usize, longest: Micros) -> Micros {
     if position == 0 {
         return Micros::ZERO;
     }

@@ -4,13 +4,14 @@
 //! __cluster_metadata-0/00000000000000000042-0000000003.checkpoint
 //! ```
 //!
-//! It stands for all records below offset 42, the last of which is of epoch 3. First comes a SnapshotHeader, last a SnapshotFooter.
-//! While it is written or copied its name ends in `.part`.
+//! This snapshot covers all records below offset 42, the last of which has epoch 3. It starts with a SnapshotHeader
+//! record and ends with a SnapshotFooter record. While it is being written or fetched, its name ends in `.part`.
 //!
-//! The log is cut only behind a snapshot, and only if there is a newer one: when all is larger than
-//! `metadata.max.retention.bytes`, or the older snapshot is older than `metadata.max.retention.ms`.
+//! The oldest snapshot and the log up to the next snapshot are deleted when the log and snapshots together exceed
+//! `metadata.max.retention.bytes`, or when the oldest snapshot is older than `metadata.max.retention.ms`. The latest
+//! snapshot is always kept.
 //!
-//! Left out: the minute for which Kafka keeps a deleted snapshot.
+//! Left out: the delay of one minute before Kafka removes the file of a deleted snapshot.
 
 use super::control_record::{ControlRecord, SnapshotFooterRecord, SnapshotHeaderRecord};
 use super::metadata_log::MetadataLog;
@@ -26,9 +27,9 @@ use crate::rules::quorum::snapshot_flush::SnapshotFlush;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
 
-/// Records in one batch (`RaftSnapshotWriter`).
+/// The maximum number of records in one batch of a snapshot (`RaftSnapshotWriter`).
 const BATCH: usize = 1024;
-/// What the names end in.
+/// The file name suffix of a complete snapshot.
 const SUFFIX: &str = ".checkpoint";
 const PART: &str = ".checkpoint.part";
 
@@ -36,12 +37,12 @@ fn name(id: OffsetAndEpoch, suffix: &str) -> String {
     format!("{:020}-{:010}{suffix}", id.offset.0, id.epoch.0)
 }
 
-/// The name of a whole snapshot's file.
+/// Returns the file name of a complete snapshot.
 pub(super) fn file_name(id: OffsetAndEpoch) -> String {
     name(id, SUFFIX)
 }
 
-/// The snapshot that a file is, if it is a whole one.
+/// Parses the snapshot id from a file name. Returns `None` unless it is the name of a complete snapshot.
 fn parse(name: &str) -> Option<OffsetAndEpoch> {
     let (offset, epoch) = name.strip_suffix(SUFFIX)?.split_once('-')?;
     let is_written_so = offset.len() == 20 && epoch.len() == 10;
@@ -49,7 +50,7 @@ fn parse(name: &str) -> Option<OffsetAndEpoch> {
     is_written_so.then_some(id)
 }
 
-/// The batches of a snapshot. `timestamp` is that of the last record that it stands for.
+/// Builds the batches of a snapshot. `timestamp` is that of the last log record that the snapshot covers.
 pub(super) fn build(
     id: OffsetAndEpoch,
     quorum: Vec<ControlRecord>,
@@ -73,21 +74,21 @@ pub(super) fn build(
     batches
 }
 
-/// Up to when a snapshot goes: the time of the last record that it stands for.
-fn contained(batches: &[RecordBatch]) -> Option<Timestamp> {
+/// Returns the timestamp of the last log record that a snapshot covers, from the snapshot's header.
+fn last_contained_timestamp(batches: &[RecordBatch]) -> Option<Timestamp> {
     match ControlRecord::of(batches.first()?).ok()?.first()? {
         ControlRecord::SnapshotHeader(header) => Some(header.last_contained_log_timestamp),
         _ => None,
     }
 }
 
-/// The batches in a file; none if it is no whole snapshot.
+/// Parses a snapshot file into batches. Returns `None` if the file is incomplete or corrupt.
 fn read_batches(bytes: &Bytes) -> Option<Vec<RecordBatch>> {
     let (mut batches, mut position) = (Vec::new(), 0);
     while position < bytes.len() {
         let header = BatchHeader::decode(&bytes[position..])?;
         let (begin, end) = (position + header.length(), position + header.size() as usize);
-        // What a power failure leaves of a file may be zeros: a batch that is shorter than its own header.
+        // After a power failure the file may contain zeros, which parse as a batch shorter than its own header.
         if begin > end || end > bytes.len() {
             return None;
         }
@@ -99,7 +100,7 @@ fn read_batches(bytes: &Bytes) -> Option<Vec<RecordBatch>> {
     }
     let last = ControlRecord::of(batches.last()?).ok()?;
     let ends = matches!(last.last(), Some(ControlRecord::SnapshotFooter(_)));
-    (ends && contained(&batches).is_some()).then_some(batches)
+    (ends && last_contained_timestamp(&batches).is_some()).then_some(batches)
 }
 
 impl MetadataLog {
@@ -107,9 +108,9 @@ impl MetadataLog {
         format!("{}/{}", self.directory(), name(id, suffix))
     }
 
-    /// Looks what snapshots an earlier life has left. What was not finished goes, and what the log has no need of.
+    /// Finds the snapshots on disk at startup. Deletes partial snapshots and those below the log start offset.
     pub(super) fn find_snapshots(&mut self, disk: &mut dyn Disk) -> Result<(), LogError> {
-        let first = voters::first_snapshot();
+        let first = voters::bootstrap_snapshot_name();
         for file in disk.list(self.directory())?.into_iter().filter(|file| *file != first) {
             let id = parse(&file).filter(|id| id.offset >= self.log().start_offset());
             if let Some(id) = id {
@@ -131,7 +132,7 @@ impl MetadataLog {
         self.snapshots.first().copied()
     }
 
-    /// Writes a snapshot, unless there is one of this name.
+    /// Writes a snapshot, unless one with this id exists.
     ///
     /// # Errors
     /// If the disk fails.
@@ -154,7 +155,7 @@ impl MetadataLog {
         self.finish_snapshot(id, rule, disk)
     }
 
-    /// Takes in a piece of a snapshot that is copied from the leader, the first at 0. Returns how much of it is there.
+    /// Writes a chunk fetched from the leader at `position` of a partial snapshot. Returns the file's new length.
     pub(super) fn add_to_snapshot(
         &mut self,
         id: OffsetAndEpoch,
@@ -170,7 +171,7 @@ impl MetadataLog {
         Ok(length)
     }
 
-    /// The snapshot is whole: it gets its name.
+    /// Completes a partial snapshot by renaming its file to the final name.
     pub(super) fn finish_snapshot(
         &mut self,
         id: OffsetAndEpoch,
@@ -189,18 +190,18 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// What formatting has left of the first voters, if anything.
+    /// Reads the batch with the initial voters from the bootstrap snapshot, if formatting wrote one.
     ///
     /// # Errors
     /// If the disk fails.
-    pub(super) fn read_first_voters(&self, disk: &mut dyn Disk) -> Result<Option<RecordBatch>, DiskError> {
-        let path = format!("{}/{}", self.directory(), voters::first_snapshot());
+    pub(super) fn read_initial_voters(&self, disk: &mut dyn Disk) -> Result<Option<RecordBatch>, DiskError> {
+        let path = format!("{}/{}", self.directory(), voters::bootstrap_snapshot_name());
         let Some(bytes) = checkpoint::read(&path, disk)? else { return Ok(None) };
         let header = BatchHeader::decode(&bytes).filter(|header| header.length() <= bytes.len());
         Ok(header.map(|header| RecordBatch::new(header, bytes.slice(header.length()..))))
     }
 
-    /// What a snapshot contains; `None` if the file is damaged.
+    /// Reads the batches of a snapshot. Returns `None` if the file is corrupt.
     ///
     /// # Errors
     /// If the disk fails.
@@ -209,15 +210,15 @@ impl MetadataLog {
         id: OffsetAndEpoch,
         disk: &mut dyn Disk,
     ) -> Result<Option<Vec<RecordBatch>>, DiskError> {
-        let bytes = self.read_piece(id, 0, u32::MAX, disk)?;
+        let bytes = self.read_snapshot_chunk(id, 0, u32::MAX, disk)?;
         Ok(bytes.and_then(|(bytes, _)| read_batches(&bytes)))
     }
 
-    /// A piece of a snapshot, and how long the whole is; `None` if there is no such snapshot.
+    /// Reads a chunk of a snapshot and returns it with the file's size. Returns `None` if there is no such snapshot.
     ///
     /// # Errors
     /// If the disk fails.
-    pub(super) fn read_piece(
+    pub(super) fn read_snapshot_chunk(
         &self,
         id: OffsetAndEpoch,
         position: u64,
@@ -235,7 +236,7 @@ impl MetadataLog {
         Ok(Some((bytes, size)))
     }
 
-    /// A log that ends before the newest snapshot begins anew behind it.
+    /// If the log ends before the latest snapshot, empties the log and restarts it at the snapshot's end offset.
     ///
     /// # Errors
     /// If the disk fails.
@@ -243,7 +244,7 @@ impl MetadataLog {
         let Some(latest) = self.latest_snapshot() else { return Ok(()) };
         let epoch = self.log().latest_epoch().unwrap_or(LeaderEpoch(0));
         if latest > (OffsetAndEpoch { epoch, offset: self.log().end_offset() }) {
-            self.start_anew(latest.offset, disk)?;
+            self.truncate_fully_and_start_at(latest.offset, disk)?;
             self.forget_snapshots_before(latest, disk)?;
         }
         Ok(())
@@ -257,7 +258,8 @@ impl MetadataLog {
         Ok(())
     }
 
-    /// Cuts the log behind its oldest snapshots, as long as there is too much of it. Returns whether it did.
+    /// Deletes the oldest snapshots and the log prefix while a retention limit is exceeded. Returns whether a snapshot
+    /// was deleted.
     ///
     /// # Errors
     /// If the disk fails.
@@ -271,15 +273,17 @@ impl MetadataLog {
         while let [oldest, next] = *self.snapshots.iter().take(2).copied().collect::<Vec<_>>() {
             let mut size = self.log().size();
             for id in self.snapshots.clone() {
-                size += self.read_piece(id, 0, 0, disk)?.map_or(0, |(_, size)| size);
+                size += self.read_snapshot_chunk(id, 0, 0, disk)?.map_or(0, |(_, size)| size);
             }
-            let contained = self.read_snapshot(oldest, disk)?.and_then(|batches| contained(&batches));
-            let is_old =
-                longest.zip(contained).is_some_and(|(longest, at)| wall.0 - at.0 > longest.millis() as i64);
+            let last_contained_timestamp =
+                self.read_snapshot(oldest, disk)?.and_then(|batches| last_contained_timestamp(&batches));
+            let is_old = longest
+                .zip(last_contained_timestamp)
+                .is_some_and(|(longest, at)| wall.0 - at.0 > longest.millis() as i64);
             if !is_old && most_bytes.is_none_or(|most| size <= most) {
                 break;
             }
-            self.begin_at(next.offset, disk)?;
+            self.delete_before(next.offset, disk)?;
             self.forget_snapshots_before(next, disk)?;
         }
         Ok(self.snapshots.len() < before)
@@ -291,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn zeros_are_no_snapshot() {
+    fn a_file_of_zeros_is_not_a_snapshot() {
         for length in [0, 1, 17, 18, 61, 200] {
             assert_eq!(read_batches(&Bytes::from(vec![0; length])), None, "{length} zeros");
         }

@@ -1,9 +1,9 @@
-//! Snapshots as members of the quorum use them: they make one, copy the leader's, and throw old ones away
+//! How the Raft client creates snapshots, fetches them from the leader, and deletes old ones
 //! (`KafkaRaftClient.handleFetchSnapshot…`, `createSnapshot`).
 //!
-//! 1. A fetch of somebody who is too far behind is answered with the id of the leader's newest snapshot.
-//! 2. It asks for that snapshot, piece by piece, and for nothing else meanwhile.
-//! 3. Its own log begins anew where the snapshot ends. The cluster is read from the snapshot.
+//! 1. The leader responds to a fetch from a replica that is too far behind with the id of its latest snapshot.
+//! 2. The replica fetches that snapshot in chunks, and fetches no records in the meantime.
+//! 3. The replica restarts its log at the end of the snapshot, and loads the cluster metadata from the snapshot.
 
 use super::client::{RaftClient, RaftFailure};
 use super::quorum_state::{Election, Role};
@@ -17,25 +17,25 @@ use crate::note::{Note, QuorumNote};
 use crate::time::{Micros, Time};
 use bytes::Bytes;
 
-/// How often old snapshots are looked for.
+/// The interval between checks for snapshots to delete.
 const CLEANS_EVERY: Micros = Micros::from_millis(60_000);
 
 impl RaftClient {
-    /// Keeps what the committed log adds up to, as the records that make it. It stands for all that was handed over.
+    /// Writes a snapshot that covers all delivered records. `values` are the records that recreate the metadata.
     pub fn create_snapshot(&mut self, values: &[Bytes], env: &mut Env<'_>) {
         let Some(log) = &mut self.log else { return };
-        let Some((epoch, timestamp)) = self.last_handed_over else { return };
-        let id = OffsetAndEpoch { epoch, offset: self.handed_over };
+        let Some((epoch, timestamp)) = self.last_delivered else { return };
+        let id = OffsetAndEpoch { epoch, offset: self.next_to_deliver };
         let batches = snapshot::build(id, self.voters.to_records(), values, timestamp, env.wall);
         if log.write_snapshot(id, batches, self.rules.snapshot_flush, &mut *env.disk).is_err() {
             return self.fail(RaftFailure::Disk);
         }
         env.note(|| Note::Quorum(QuorumNote::SnapshotMade { end: id.offset }));
-        self.look_for_old_snapshots(env.now);
+        self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// Old snapshots are looked for once a minute, if there can be any.
-    fn look_for_old_snapshots(&mut self, now: Time) {
+    /// Schedules the next check for snapshots to delete. The check runs every minute while there are two or more.
+    fn schedule_snapshot_cleanup(&mut self, now: Time) {
         let can_go = self.log().is_some_and(|log| log.snapshots.len() > 1);
         self.cleans_at = can_go.then(|| now.next_in_step(self.started_at, CLEANS_EVERY));
     }
@@ -53,11 +53,11 @@ impl RaftClient {
             Ok(false) => {}
             Err(_) => return self.fail(RaftFailure::Disk),
         }
-        self.look_for_old_snapshots(env.now);
+        self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// The leader says that only a snapshot will do.
-    pub(super) fn begin_to_fetch(&mut self, id: OffsetAndEpoch, env: &mut Env<'_>) {
+    /// Starts to fetch the snapshot named in the leader's fetch response, unless this node already has it.
+    pub(super) fn start_snapshot_fetch(&mut self, id: OffsetAndEpoch, env: &mut Env<'_>) {
         if self.log().is_some_and(|log| log.snapshots.contains(&id)) {
             return;
         }
@@ -67,12 +67,12 @@ impl RaftClient {
 
     pub(super) fn fetch_snapshot_request(&self) -> Option<Request> {
         let (snapshot, position) = self.fetching?;
-        let (replica, epoch, max_bytes) = (self.own, self.election.epoch, self.piece_bytes);
+        let (replica, epoch, max_bytes) = (self.own, self.election.epoch, self.snapshot_chunk_bytes);
         let directory = Some(self.directory);
         Some(FetchSnapshotRequest { replica, directory, snapshot, position, max_bytes, epoch }.into())
     }
 
-    /// Somebody asks for a piece.
+    /// Handles a FetchSnapshot request by returning one chunk of the snapshot.
     pub(super) fn on_fetch_snapshot(
         &mut self,
         request: &FetchSnapshotRequest,
@@ -90,11 +90,11 @@ impl RaftClient {
             bytes,
         };
         let refuse = |error| answer(Some(error), 0, Bytes::new());
-        let refused = self.refuses_epoch(request.epoch);
+        let refused = self.fetch_epoch_error(request.epoch);
         let (Role::Leader(state), Some(log), None) = (&mut self.role, &self.log, refused) else {
             return refuse(refused.unwrap_or(KafkaError::NotLeaderOrFollower));
         };
-        match log.read_piece(snapshot, position, request.max_bytes, &mut *env.disk) {
+        match log.read_snapshot_chunk(snapshot, position, request.max_bytes, &mut *env.disk) {
             Ok(None) => refuse(KafkaError::SnapshotNotFound),
             Ok(Some((_, size))) if position >= size => refuse(KafkaError::PositionOutOfRange),
             Ok(Some((bytes, size))) => {
@@ -112,12 +112,12 @@ impl RaftClient {
         }
     }
 
-    /// A piece has come, or there is none.
-    pub(super) fn on_piece(&mut self, answer: FetchSnapshotResponse, env: &mut Env<'_>) {
+    /// Handles a FetchSnapshot response: stores the chunk, and installs the snapshot after the last one.
+    pub(super) fn on_fetch_snapshot_response(&mut self, answer: FetchSnapshotResponse, env: &mut Env<'_>) {
         let Some((id, position)) = self.fetching.take() else { return };
         let Some(log) = &mut self.log else { return };
         if answer.error.is_some() || answer.snapshot != id || answer.position != position {
-            // The next fetch says what is to be done.
+            // Abandon this snapshot. The next fetch response names the snapshot to fetch, if one is still needed.
             return;
         }
         let disk = &mut *env.disk;
@@ -135,26 +135,26 @@ impl RaftClient {
         if done.is_err() {
             return self.fail(RaftFailure::Disk);
         }
-        self.learn_voters(env);
+        self.load_voters(env);
         self.high_watermark = self.high_watermark.max(Some(id.offset));
-        self.look_for_old_snapshots(env.now);
+        self.schedule_snapshot_cleanup(env.now);
     }
 
-    /// Hands over a snapshot if whoever reads the log needs one: at its beginning, or if the log has been cut since.
-    /// False if it cannot be read.
-    pub(super) fn hand_over_snapshot(&mut self, env: &mut Env<'_>) -> bool {
+    /// Delivers the latest snapshot if nothing has been delivered yet, or if the next record to deliver is below the
+    /// log start offset. Returns false if the client has failed or the snapshot cannot be read.
+    pub(super) fn deliver_snapshot_if_needed(&mut self, env: &mut Env<'_>) -> bool {
         let Some((log, committed)) = self.log.as_ref().zip(self.high_watermark) else { return true };
         if self.failed {
             return false;
         }
-        let next = self.handed_over;
+        let next = self.next_to_deliver;
         let Some(id) = log.latest_snapshot().filter(|_| next < committed) else { return true };
         if next.0 > 0 && next >= log.log().start_offset() {
             return true;
         }
         match log.read_snapshot(id, &mut *env.disk) {
             Ok(Some(batches)) => {
-                self.hand_over_whole(id, batches);
+                self.deliver_snapshot(id, batches);
                 true
             }
             Ok(None) => {

@@ -1,4 +1,4 @@
-//! Quorums of one, three and five: elections, logs, restarts.
+//! Tests of elections, replication and restarts in quorums of one, three and five voters.
 
 use super::client::{RaftClient, RaftEvent, RaftFailure};
 use super::metadata_log::Reader;
@@ -18,12 +18,12 @@ use crate::time::{Micros, Time};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A process that is nothing but a member of a quorum, and remembers what it was told.
+/// A process that runs only a Raft client and records the client's events.
 struct Member {
     raft: RaftClient,
     /// The values that were committed, in order.
     committed: Vec<String>,
-    /// Who leads, as it was told last.
+    /// The leader in the last `RaftEvent::Leader`.
     leader: Option<BrokerId>,
     failed: Option<RaftFailure>,
     stops: bool,
@@ -74,7 +74,7 @@ impl Node for Member {
     }
 }
 
-/// Voters are 1 to `voters`; whoever comes after them only reads.
+/// A test quorum. Nodes 1 to `voters` are voters, and the remaining nodes are observers.
 struct Quorum {
     network: Network<Member>,
     config: Arc<QuorumConfig>,
@@ -88,14 +88,14 @@ impl Quorum {
         let network = Network::new(Era::parse(release).expect("a release"), voters + readers + 1);
         let mut quorum = Quorum { network, config, settings: Vec::new() };
         for node in 1..=voters + readers {
-            // Else all would draw the same time-outs.
+            // Give each node its own seed, or all would pick the same election timeouts.
             quorum.network.envs[node].entropy.0 = 7_919 * node as u64 * 104_729;
             quorum.start(node);
         }
         quorum
     }
 
-    /// The first `voters` of these nodes vote from the beginning, and that can change.
+    /// Creates a dynamic quorum in which the first `voters` nodes are the initial voters.
     fn dynamic(release: &str, nodes: usize, voters: usize) -> Quorum {
         let mut quorum = Quorum::new(release, nodes, 0);
         (1..=nodes).for_each(|node| quorum.network.kill(node));
@@ -122,9 +122,9 @@ impl Quorum {
         self.member(node).raft.voters().iter().map(|voter| voter.id.0).collect()
     }
 
-    /// An operator asks the leader.
+    /// Sends an admin request to the leader and returns the error in the response, if any.
     fn ask(&mut self, request: Request) -> Option<KafkaError> {
-        let leader = self.leader().expect("somebody leads");
+        let leader = self.leader().expect("the quorum has a leader");
         self.network.replies.clear();
         self.network.ask(leader, 0, request);
         self.network.run(3_000);
@@ -153,7 +153,7 @@ impl Quorum {
         self.network.nodes[node].as_ref().expect("it runs")
     }
 
-    /// Who leads in the newest epoch.
+    /// Returns the leader with the highest epoch.
     fn leader(&self) -> Option<usize> {
         let leads = |node: &usize| {
             let member = self.network.nodes[*node].as_ref();
@@ -168,9 +168,9 @@ impl Quorum {
         self.member(node).raft.election().epoch.0
     }
 
-    /// The leader hands in a value.
+    /// Appends a value on the leader.
     fn append(&mut self, value: &str) {
-        let leader = self.leader().expect("somebody leads");
+        let leader = self.leader().expect("the quorum has a leader");
         let mut member = self.network.nodes[leader].take().expect("it runs");
         self.network.envs[leader].now = self.network.now;
         member
@@ -181,7 +181,7 @@ impl Quorum {
         self.network.step(leader, Input::Wake);
     }
 
-    /// A node writes down what it was told.
+    /// Makes a node write a snapshot of the values that were delivered to it.
     fn make_snapshot(&mut self, node: usize) {
         let mut member = self.network.nodes[node].take().expect("it runs");
         let values: Vec<Bytes> = member.committed.iter().cloned().map(Bytes::from).collect();
@@ -199,7 +199,7 @@ impl Quorum {
 const RELEASES: [&str; 5] = ["3.3", "3.6", "3.9", "4.0", "4.1"];
 
 #[test]
-fn a_quorum_elects_one_leader_and_everybody_gets_what_it_commits() {
+fn a_quorum_elects_one_leader_and_every_node_receives_the_committed_records() {
     for release in RELEASES {
         for voters in [1, 3, 5] {
             let mut quorum = Quorum::new(release, voters, 1);
@@ -219,7 +219,7 @@ fn a_quorum_elects_one_leader_and_everybody_gets_what_it_commits() {
 }
 
 #[test]
-fn after_the_leader_is_killed_another_one_has_everything() {
+fn the_next_leader_has_all_committed_records_after_the_leader_is_killed() {
     for release in RELEASES {
         let mut quorum = Quorum::new(release, 3, 0);
         quorum.network.run(10_000);
@@ -237,12 +237,12 @@ fn after_the_leader_is_killed_another_one_has_everything() {
         for node in 1..=3 {
             assert_eq!(quorum.committed(node), "a b", "{release}: {node}");
         }
-        assert_eq!(quorum.leader(), Some(second), "{release}: who comes back follows");
+        assert_eq!(quorum.leader(), Some(second), "{release}: the restarted node becomes a follower");
     }
 }
 
 #[test]
-fn what_a_cut_off_leader_appends_is_cut_when_it_comes_back() {
+fn records_of_an_isolated_leader_are_truncated_when_it_rejoins() {
     for release in RELEASES {
         let mut quorum = Quorum::new(release, 3, 0);
         quorum.network.run(10_000);
@@ -273,7 +273,7 @@ fn what_a_cut_off_leader_appends_is_cut_when_it_comes_back() {
 }
 
 #[test]
-fn a_voter_that_was_cut_off_topples_a_healthy_leader_up_to_3_9() {
+fn a_rejoining_voter_disrupts_a_healthy_leader_up_to_3_9() {
     for release in RELEASES {
         let mut quorum = Quorum::new(release, 3, 0);
         quorum.network.run(10_000);
@@ -303,7 +303,7 @@ fn a_leader_that_is_stopped_names_its_successor() {
 }
 
 #[test]
-fn a_vote_outlives_the_process_that_gave_it() {
+fn the_election_state_survives_a_restart() {
     let mut quorum = Quorum::new("3.9", 3, 0);
     quorum.network.run(10_000);
     let before: Vec<LeaderEpoch> = (1..=3).map(|node| quorum.member(node).raft.election().epoch).collect();
@@ -316,11 +316,14 @@ fn a_vote_outlives_the_process_that_gave_it() {
     }
     quorum.network.run(10_000);
     let leader = quorum.leader().expect("elected again");
-    assert!(quorum.member(leader).raft.election().epoch > before[0], "nobody leads twice in one epoch");
+    assert!(
+        quorum.member(leader).raft.election().epoch > before[0],
+        "a restarted quorum elects its leader in a new epoch"
+    );
 }
 
 #[test]
-fn a_quorum_at_rest_does_little() {
+fn an_idle_quorum_takes_few_steps() {
     let mut quorum = Quorum::new("4.1", 3, 3);
     quorum.network.run(10_000);
     let before = quorum.network.now;
@@ -328,7 +331,7 @@ fn a_quorum_at_rest_does_little() {
     assert_eq!(
         quorum.network.now,
         before + Micros::from_millis(600_000),
-        "else the run has failed by itself"
+        "the idle quorum must run for the full ten minutes"
     );
 }
 
@@ -337,7 +340,7 @@ fn settings(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
 }
 
 #[test]
-fn whoever_is_behind_the_start_of_the_log_copies_a_snapshot_in_pieces() {
+fn a_replica_below_the_log_start_offset_fetches_a_snapshot_in_chunks() {
     for release in ["3.3", "3.9", "4.4"] {
         let mut quorum = Quorum::new(release, 3, 1);
         quorum.settings = settings(&[("metadata.max.retention.bytes", "1")]);
@@ -360,7 +363,10 @@ fn whoever_is_behind_the_start_of_the_log_copies_a_snapshot_in_pieces() {
         quorum.network.run(61_000);
         let leader = quorum.leader().expect("elected");
         let log = quorum.member(leader).raft.log().expect("open");
-        assert!(log.log().start_offset().0 > 0 && log.snapshots.len() == 1, "{release}: it is cut");
+        assert!(
+            log.log().start_offset().0 > 0 && log.snapshots.len() == 1,
+            "{release}: the log prefix is deleted"
+        );
         quorum.start(4);
         quorum.network.run(3_000);
         quorum.append("last");
@@ -391,10 +397,10 @@ fn an_empty_disk_is_filled_from_a_snapshot_from_3_6_on() {
 }
 
 #[test]
-fn voters_come_and_go_while_the_quorum_works() {
+fn voters_are_added_and_removed_while_the_quorum_runs() {
     for release in ["3.9", "4.1"] {
         let mut quorum = Quorum::dynamic(release, 4, 3);
-        assert_eq!(quorum.voters(4), [1, 2, 3], "{release}: who only reads learns it from the log");
+        assert_eq!(quorum.voters(4), [1, 2, 3], "{release}: an observer learns the voters from the log");
         assert!(!quorum.member(4).raft.is_voter(), "{release}");
         assert_eq!(quorum.add(1), Some(KafkaError::DuplicateVoter), "{release}");
         assert_eq!(quorum.remove(4, DirectoryId(5)), Some(KafkaError::VoterNotFound), "{release}");
@@ -417,7 +423,7 @@ fn voters_come_and_go_while_the_quorum_works() {
 }
 
 #[test]
-fn a_disk_that_is_formatted_again_has_no_vote() {
+fn a_voter_with_a_reformatted_disk_cannot_vote() {
     for release in ["3.9", "4.1"] {
         let mut quorum = Quorum::dynamic(release, 3, 3);
         quorum.append("a");
@@ -433,7 +439,7 @@ fn a_disk_that_is_formatted_again_has_no_vote() {
         quorum.start(wiped);
         quorum.start(behind);
         quorum.network.run(20_000);
-        assert_eq!(quorum.leader(), None, "{release}: two of three, and one of them has forgotten all");
+        assert_eq!(quorum.leader(), None, "{release}: one of the two running nodes has a new directory id");
         quorum.start(leader);
         quorum.network.run(20_000);
         assert!(quorum.leader().is_some_and(|leader| leader != wiped), "{release}");
@@ -461,9 +467,9 @@ fn with_fixed_voters_a_wiped_disk_votes_again() {
     assert!(quorum.leader().is_some(), "it does not know that it has voted before");
 }
 
-/// The leader writes down who votes, where only the settings said it.
+/// Upgrades the static quorum to a dynamic quorum, on the leader.
 fn free_voters(quorum: &mut Quorum) -> Result<(), KafkaError> {
-    let leader = quorum.leader().expect("somebody leads");
+    let leader = quorum.leader().expect("the quorum has a leader");
     let mut member = quorum.network.nodes[leader].take().expect("it runs");
     quorum.network.envs[leader].now = quorum.network.now;
     let outcome = member.raft.free_voters(&mut quorum.network.envs[leader].env());
@@ -474,7 +480,7 @@ fn free_voters(quorum: &mut Quorum) -> Result<(), KafkaError> {
 }
 
 #[test]
-fn fixed_voters_become_voters_with_a_disk() {
+fn a_static_quorum_is_upgraded_to_a_dynamic_quorum() {
     let mut quorum = Quorum::new("4.1", 3, 1);
     quorum.network.run(10_000);
     let leader = quorum.leader().expect("elected");
@@ -490,14 +496,14 @@ fn fixed_voters_become_voters_with_a_disk() {
     quorum.network.envs[gone].disk = Default::default();
     quorum.start(gone);
     quorum.network.run(10_000);
-    assert!(!quorum.member(gone).raft.is_voter(), "its vote went with its disk");
+    assert!(!quorum.member(gone).raft.is_voter(), "a node with a new directory id is not a voter");
     assert_eq!(quorum.remove(gone, old), None);
     assert_eq!(quorum.add(gone), None);
     assert!(quorum.member(gone).raft.is_voter());
 }
 
 #[test]
-fn voters_that_the_leader_has_not_heard_of_keep_all_fixed() {
+fn the_upgrade_fails_until_every_voter_has_fetched() {
     let mut quorum = Quorum::new("4.1", 3, 0);
     quorum.network.kill(3);
     quorum.network.run(10_000);
@@ -508,10 +514,10 @@ fn voters_that_the_leader_has_not_heard_of_keep_all_fixed() {
 }
 
 #[test]
-fn a_controller_that_wants_a_vote_gets_one_from_4_2_on() {
+fn a_controller_joins_the_quorum_automatically_from_4_2_on() {
     let mut quorum = Quorum::dynamic("4.2", 4, 3);
     quorum.network.run(20_000);
-    assert_eq!(quorum.voters(4), [1, 2, 3], "nobody has asked for it");
+    assert_eq!(quorum.voters(4), [1, 2, 3], "auto-join is disabled by default");
     quorum.network.kill(4);
     quorum.settings = settings(&[("controller.quorum.auto.join.enable", "true")]);
     quorum.start(4);
@@ -521,7 +527,7 @@ fn a_controller_that_wants_a_vote_gets_one_from_4_2_on() {
     assert_eq!(quorum.remove(4, directory), None);
     quorum.network.run(10_000);
     assert_eq!(quorum.voters(4), [1, 2, 3, 4], "it comes back while it runs");
-    // A new disk: the old one's vote goes first.
+    // With a new disk, the controller first removes the voter with its old directory id.
     quorum.network.kill(4);
     quorum.network.envs[4].disk = Default::default();
     quorum.start(4);

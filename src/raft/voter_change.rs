@@ -1,11 +1,12 @@
-//! Voters that come and go while the quorum works (`AddVoterHandler`, `RemoveVoterHandler`, KIP-853).
+//! Adding and removing voters while the quorum runs (`AddVoterHandler`, `RemoveVoterHandler`, KIP-853).
 //!
-//! 1. One change at a time, by a leader that knows what is committed.
-//! 2. A new voter must be reachable, and must have had the whole log within the last hour.
-//! 3. The new set counts when it is appended; the operator is answered when it is committed.
-//! 4. A leader that has removed itself leads until then, and resigns.
+//! 1. The leader handles one change at a time, and only after it has established its high watermark.
+//! 2. A new voter must be reachable, must have caught up with the leader, and must have fetched within the last hour.
+//! 3. The new voter set takes effect when it is appended. The response is sent when it is committed.
+//! 4. A leader that removes itself resigns when the change is committed.
 //!
-//! Left out: UpdateRaftVoter, which voters send when they support other levels of `kraft.version` than the log says.
+//! Left out: UpdateRaftVoter, which a voter sends when its supported levels of `kraft.version` differ from those in the
+//! log.
 
 use super::Voter;
 use super::client::{RaftClient, RaftFailure};
@@ -23,25 +24,25 @@ use crate::messages::{ApiKey, Response};
 use crate::node::{Channel, Env, ReplyTo};
 use crate::time::{Micros, Time};
 
-/// For how long somebody who once had the whole log counts as caught up.
+/// How long after its last fetch an observer that once reached the log end still counts as caught up.
 const CAUGHT_UP: Micros = Micros::from_millis(3_600_000);
 
-/// A change that is under way.
+/// An AddRaftVoter or RemoveRaftVoter request that is in progress.
 #[derive(Clone, Debug)]
 pub(super) struct VoterChange {
     reply_to: ReplyTo,
     adds: bool,
-    /// Whether whoever asked waits until it is committed.
+    /// Whether the response is delayed until the change is committed.
     waits: bool,
-    stage: Stage,
+    stage: VoterChangeStage,
     pub until: Time,
 }
 
 #[derive(Clone, Debug)]
-enum Stage {
-    /// The new voter is asked which versions it speaks.
-    Asks(Voter),
-    /// The record stands at this offset.
+enum VoterChangeStage {
+    /// The leader is waiting for the ApiVersions response of the new voter.
+    AwaitingApiVersions(Voter),
+    /// The VotersRecord was appended at this offset and is not committed yet.
     Written(Offset),
 }
 
@@ -58,20 +59,20 @@ fn names(voters: &[Voter]) -> String {
 }
 
 impl RaftClient {
-    /// Looks up who the voters are: what formatting, the newest snapshot and the log say, in this order.
-    pub(super) fn learn_voters(&mut self, env: &mut Env<'_>) {
+    /// Loads the voter set from the bootstrap snapshot, the latest snapshot and the log, in that order.
+    pub(super) fn load_voters(&mut self, env: &mut Env<'_>) {
         let Some(log) = &self.log else { return };
         let disk = &mut *env.disk;
         let snapshot = log.latest_snapshot().map(|id| log.read_snapshot(id, disk));
-        let first = log.read_first_voters(disk);
+        let first = log.read_initial_voters(disk);
         let (Ok(first), Ok(snapshot)) = (first, snapshot.transpose()) else {
             return self.fail(RaftFailure::Disk);
         };
         if let Some(first) = first {
-            self.voters.learn(Offset::NONE, &first);
+            self.voters.apply_batch(Offset::NONE, &first);
         }
         if let (Some(id), Some(batches)) = (log.latest_snapshot(), snapshot.flatten()) {
-            self.voters.learn(Offset(id.offset.0 - 1), &batches[0]);
+            self.voters.apply_batch(Offset(id.offset.0 - 1), &batches[0]);
         }
         let mut next = log.log().start_offset();
         while let Ok(batches) = log.read(next, log.end().offset, disk)
@@ -79,17 +80,20 @@ impl RaftClient {
         {
             next = last.header.next_offset();
             for batch in &batches {
-                self.voters.learn(batch.header.base_offset, batch);
+                self.voters.apply_batch(batch.header.base_offset, batch);
             }
         }
     }
 
-    /// Why no voter can come or go at this moment, if none can.
-    fn refuses_change(&self) -> Result<(), OperatorError> {
+    /// Returns an error if the leader cannot start a voter change now.
+    fn check_voter_change_allowed(&self) -> Result<(), OperatorError> {
         let timed_out =
             |what: &str| refuse(KafkaError::RequestTimedOut, format!("Request timed out waiting for {what}"));
         if !matches!(self.role, Role::Leader(_)) {
-            return refuse(KafkaError::NotLeaderOrFollower, "This server does not lead the metadata quorum.");
+            return refuse(
+                KafkaError::NotLeaderOrFollower,
+                "This server is not the leader of the metadata quorum.",
+            );
         }
         if self.voter_change.is_some() {
             return timed_out("leader to handle previous voter change request");
@@ -126,13 +130,19 @@ impl RaftClient {
             refuse(KafkaError::DuplicateVoter, message)
         };
         let known = voters.iter().any(|known| known.id == voter.id);
-        let refused = self.refuses_change().and_then(|()| if known { is_there() } else { Ok(()) });
+        let refused =
+            self.check_voter_change_allowed().and_then(|()| if known { is_there() } else { Ok(()) });
         if refused.is_err() {
             return env.reply(reply_to, answer(true, refused));
         }
         let until = env.now + self.config.request_timeout;
-        self.voter_change =
-            Some(VoterChange { reply_to, adds: true, waits, stage: Stage::Asks(voter), until });
+        self.voter_change = Some(VoterChange {
+            reply_to,
+            adds: true,
+            waits,
+            stage: VoterChangeStage::AwaitingApiVersions(voter),
+            until,
+        });
         self.poll(env);
     }
 
@@ -151,36 +161,44 @@ impl RaftClient {
                 format!("Cannot remove voter {id}-{directory} from the set of voters [{}]", names(voters));
             refuse(KafkaError::VoterNotFound, message)
         };
-        // The last one cannot go either.
+        // The last voter cannot be removed.
         let unknown = left.len() == voters.len() || left.is_empty();
-        let refused = self.refuses_change().and_then(|()| if unknown { is_gone() } else { Ok(()) });
+        let refused =
+            self.check_voter_change_allowed().and_then(|()| if unknown { is_gone() } else { Ok(()) });
         if refused.is_err() {
             return env.reply(reply_to, answer(false, refused));
         }
         let until = env.now + self.config.request_timeout;
         let Some(at) = self.write_voters(&left, env) else { return };
-        self.voter_change =
-            Some(VoterChange { reply_to, adds: false, waits: true, stage: Stage::Written(at), until });
+        self.voter_change = Some(VoterChange {
+            reply_to,
+            adds: false,
+            waits: true,
+            stage: VoterChangeStage::Written(at),
+            until,
+        });
         self.poll(env);
     }
 
     fn write_voters(&mut self, voters: &[Voter], env: &mut Env<'_>) -> Option<Offset> {
         let Role::Leader(leader) = &mut self.role else { return None };
         let record = ControlRecord::KRaftVoters(to_record(voters));
-        Some(leader.hand_in(ControlRecord::build(env.wall, &[record]), env.now))
+        Some(leader.append(ControlRecord::build(env.wall, &[record]), env.now))
     }
 
-    /// Takes a change one step further. Part of the turn of a leader.
+    /// Advances the pending voter change. The leader calls this on every poll.
     pub(super) fn change_voters(&mut self, env: &mut Env<'_>) {
         let Some(change) = &self.voter_change else { return };
         let (reply_to, adds, waits, until) = (change.reply_to, change.adds, change.waits, change.until);
         let outcome = match change.stage.clone() {
-            Stage::Written(at) if self.high_watermark.is_some_and(|committed| committed > at) => Ok(()),
+            VoterChangeStage::Written(at) if self.high_watermark.is_some_and(|committed| committed > at) => {
+                Ok(())
+            }
             _ if until <= env.now => {
                 refuse(KafkaError::RequestTimedOut, "The voter change was not committed in time.")
             }
-            Stage::Written(_) => return,
-            Stage::Asks(voter) => match self.admits(&voter, env) {
+            VoterChangeStage::Written(_) => return,
+            VoterChangeStage::AwaitingApiVersions(voter) => match self.check_new_voter(&voter, env) {
                 None => return,
                 Some(Ok(())) => {
                     let voters = [self.voters.now(), &[voter]].concat();
@@ -190,7 +208,7 @@ impl RaftClient {
                         return env.reply(reply_to, answer(adds, Ok(())));
                     }
                     if let Some(change) = &mut self.voter_change {
-                        change.stage = Stage::Written(at);
+                        change.stage = VoterChangeStage::Written(at);
                     }
                     return;
                 }
@@ -205,8 +223,8 @@ impl RaftClient {
         }
     }
 
-    /// Whether somebody can be a voter; `None` until it has said which versions it speaks.
-    fn admits(&mut self, voter: &Voter, env: &mut Env<'_>) -> Option<Result<(), OperatorError>> {
+    /// Checks whether a node can be added as a voter. Returns `None` until its API versions are known.
+    fn check_new_voter(&mut self, voter: &Voter, env: &mut Env<'_>) -> Option<Result<(), OperatorError>> {
         let called = format!("{}-{}", voter.id, voter.directory);
         let route = Route { node: voter.node, channel: Channel::Raft };
         match self.network.ready(route, env) {
@@ -217,7 +235,7 @@ impl RaftClient {
             }
             Readiness::Ready => {}
         }
-        if self.speaks(voter.node, ApiKey::AddRaftVoter).is_none() {
+        if self.api_version(voter.node, ApiKey::AddRaftVoter).is_none() {
             let message =
                 format!("Aborted add voter operation for {called}: it does not support kraft.version 1");
             return Some(refuse(KafkaError::InvalidRequest, message));
@@ -237,11 +255,13 @@ impl RaftClient {
         })
     }
 
-    /// It leads no more: whether the change will be committed is another's affair.
-    pub(super) fn give_up_change(&mut self, env: &mut Env<'_>) {
+    /// Fails the pending voter change after this node has lost the leadership. The next leader may still commit it.
+    pub(super) fn fail_voter_change(&mut self, env: &mut Env<'_>) {
         if let Some(VoterChange { reply_to, adds, .. }) = self.voter_change.take() {
-            let refused =
-                refuse(KafkaError::NotLeaderOrFollower, "This server leads the metadata quorum no more.");
+            let refused = refuse(
+                KafkaError::NotLeaderOrFollower,
+                "This server is no longer the leader of the metadata quorum.",
+            );
             env.reply(reply_to, answer(adds, refused));
         }
     }

@@ -1,8 +1,9 @@
-//! Voters that stand in the settings become voters that can change: `kraft.version` goes from 0 to 1 while the quorum works
+//! The online upgrade from a static to a dynamic quorum, which raises `kraft.version` from 0 to 1
 //! (`LeaderState.maybeAppendUpgradedKRaftVersion`, KAFKA-16538, from 4.1 on).
 //!
-//! The leader writes down who they are, each with its disk. It knows that from their fetches; Kafka's voters also send it an
-//! UpdateRaftVoter. One that has not fetched from this leader is not known to support the level.
+//! The leader writes the voter set to the log, with the directory id of each voter. It learns these ids from the
+//! voters' fetches; in Kafka, voters also send UpdateRaftVoter. A voter that has not fetched from this leader is not
+//! known to support level 1.
 
 use super::Voter;
 use super::client::RaftClient;
@@ -15,26 +16,26 @@ use crate::ids::DirectoryId;
 use crate::node::Env;
 
 impl RaftClient {
-    /// Whether the metadata log says who votes: `kraft.version` is 1.
+    /// Returns whether the quorum is dynamic: `kraft.version` is 1 and the voter set is in the metadata log.
     pub fn can_voters_change(&self) -> bool {
         self.voters.can_change()
     }
 
-    /// From now on it does.
+    /// Upgrades `kraft.version` to 1 by appending the voter set to the metadata log.
     ///
     /// # Errors
-    /// If this node does not lead, or does not know the disk of each voter.
+    /// If this node is not the leader, or does not know the directory id of every voter.
     pub fn free_voters(&mut self, env: &mut Env<'_>) -> Result<(), OperatorError> {
         if self.voters.can_change() {
             return Ok(());
         }
-        let disk_of = |voter: &Voter| match &self.role {
+        let directory_of = |voter: &Voter| match &self.role {
             _ if voter.id == self.own => Some(self.directory),
-            Role::Leader(leader) => leader.disk_of(voter.id),
+            Role::Leader(leader) => leader.directory_of(voter.id),
             _ => None,
         };
         let with_disk = |voter: &Voter| {
-            let directory = disk_of(voter).filter(|directory| *directory != DirectoryId::default())?;
+            let directory = directory_of(voter).filter(|directory| *directory != DirectoryId::default())?;
             Some(Voter { directory, ..*voter })
         };
         let voters: Option<Vec<Voter>> = self.voters.now().iter().map(with_disk).collect();
@@ -42,7 +43,7 @@ impl RaftClient {
             let message = "Invalid upgrade of kraft.version to 1 because not all of the voters support it";
             return Err(OperatorError::new(KafkaError::InvalidUpdateVersion, message));
         };
-        leader.hand_in(ControlRecord::build(env.wall, &records(&voters)), env.now);
+        leader.append(ControlRecord::build(env.wall, &records(&voters)), env.now);
         Ok(())
     }
 }

@@ -1,12 +1,13 @@
-//! Who the voters are (`VoterSet`, `KRaftControlRecordStateMachine`, KIP-853).
+//! The voter set and its history (`VoterSet`, `KRaftControlRecordStateMachine`, KIP-853).
 //!
-//! With `kraft.version` 0 they stand in the settings of every node. From 1 on they stand in the metadata log, and a change counts as soon
-//! as it is appended: it goes when it is cut. A voter is an id and a disk. Somebody with the same id and another disk is somebody else.
+//! With `kraft.version` 0, the voters are listed in every node's configuration. With version 1, they are stored in the
+//! metadata log: a change takes effect when it is appended, and is undone if it is truncated. A voter is identified by
+//! its node id and directory id, so the same node id with a new directory id is a different voter.
 //!
-//! | file                                             | what                                                         |
-//! |--------------------------------------------------|--------------------------------------------------------------|
-//! | `meta.properties`                                | the id of the disk, drawn when it is formatted               |
-//! | `__cluster_metadata-0/0…0-0000000000.checkpoint` | the first voters, if the disk was formatted as one of theirs |
+//! | file                                             | contents                                                 |
+//! |--------------------------------------------------|----------------------------------------------------------|
+//! | `meta.properties`                                | the directory id, generated when the disk is formatted   |
+//! | `__cluster_metadata-0/0…0-0000000000.checkpoint` | the initial voters, on the disk of an initial voter only |
 
 use super::Voter;
 use super::control_record::{self as control, ControlRecord, KRaftVersionRecord, VotersRecord};
@@ -19,42 +20,43 @@ use crate::log::meta_properties;
 use crate::time::Timestamp;
 use bytes::Bytes;
 
-/// Where voters listen for each other.
+/// The name of the listener that voters use to reach each other.
 const LISTENER: &str = "CONTROLLER";
 const PORT: u16 = 9093;
 
-/// The voters, and since when.
+/// The history of the voter set.
 #[derive(Clone, Debug)]
 pub struct Voters {
-    /// The settings' own.
+    /// The static voters from the configuration.
     fixed: Vec<Voter>,
-    /// What the log says, by the offset of the record; the first voters come before all offsets.
+    /// The voter sets from the log, each with the offset of its record. The initial voters have offset -1.
     changes: Vec<(Offset, Vec<Voter>)>,
 }
 
 impl Voters {
-    /// Those that the settings name; none if the log is to say who they are.
+    /// Creates the history from the configured static voters. `fixed` is empty for a dynamic quorum.
     pub fn new(fixed: Vec<Voter>) -> Voters {
         Voters { fixed, changes: Vec::new() }
     }
 
-    /// The voters now.
+    /// Returns the latest voter set.
     pub fn now(&self) -> &[Voter] {
         self.changes.last().map_or(&self.fixed, |(_, voters)| voters)
     }
 
-    /// Whether the log says who they are: `kraft.version` is 1.
+    /// Returns whether the voter set comes from the log, which means that `kraft.version` is 1.
     pub fn can_change(&self) -> bool {
         !self.changes.is_empty()
     }
 
-    /// Whether the last change is committed, so that the next one may begin.
+    /// Returns whether the last voter change is committed, so that the next one may start.
     pub fn are_committed(&self, high_watermark: Offset) -> bool {
         self.changes.last().is_none_or(|(offset, _)| *offset < high_watermark)
     }
 
-    /// Takes in a batch that was appended, or one of a snapshot that ends there. Whether the voters have changed.
-    pub(super) fn learn(&mut self, at: Offset, batch: &RecordBatch) -> bool {
+    /// Records the voter set in a log batch at offset `at`, or in a batch of a snapshot that ends at `at`. Returns
+    /// whether the batch contained a voter set.
+    pub(super) fn apply_batch(&mut self, at: Offset, batch: &RecordBatch) -> bool {
         let records = ControlRecord::of(batch).unwrap_or_default();
         let news = records.into_iter().rev().find_map(|record| match record {
             ControlRecord::KRaftVoters(voters) => Some(voters.voters.iter().map(of_record).collect()),
@@ -68,24 +70,24 @@ impl Voters {
         false
     }
 
-    /// The log was cut.
-    pub(super) fn cut(&mut self, end: Offset) {
+    /// Undoes the voter changes at or after offset `end`, after the log was truncated.
+    pub(super) fn truncate_to(&mut self, end: Offset) {
         self.changes.retain(|(offset, _)| *offset < end);
     }
 
-    /// What a snapshot, or a leader that does not find it in the log, says of them.
+    /// Returns the control records that store the voter set in a snapshot or an empty log. Empty for a static quorum.
     pub(super) fn to_records(&self) -> Vec<ControlRecord> {
         if self.can_change() { records(self.now()) } else { Vec::new() }
     }
 }
 
-/// The records that say who votes where the log did not say it before.
+/// Returns the KRaftVersionRecord and VotersRecord that establish a dynamic quorum with these voters.
 pub(super) fn records(voters: &[Voter]) -> Vec<ControlRecord> {
     let version = KRaftVersionRecord { kraft_version: 1 };
     vec![ControlRecord::KRaftVersion(version), ControlRecord::KRaftVoters(to_record(voters))]
 }
 
-/// The record that makes these the voters.
+/// Returns the VotersRecord for this voter set.
 pub(super) fn to_record(voters: &[Voter]) -> VotersRecord {
     let voter = |voter: &Voter| control::Voter {
         voter_id: voter.id,
@@ -109,22 +111,22 @@ fn of_record(voter: &control::Voter) -> Voter {
     Voter { id: voter.voter_id, node, directory: voter.voter_directory_id }
 }
 
-/// The disk of one of the first voters, as formatting makes it (`kafka-storage format --initial-controllers`).
+/// Returns the directory id that formatting gives an initial voter (`kafka-storage format --initial-controllers`).
 pub fn first_directory(id: BrokerId) -> DirectoryId {
     DirectoryId(0xC0_0000_0000 + id.0 as u128)
 }
 
-/// Formats the disk of one of the first voters.
+/// Formats the disk of an initial voter: writes `meta.properties` and the bootstrap snapshot.
 ///
 /// # Errors
 /// If the disk fails.
 pub fn format(own: BrokerId, voters: &[Voter], disk: &mut dyn Disk) -> Result<(), DiskError> {
     disk.create_directory(LOG_DIRECTORY)?;
-    name_disk(own, first_directory(own), disk)?;
+    write_meta_properties(own, first_directory(own), disk)?;
     let header = ControlRecord::build(Timestamp(0), &records(voters));
     let log = format!("{LOG_DIRECTORY}/{}", super::metadata_log::MetadataLog::partition());
     disk.create_directory(&log)?;
-    let file = disk.open(&format!("{log}/{}", first_snapshot()), true)?;
+    let file = disk.open(&format!("{log}/{}", bootstrap_snapshot_name()), true)?;
     disk.append(file, Extent::batch(header.header.encode(), header.records))?;
     disk.flush(file)?;
     disk.close(file);
@@ -134,12 +136,12 @@ pub fn format(own: BrokerId, voters: &[Voter], disk: &mut dyn Disk) -> Result<()
     Ok(())
 }
 
-/// The name of the snapshot that formatting makes.
-pub(super) fn first_snapshot() -> String {
+/// Returns the file name of the bootstrap snapshot, which formatting writes.
+pub(super) fn bootstrap_snapshot_name() -> String {
     super::snapshot::file_name(super::OffsetAndEpoch::default())
 }
 
-fn name_disk(own: BrokerId, id: DirectoryId, disk: &mut dyn Disk) -> Result<(), DiskError> {
+fn write_meta_properties(own: BrokerId, id: DirectoryId, disk: &mut dyn Disk) -> Result<(), DiskError> {
     let path = format!("{LOG_DIRECTORY}/{META_PROPERTIES}");
     let file = disk.open(&path, true)?;
     disk.truncate(file, 0)?;
@@ -149,11 +151,11 @@ fn name_disk(own: BrokerId, id: DirectoryId, disk: &mut dyn Disk) -> Result<(), 
     Ok(())
 }
 
-/// The id of a disk. One that has none is new, and gets the id that was drawn for it.
+/// Reads the directory id from `meta.properties`. If the disk has none, generates one and writes it.
 ///
 /// # Errors
 /// If the disk fails.
-pub(super) fn disk_id(
+pub(super) fn read_or_create_directory_id(
     own: BrokerId,
     draw: impl FnOnce() -> DirectoryId,
     disk: &mut dyn Disk,
@@ -166,7 +168,7 @@ pub(super) fn disk_id(
         return Ok(known);
     }
     let id = draw();
-    name_disk(own, id, disk)?;
+    write_meta_properties(own, id, disk)?;
     Ok(id)
 }
 
@@ -180,15 +182,15 @@ mod tests {
     }
 
     #[test]
-    fn a_change_counts_when_it_is_appended_and_goes_when_it_is_cut() {
+    fn a_voter_change_applies_when_appended_and_is_undone_when_truncated() {
         let mut voters = Voters::new(vec![voter(1, 0)]);
         assert!(!voters.can_change() && voters.are_committed(Offset::ZERO));
         let batch = |all: &[Voter]| ControlRecord::build(Timestamp(1), &records(all));
         let (one, two) = (vec![voter(1, 7)], vec![voter(1, 7), voter(2, 9)]);
-        assert!(voters.learn(Offset(-1), &batch(&one)) && voters.learn(Offset(5), &batch(&two)));
+        assert!(voters.apply_batch(Offset(-1), &batch(&one)) && voters.apply_batch(Offset(5), &batch(&two)));
         assert_eq!((voters.now(), voters.can_change()), (&two[..], true));
         assert_eq!([5, 6].map(|end| voters.are_committed(Offset(end))), [false, true]);
-        voters.cut(Offset(5));
+        voters.truncate_to(Offset(5));
         assert_eq!(voters.now(), one);
     }
 
@@ -197,9 +199,15 @@ mod tests {
         let mut disk = MemoryDisk::default();
         format(BrokerId(1), &[voter(1, 7)], &mut disk).expect("formatted");
         let never = || panic!("it has one");
-        assert_eq!(disk_id(BrokerId(1), never, &mut disk), Ok(first_directory(BrokerId(1))));
+        assert_eq!(
+            read_or_create_directory_id(BrokerId(1), never, &mut disk),
+            Ok(first_directory(BrokerId(1)))
+        );
         let mut new = MemoryDisk::default();
-        assert_eq!(disk_id(BrokerId(1), || DirectoryId(77), &mut new), Ok(DirectoryId(77)));
-        assert_eq!(disk_id(BrokerId(1), never, &mut new), Ok(DirectoryId(77)));
+        assert_eq!(
+            read_or_create_directory_id(BrokerId(1), || DirectoryId(77), &mut new),
+            Ok(DirectoryId(77))
+        );
+        assert_eq!(read_or_create_directory_id(BrokerId(1), never, &mut new), Ok(DirectoryId(77)));
     }
 }
