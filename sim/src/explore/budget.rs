@@ -42,11 +42,11 @@ impl Budget {
 /// Returns the names of the machines that a plan damages.
 pub fn damaged(scenario: &Scenario) -> BTreeSet<String> {
     let mut damaged = BTreeSet::new();
-    look(&scenario.steps, &mut damaged);
+    collect_damaged(&scenario.steps, &mut damaged);
     damaged
 }
 
-fn look(steps: &[Step], damaged: &mut BTreeSet<String>) {
+fn collect_damaged(steps: &[Step], damaged: &mut BTreeSet<String>) {
     for step in steps {
         let role = match step {
             Step::PowerOff(off) => &off.node,
@@ -55,7 +55,7 @@ fn look(steps: &[Step], damaged: &mut BTreeSet<String>) {
                 _ => continue,
             },
             Step::When(when) => {
-                look(&when.steps, damaged);
+                collect_damaged(&when.steps, damaged);
                 continue;
             }
             _ => continue,

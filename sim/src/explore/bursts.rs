@@ -39,7 +39,7 @@ enum Anchor {
 }
 
 /// The state of a burst while it is being generated.
-struct Going {
+struct BurstState {
     /// The point from which the start time of the next action is measured.
     anchor: Anchor,
     /// The delay between the anchor and the next action.
@@ -76,7 +76,7 @@ impl Bursts<'_> {
     pub fn draw(&self, number: u32, budget: &mut Budget, had: &mut BTreeSet<FaultKind>) -> Vec<Planned> {
         let draw = self.draws.about(Purpose::Burst, number);
         let (anchor, epoch) = self.anchor(draw, number);
-        let mut going = Going {
+        let mut burst = BurstState {
             anchor,
             offset: Micros::ZERO,
             epoch,
@@ -87,37 +87,37 @@ impl Bursts<'_> {
         };
         if draw.one_in(4, 2) {
             let stream = self.stream(draw, number);
-            self.add(&mut going, vec![(Micros::ZERO, stream)]);
+            self.add(&mut burst, vec![(Micros::ZERO, stream)]);
         }
         for round in 0..draw.between(0, 2, MOST_ROUNDS) as u32 {
             let index = number * MOST_ACTS + round * ACTS;
             let about = self.draws.about(Purpose::Act, index);
             if about.in_ten(10, 7) {
-                self.fault(&mut going, index, Family::Late, budget, had);
+                self.fault(&mut burst, index, Family::Late, budget, had);
             }
             if about.in_ten(11, 6) {
-                self.write(&mut going, index + 1);
+                self.write(&mut burst, index + 1);
             }
             let family = if about.one_in(12, 12) { Family::Other } else { Family::Change };
-            self.fault(&mut going, index + 2, family, budget, had);
+            self.fault(&mut burst, index + 2, family, budget, had);
             if about.in_ten(13, 6) {
-                self.write(&mut going, index + 3);
+                self.write(&mut burst, index + 3);
             }
-            self.take_back(&mut going, false);
+            self.undo_faults(&mut burst, false);
         }
-        going.offset = going.offset + self.gap(draw, 5);
-        self.take_back(&mut going, true);
-        going.planned
+        burst.offset = burst.offset + self.gap(draw, 5);
+        self.undo_faults(&mut burst, true);
+        burst.planned
     }
 
     /// Undoes, one after the other, the faults whose rounds have run out, or all faults if `all` is set.
-    fn take_back(&self, going: &mut Going, all: bool) {
-        for (rounds, gap, steps) in std::mem::take(&mut going.held) {
+    fn undo_faults(&self, burst: &mut BurstState, all: bool) {
+        for (rounds, gap, steps) in std::mem::take(&mut burst.held) {
             if rounds == 0 || all {
-                going.offset = going.offset + gap;
-                self.add(going, steps.into_iter().map(|step| (Micros::ZERO, step)).collect());
+                burst.offset = burst.offset + gap;
+                self.add(burst, steps.into_iter().map(|step| (Micros::ZERO, step)).collect());
             } else {
-                going.held.push((rounds - 1, gap, steps));
+                burst.held.push((rounds - 1, gap, steps));
             }
         }
     }
@@ -125,14 +125,14 @@ impl Bursts<'_> {
     /// Adds a fault of this family to the burst, if the run has a fault kind of that family.
     fn fault(
         &self,
-        going: &mut Going,
+        burst: &mut BurstState,
         index: u32,
         family: Family,
         budget: &mut Budget,
         had: &mut BTreeSet<FaultKind>,
     ) {
         let act = self.draws.about(Purpose::Act, index);
-        going.offset = going.offset + self.gap(act, 0);
+        burst.offset = burst.offset + self.gap(act, 0);
         let kinds: Vec<(FaultKind, u32)> =
             self.kinds.iter().filter(|(kind, _)| kind.family() == family).copied().collect();
         if kinds.is_empty() {
@@ -140,9 +140,9 @@ impl Bursts<'_> {
         }
         // Repeat the previous fault kind half of the time.
         let name = if family == Family::Late { "late" } else { "change" };
-        let again = going.last.get(name).copied().filter(|_| act.one_in(6, 2));
+        let again = burst.last.get(name).copied().filter(|_| act.one_in(6, 2));
         let kind = again.unwrap_or_else(|| act.weighed(3, &kinds));
-        going.last.insert(name, kind);
+        burst.last.insert(name, kind);
         let draw = self.draws.about(Purpose::Fault, 1000 + index);
         let about = About { focus: Some(self.focus), victim: Some(self.victim) };
         let mut drawing = Drawing::new(self.shape, draw, format!("b{index}"), about);
@@ -152,27 +152,27 @@ impl Bursts<'_> {
         let mut held: BTreeMap<Micros, Vec<Step>> = BTreeMap::new();
         if act.one_in(4, 2) {
             let (ends, begins): (Vec<Planned>, Vec<Planned>) =
-                planned.into_iter().partition(|(after, step)| *after > Micros::ZERO && takes_back(step));
+                planned.into_iter().partition(|(after, step)| *after > Micros::ZERO && undoes_fault(step));
             planned = begins;
             for (after, step) in ends {
                 held.entry(after).or_default().push(step);
             }
         }
-        if !self.add(going, planned) {
+        if !self.add(burst, planned) {
             return;
         }
         had.insert(kind);
         let rounds = act.weighed(7, &[(0u64, 2), (1, 4), (MOST_ROUNDS, 3)]);
         let gap = self.gap(act, 8);
-        going.held.extend(held.into_values().map(|steps| (rounds, gap, steps)));
+        burst.held.extend(held.into_values().map(|steps| (rounds, gap, steps)));
         if family != Family::Change {
             return;
         }
-        going.epoch += drawing.epochs;
-        going.controller_epoch += i32::from(kind == FaultKind::MoveController);
+        burst.epoch += drawing.epochs;
+        burst.controller_epoch += i32::from(kind == FaultKind::MoveController);
         // The next action may wait for the effect of this fault.
         let of = Partition(self.focus().0);
-        let (epoch, controller) = (going.epoch, going.controller_epoch);
+        let (epoch, controller) = (burst.epoch, burst.controller_epoch);
         let led = |epoch| Condition::Leader(LeaderIs { of, is: None, epoch: Some(epoch) });
         let moved = |epoch| Condition::Controller(ControllerIs { is: None, epoch: Some(epoch) });
         let victim = Role::Node(broker(self.victim as u32));
@@ -186,14 +186,14 @@ impl Bursts<'_> {
             6 => (epoch..epoch + 3).map(back).collect(),
             _ => return,
         };
-        going.anchor = Anchor::Happens(Box::new(Condition::Any(any)));
-        going.offset = Micros::ZERO;
+        burst.anchor = Anchor::Happens(Box::new(Condition::Any(any)));
+        burst.offset = Micros::ZERO;
     }
 
     /// Adds a write to the burst. The next action may wait for its acknowledgement.
-    fn write(&self, going: &mut Going, index: u32) {
+    fn write(&self, burst: &mut BurstState, index: u32) {
         let act = self.draws.about(Purpose::Act, index);
-        going.offset = going.offset + self.gap(act, 0);
+        burst.offset = burst.offset + self.gap(act, 0);
         let value = format!("y{}", 1 + index);
         let mut step = produce(self.shape, act.up_to(3, 7) as usize, self.focus);
         if act.one_in(4, 4) {
@@ -201,10 +201,10 @@ impl Bursts<'_> {
         } else {
             step.value = Some(value.clone());
         }
-        let is_there = self.add(going, vec![(Micros::ZERO, Step::Produce(step))]);
+        let is_there = self.add(burst, vec![(Micros::ZERO, Step::Produce(step))]);
         if is_there && act.one_in(5, 4) {
-            going.anchor = Anchor::Happens(Box::new(Condition::Acked(Many(vec![value]))));
-            going.offset = Micros::ZERO;
+            burst.anchor = Anchor::Happens(Box::new(Condition::Acked(Many(vec![value]))));
+            burst.offset = Micros::ZERO;
         }
     }
 
@@ -218,10 +218,10 @@ impl Bursts<'_> {
     }
 
     /// Schedules steps after the current anchor. Returns false if there are no steps or no time is left for them.
-    fn add(&self, going: &mut Going, steps: Vec<Planned>) -> bool {
-        let anchored = self.anchored(&going.anchor, going.offset, steps);
+    fn add(&self, burst: &mut BurstState, steps: Vec<Planned>) -> bool {
+        let anchored = self.anchored(&burst.anchor, burst.offset, steps);
         let any = !anchored.is_empty();
-        going.planned.extend(anchored);
+        burst.planned.extend(anchored);
         any
     }
 
@@ -319,7 +319,7 @@ pub fn ends(step: &Step) -> bool {
 }
 
 /// Returns whether a step undoes its fault. Only valid for steps scheduled after the first step of the fault.
-fn takes_back(step: &Step) -> bool {
+fn undoes_fault(step: &Step) -> bool {
     match step {
         Step::When(_) => false,
         Step::SlowLink(_) => true,

@@ -7,7 +7,7 @@ use super::draw::{Draw, Draws, Purpose};
 use super::faults::Drawing;
 use super::profile::FaultKind;
 use super::settings::{CONSUMER, Shape, broker, millis, set};
-use super::settle::quick;
+use super::settle::restore_link_speed;
 use crate::scenario::cluster::ClientSpec;
 use crate::scenario::step::{Between, Cut, Link, SlowLink, Step};
 use crate::scenario::words::{Many, Role, Setting, Span, Table};
@@ -21,13 +21,13 @@ pub fn vary(draws: &Draws, era: &Era, clients: &mut Table<ClientSpec>, shape: &m
     let producers = clients.0.iter_mut().filter(|(name, _)| name.starts_with("producer-"));
     for (index, (_, spec)) in producers.enumerate() {
         let draw = draws.about(Purpose::Clients, 20 + index as u32);
-        numbers(&draw, era, &mut spec.settings);
-        gathers(&draw, &mut spec.settings);
+        vary_idempotence(&draw, era, &mut spec.settings);
+        vary_batching(&draw, &mut spec.settings);
     }
 }
 
 /// In most runs, turns producer idempotence on or off regardless of the default of the release.
-fn numbers(draw: &Draw, era: &Era, settings: &mut Table<Setting>) {
+fn vary_idempotence(draw: &Draw, era: &Era, settings: &mut Table<Setting>) {
     if default_of(ConfigKind::Producer, era, "enable.idempotence").is_none() || draw.one_in(0, 4) {
         return;
     }
@@ -41,7 +41,7 @@ fn numbers(draw: &Draw, era: &Era, settings: &mut Table<Setting>) {
 }
 
 /// Varies a producer's batching and compression, and gives it a small buffer in some runs.
-fn gathers(draw: &Draw, settings: &mut Table<Setting>) {
+fn vary_batching(draw: &Draw, settings: &mut Table<Setting>) {
     if draw.one_in(2, 2) {
         set(settings, "linger.ms", draw.of(3, &[0, 20, 300]));
         set(settings, "batch.size", draw.of(4, &[150, 1_000, 16_384]));
@@ -66,7 +66,7 @@ fn all(shape: &Shape) -> Vec<String> {
 
 impl Drawing<'_> {
     /// Generates a fault of a client or of its connection to a broker.
-    pub(super) fn befall_client(&mut self, kind: FaultKind) {
+    pub(super) fn client_fault(&mut self, kind: FaultKind) {
         let draw = self.draw;
         if kind == FaultKind::ProducerDies {
             let (name, _) = draw.of(4, &self.shape.producers);
@@ -109,5 +109,5 @@ pub fn settle(shape: &Shape) -> Vec<Step> {
     let clients = Many(all(shape).into_iter().map(Role::Node).collect::<Vec<_>>());
     let heal = Step::Heal(Link { from: brokers.clone(), to: clients.clone() });
     let producers = shape.producers.iter().map(|(name, _)| Step::Restart(Role::Node(name.clone())));
-    [heal, quick(brokers, clients)].into_iter().chain(producers).collect()
+    [heal, restore_link_speed(brokers, clients)].into_iter().chain(producers).collect()
 }

@@ -8,7 +8,7 @@
 use super::draw::{Draw, Draws, Purpose};
 use super::profile::{FaultKind, Profile};
 use super::settings::{Shape, broker};
-use super::settle::quick;
+use super::settle::restore_link_speed;
 use super::workload::Planned;
 use crate::scenario::cluster::{Cluster, Controllers};
 use crate::scenario::step::{
@@ -60,19 +60,24 @@ pub(super) fn faults(
             true => draw.of(2, moments).0 + draw.up_to(3, 2_000) * 1000,
             false => draw.up_to(3, window.0 / 1000) * 1000,
         };
-        let mut befalls =
-            Befalls { draw, names: &names, shape, name: format!("q{}", number + 1), steps: Vec::new() };
-        befalls.make(kind, &mut replaced);
-        if !befalls.steps.is_empty() {
+        let mut builder = ControllerFaultBuilder {
+            draw,
+            names: &names,
+            shape,
+            name: format!("q{}", number + 1),
+            steps: Vec::new(),
+        };
+        builder.make(kind, &mut replaced);
+        if !builder.steps.is_empty() {
             had.insert(kind);
-            planned.extend(befalls.steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
+            planned.extend(builder.steps.into_iter().map(|(after, step)| (Micros(at) + after, step)));
         }
     }
     (had, planned)
 }
 
 /// Generates the steps of one controller fault.
-struct Befalls<'a> {
+struct ControllerFaultBuilder<'a> {
     draw: Draw,
     names: &'a [String],
     shape: &'a Shape,
@@ -86,7 +91,7 @@ fn all() -> Role {
     Role::Node("zookeeper".to_owned())
 }
 
-impl Befalls<'_> {
+impl ControllerFaultBuilder<'_> {
     fn now(&mut self, step: Step) {
         self.steps.push((Micros::ZERO, step));
     }
@@ -101,7 +106,7 @@ impl Befalls<'_> {
     }
 
     /// Chooses either the active controller or a random one.
-    fn whom(&self, place: usize) -> Role {
+    fn target_role(&self, place: usize) -> Role {
         if self.draw.one_in(place, 2) { Role::Controller } else { self.named(place + 1) }
     }
 
@@ -115,7 +120,7 @@ impl Befalls<'_> {
         Micros(millis * 1000)
     }
 
-    fn all_go_on(&mut self, after: Micros, with: fn(Role) -> Step) {
+    fn recover_all(&mut self, after: Micros, with: fn(Role) -> Step) {
         for name in self.names {
             self.later(after, with(Role::Node(name.clone())));
         }
@@ -131,12 +136,12 @@ impl Befalls<'_> {
         let draw = self.draw;
         match kind {
             FaultKind::ControllerDies => {
-                self.now(Step::Kill(self.whom(4)));
-                self.all_go_on(self.lasts(6), Step::Restart);
+                self.now(Step::Kill(self.target_role(4)));
+                self.recover_all(self.lasts(6), Step::Restart);
             }
             FaultKind::ControllerStandsStill => {
-                self.now(Step::Pause(self.whom(4)));
-                self.all_go_on(self.lasts(6), Step::Resume);
+                self.now(Step::Pause(self.target_role(4)));
+                self.recover_all(self.lasts(6), Step::Resume);
             }
             FaultKind::ControllerIsCutOff => self.cut_off(),
             FaultKind::ControllerIsSlow => self.slow_down(),
@@ -158,7 +163,7 @@ impl Befalls<'_> {
                 );
                 let nodes = if draw.one_in(8, 3) { self.majority(9) } else { vec![self.named(4)] };
                 nodes.into_iter().for_each(|node| self.now(Step::PowerOff(PowerOff { node, survives })));
-                self.all_go_on(self.lasts(6), Step::Restart);
+                self.recover_all(self.lasts(6), Step::Restart);
             }
             FaultKind::ControllerLosesDisk => {
                 let name = draw.of(4, self.names);
@@ -176,7 +181,7 @@ impl Befalls<'_> {
                 for node in self.majority(9) {
                     self.now(if die { Step::Kill(node) } else { Step::Pause(node) });
                 }
-                self.all_go_on(self.lasts(6), if die { Step::Restart } else { Step::Resume });
+                self.recover_all(self.lasts(6), if die { Step::Restart } else { Step::Resume });
             }
             FaultKind::LateToController => {
                 let from = Some(Role::Node(broker(draw.up_to(4, u64::from(self.shape.brokers) - 1) as u32)));
@@ -214,7 +219,7 @@ impl Befalls<'_> {
         if others.is_empty() || self.draw.one_in(10, 2) {
             others.push(all());
         }
-        let (mut from, mut to) = (Many(vec![self.whom(4)]), Many(others));
+        let (mut from, mut to) = (Many(vec![self.target_role(4)]), Many(others));
         if self.draw.one_in(11, 3) {
             std::mem::swap(&mut from, &mut to);
         }
@@ -248,7 +253,7 @@ impl Befalls<'_> {
                     bandwidth: None,
                     one_way: draw.one_in(11, 2),
                 };
-                (Step::SlowLink(link), quick(from, to))
+                (Step::SlowLink(link), restore_link_speed(from, to))
             }
         };
         self.now(slow);
@@ -263,7 +268,7 @@ pub(super) fn settle(cluster: &Cluster, shape: &Shape) -> Vec<Step> {
     let controllers = Many(vec![all()]);
     let mut last = vec![
         Step::Heal(Link { from: controllers.clone(), to: everybody.clone() }),
-        quick(controllers, everybody),
+        restore_link_speed(controllers, everybody),
     ];
     for node in names(cluster).into_iter().map(Role::Node) {
         last.push(Step::SlowCpu(SlowCpu { node: node.clone(), factor: 1 }));

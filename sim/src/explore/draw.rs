@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn draws_reach_what_they_may() {
+    fn draws_follow_their_ranges_and_weights() {
         let mut seen = [0; 3];
         let mut weighed = [0; 2];
         for ordinal in 0..600 {

@@ -179,7 +179,7 @@ impl Drawing<'_> {
     }
 
     /// Chooses a broker, either by name or by the role that it has when the step runs.
-    fn whom(&self, place: usize) -> Role {
+    fn target_role(&self, place: usize) -> Role {
         let (partition, _) = *self.partition(place);
         match self.draw.up_to(place + 2, 7) {
             0..3 => Role::Leader(partition),
@@ -274,7 +274,7 @@ impl Drawing<'_> {
         let draw = self.draw;
         match kind {
             FaultKind::Kill => {
-                self.now(Step::Kill(self.whom(4)));
+                self.now(Step::Kill(self.target_role(4)));
                 self.restart_all(self.away(8));
             }
             FaultKind::Shutdown => {
@@ -299,17 +299,17 @@ impl Drawing<'_> {
                         self.later(Micros(1000), Step::When(When { within, ..When::at_once(gone, steps) }));
                     }
                 } else {
-                    self.now(Step::Shutdown(self.whom(4)));
+                    self.now(Step::Shutdown(self.target_role(4)));
                     let all: Vec<u32> = (0..self.shape.brokers).collect();
                     self.restart_once_down(&all, away);
                 }
             }
             FaultKind::Pause => {
                 let reader = draw.one_in(12, 8).then(|| Role::Node("consumer-1".to_owned()));
-                self.now(Step::Pause(reader.unwrap_or_else(|| self.whom(4))));
+                self.now(Step::Pause(reader.unwrap_or_else(|| self.target_role(4))));
                 self.resume_all(self.away(8));
             }
-            FaultKind::ExpireSession => self.now(Step::ExpireSession(self.whom(4))),
+            FaultKind::ExpireSession => self.now(Step::ExpireSession(self.target_role(4))),
             FaultKind::MoveController => self.move_controller(),
             FaultKind::ElectPreferred => {
                 let all = self.shape.partitions.iter().map(|(partition, _)| Partition(*partition)).collect();
@@ -336,8 +336,9 @@ impl Drawing<'_> {
                         ("ControlledShutdown", 1),
                     ],
                 );
-                let whom = Some(node(self.broker(5)));
-                let (from, to) = if api == "ControlledShutdown" { (whom, None) } else { (None, whom) };
+                let target_role = Some(node(self.broker(5)));
+                let (from, to) =
+                    if api == "ControlledShutdown" { (target_role, None) } else { (None, target_role) };
                 let to = to.filter(|_| !draw.one_in(14, 7));
                 let mut messages = self.messages(Some(api), from, to, draw.one_in(7, 4));
                 if draw.in_ten(12, 3) {
@@ -413,12 +414,13 @@ impl Drawing<'_> {
             }
             FaultKind::Cut | FaultKind::CutOneWay => self.cut(kind == FaultKind::CutOneWay),
             FaultKind::CutFromZooKeeper => {
-                let whom = node(self.broker(4));
-                let (from, to) = (Many(vec![whom.clone()]), Many(vec![Role::Node("zookeeper".to_owned())]));
+                let target_role = node(self.broker(4));
+                let (from, to) =
+                    (Many(vec![target_role.clone()]), Many(vec![Role::Node("zookeeper".to_owned())]));
                 self.now(Step::Cut(Cut { from: from.clone(), to: to.clone(), one_way: draw.one_in(6, 4) }));
                 if draw.one_in(9, 3) {
                     // The session expires while the broker is partitioned, so the broker does not learn of the expiry.
-                    self.now(Step::ExpireSession(whom));
+                    self.now(Step::ExpireSession(target_role));
                 }
                 self.later(self.away(7), Step::Heal(Link { from, to }));
             }
@@ -517,11 +519,11 @@ impl Drawing<'_> {
             | FaultKind::MemberIsBusy
             | FaultKind::MemberStopsPolling
             | FaultKind::MemberLeaves
-            | FaultKind::CoordinatorGoes => self.befall_group(kind),
-            FaultKind::ProducerDies | FaultKind::ClientLinkFails => self.befall_client(kind),
+            | FaultKind::CoordinatorGoes => self.group_fault(kind),
+            FaultKind::ProducerDies | FaultKind::ClientLinkFails => self.client_fault(kind),
             FaultKind::TransactionCoordinatorGoes
             | FaultKind::LateInTransaction
-            | FaultKind::ProducerStandsStill => self.befall_transaction(kind),
+            | FaultKind::ProducerStandsStill => self.transaction_fault(kind),
             FaultKind::ControllerDies
             | FaultKind::ControllerStandsStill
             | FaultKind::ControllerIsCutOff

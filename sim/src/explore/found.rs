@@ -38,7 +38,7 @@ impl Found {
         }
         std::fs::create_dir_all(directory)
             .map_err(|error| refused(format!("cannot create the directory {place}: {error}")))?;
-        let probe = aside(&directory.join("probe"));
+        let probe = temporary_path(&directory.join("probe"));
         let probed = std::fs::write(&probe, b"").and_then(|()| std::fs::remove_file(&probe));
         let cannot = |error: Error| refused(format!("cannot write to the directory {place}: {error}"));
         probed.map(|()| found).map_err(cannot)
@@ -78,7 +78,7 @@ impl Found {
 
 /// Returns a unique temporary path next to `path`, since searches on several machines may share one directory. The name
 /// is random because processes in containers can all have the same process id.
-fn aside(path: &Path) -> PathBuf {
+fn temporary_path(path: &Path) -> PathBuf {
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     path.with_file_name(format!(".{name}.{:016x}.part", RandomState::new().hash_one(std::process::id())))
 }
@@ -99,7 +99,7 @@ pub fn write_whole(path: &Path, text: &str) -> Result<(), Problem> {
 }
 
 fn replace(file: &Path, text: &str) -> Result<(), Error> {
-    let part = aside(file);
+    let part = temporary_path(file);
     let fill = |mut new: File| {
         if let Ok(old) = file.metadata() {
             new.set_permissions(old.permissions())?;
@@ -143,8 +143,8 @@ pub fn name(failure: &Failure) -> String {
     format!("{era}-{profile}-{seed}")
 }
 
-/// The replay line of a failing trial. It ends with `fails=` and the first violated property, so that `trial replay` can tell
-/// whether a later version still reproduces this failure.
+/// The replay line of a failing trial. It ends with `fails=` and the first violated property, so that
+/// `trial replay` can tell whether a later version still reproduces this failure.
 pub(crate) fn replay_line(outcome: &Outcome, failure: &Failure) -> String {
     let fails = outcome.fails_by.first().map(|property| format!(" fails={property}"));
     format!("{}{}", failure.line, fails.unwrap_or_default())

@@ -53,10 +53,10 @@ pub struct Own {
 const BUSY: usize = 10;
 
 /// The number of plans that are sampled to check that a user setting applies to some broker, client or topic.
-const LOOKED_AT: u64 = 32;
+const SAMPLED_PLANS: u64 = 32;
 
 /// Generated settings that define a consumer's role. They are kept when conflicting settings are removed.
-const ITS_OWN: [&str; 5] = [
+const CONSUMER_ROLE_SETTINGS: [&str; 5] = [
     "group.id",
     "group.instance.id",
     "auto.offset.reset",
@@ -74,7 +74,7 @@ const WAITS: [(ConfigKind, &[&str]); 2] = [
 const DRAWN_WAIT: u64 = 25_000;
 
 /// The maximum extra time for client timeouts at the end of a plan. A trial is stopped after 15 simulated minutes.
-const LONGEST_REST: Micros = Micros::from_millis(500_000);
+const MAX_FINAL_WAIT: Micros = Micros::from_millis(500_000);
 
 impl Own {
     /// Reads the cluster of a scenario file.
@@ -102,7 +102,7 @@ impl Own {
                 Problem::new(format!("{file}: random plans need at least two brokers, numbered from 0"));
             return Err(problem.help("for example, `\"brokers\": 3` creates broker-0, broker-1 and broker-2"));
         }
-        if !own.cluster.topics.0.iter().any(|(name, spec)| takes_anything(name, spec)) {
+        if !own.cluster.topics.0.iter().any(|(name, spec)| accepts_random_records(name, spec)) {
             let problem =
                 Problem::new(format!("{file}: the cluster has no topic that random records can be sent to"));
             return Err(problem.help("add a topic that is not compacted under `cluster`"));
@@ -130,7 +130,7 @@ impl Own {
                 draws.about(Purpose::Assignment, 1_000 + index as u32).up_to(0, 1_000),
                 era,
             );
-            if takes_anything(name, spec) {
+            if accepts_random_records(name, spec) {
                 let all = spec.assignment.iter().flatten().enumerate();
                 partitions
                     .extend(all.map(|(number, of)| (TopicPartition::new(name, number as i32), of.clone())));
@@ -193,7 +193,7 @@ impl Own {
 }
 
 /// Returns whether a topic accepts random records. A compacted topic does not, because it requires keys.
-fn takes_anything(name: &str, spec: &TopicSpec) -> bool {
+fn accepts_random_records(name: &str, spec: &TopicSpec) -> bool {
     let policy = spec.settings.get("cleanup.policy");
     name != OFFSETS_TOPIC && policy.is_none_or(|Setting(policy)| !policy.contains("compact"))
 }
@@ -228,8 +228,8 @@ impl Ground {
         let can = |set: &[Given]| {
             let ground = Ground { set: set.to_vec(), ..self.clone() };
             let mut first = None;
-            for seed in 1..=LOOKED_AT {
-                match ground.try_it(&Draws::new(seed), era, profile) {
+            for seed in 1..=SAMPLED_PLANS {
+                match ground.try_build(&Draws::new(seed), era, profile) {
                     Ok(_) => return Ok(()),
                     Err(problem) => first = first.or(Some(problem)),
                 }
@@ -245,8 +245,9 @@ impl Ground {
         if self.is_drawn() {
             return Vec::new();
         }
-        let seeds = 1..=LOOKED_AT;
-        let shapes: Vec<Shape> = seeds.map(|seed| self.lay(&Draws::new(seed), era, profile).1).collect();
+        let seeds = 1..=SAMPLED_PLANS;
+        let shapes: Vec<Shape> =
+            seeds.map(|seed| self.build_cluster(&Draws::new(seed), era, profile).1).collect();
         let mut notes = Vec::new();
         if profile.has_power_failures() && shapes.iter().all(|shape| shape.min_isr < 2) {
             notes.push(
@@ -265,61 +266,61 @@ impl Ground {
     }
 
     /// Returns the cluster of a plan and its [`Shape`].
-    pub(super) fn lay(&self, draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
+    pub(super) fn build_cluster(&self, draws: &Draws, era: &Era, profile: Profile) -> (Cluster, Shape) {
         if self.is_drawn() {
             return cluster(draws, era, profile);
         }
         let mut left = self.clone();
         // Drop the settings of clients, brokers or topics that this plan does not have.
         while !left.set.is_empty() {
-            match left.try_it(draws, era, profile) {
-                Ok(laid) => return laid,
+            match left.try_build(draws, era, profile) {
+                Ok(built) => return built,
                 Err(_) => {
                     let alone = |given: &Given| Ground { set: vec![given.clone()], ..self.clone() };
                     let known = left.set.len();
-                    left.set.retain(|given| alone(given).try_it(draws, era, profile).is_ok());
+                    left.set.retain(|given| alone(given).try_build(draws, era, profile).is_ok());
                     if left.set.len() == known {
                         left.set.pop();
                     }
                 }
             }
         }
-        left.try_it(draws, era, profile).expect("a plan without user settings is valid")
+        left.try_build(draws, era, profile).expect("a plan without user settings is valid")
     }
 
-    fn try_it(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
+    fn try_build(&self, draws: &Draws, era: &Era, profile: Profile) -> Result<(Cluster, Shape), Problem> {
         let (drawn, mut shape) = cluster(draws, era, profile);
-        let mut laid = match &self.cluster {
+        let mut built = match &self.cluster {
             Some(own) => own.with(drawn, &mut shape, draws, era),
             None => drawn,
         };
-        if profile == Profile::Quorum && !quorum::has_quorum(&laid, era) {
+        if profile == Profile::Quorum && !quorum::has_quorum(&built, era) {
             return Err(Problem::new(
                 "the profile `quorum` needs a KRaft cluster, but this cluster uses ZooKeeper",
             )
             .help("add `\"controller\": \"kraft\"` to the `cluster` section of the file"));
         }
         if !self.set.is_empty() {
-            let mut scenario = bare(laid, era);
+            let mut scenario = bare(built, era);
             let mut names = Names::of(&scenario).map_err(|(_, problem)| problem)?;
             given::apply(&mut scenario, &mut names, &self.set, &[era])?;
-            laid = scenario.cluster;
+            built = scenario.cluster;
             for client in names.clients {
-                let own = laid.clients.0.iter_mut().find(|(name, _)| *name == client.name);
+                let own = built.clients.0.iter_mut().find(|(name, _)| *name == client.name);
                 own.into_iter().for_each(|(_, spec)| *spec = client.spec.clone());
             }
         }
-        let mut laid = self.go_together(laid, era)?;
+        let mut built = self.remove_conflicting_settings(built, era)?;
         if self.cluster.is_none() {
-            enough_replicas(&mut laid, era, &mut shape);
+            enough_replicas(&mut built, era, &mut shape);
         }
-        measure(&laid, era, &mut shape);
-        Ok((laid, shape))
+        update_shape(&built, era, &mut shape);
+        Ok((built, shape))
     }
 
     /// Removes generated client settings until they no longer conflict with the user's: timeouts first, then the rest.
-    fn go_together(&self, mut laid: Cluster, era: &Era) -> Result<Cluster, Problem> {
-        let valid = |laid: &Cluster| Ready::of(bare(laid.clone(), era), "the cluster");
+    fn remove_conflicting_settings(&self, mut built: Cluster, era: &Era) -> Result<Cluster, Problem> {
+        let valid = |built: &Cluster| Ready::of(bare(built.clone(), era), "the cluster");
         let is_given = |name: &str| {
             let mut given = self.set.iter().map(|(known, _)| known.as_str());
             given.any(|known| {
@@ -330,30 +331,31 @@ impl Ground {
             |client: &str| self.cluster.as_ref().is_none_or(|own| own.cluster.clients.get(client).is_none());
         let mut problem = None;
         for gives_way in [|name: &str| name.ends_with(".ms"), |_: &str| true] {
-            match valid(&laid) {
-                Ok(_) => return Ok(laid),
+            match valid(&built) {
+                Ok(_) => return Ok(built),
                 Err(found) => problem = problem.or(Some(found)),
             }
-            for (_, spec) in laid.clients.0.iter_mut().filter(|(name, _)| is_drawn(name)) {
-                let stays = |name: &str| is_given(name) || ITS_OWN.contains(&name) || !gives_way(name);
+            for (_, spec) in built.clients.0.iter_mut().filter(|(name, _)| is_drawn(name)) {
+                let stays =
+                    |name: &str| is_given(name) || CONSUMER_ROLE_SETTINGS.contains(&name) || !gives_way(name);
                 spec.settings.0.retain(|(name, _)| stays(name));
             }
         }
-        match (valid(&laid), problem) {
+        match (valid(&built), problem) {
             (Err(_), Some(problem)) => {
                 Err(problem.help("this error was caused by the settings given with `--set`"))
             }
-            _ => Ok(laid),
+            _ => Ok(built),
         }
     }
 
     /// Returns an extra final wait if a client has longer timeouts than generated clients have.
-    pub(super) fn rest(&self, laid: &Cluster, era: &Era) -> Option<Step> {
+    pub(super) fn rest(&self, built: &Cluster, era: &Era) -> Option<Step> {
         if self.is_drawn() {
             return None;
         }
         let mut longest = 0;
-        for (name, spec) in &laid.clients.0 {
+        for (name, spec) in &built.clients.0 {
             for (kind, waits) in WAITS {
                 let is_it = match ClientKind::of(name) {
                     Some(ClientKind::Producer) => kind == ConfigKind::Producer,
@@ -364,7 +366,7 @@ impl Ground {
                 longest = waits.chain([longest]).max().unwrap_or(0);
             }
         }
-        (longest > DRAWN_WAIT).then(|| Step::RunFor(Span(millis(2 * longest).min(LONGEST_REST))))
+        (longest > DRAWN_WAIT).then(|| Step::RunFor(Span(millis(2 * longest).min(MAX_FINAL_WAIT))))
     }
 }
 
@@ -392,16 +394,16 @@ fn number(settings: &Table<Setting>, kind: ConfigKind, era: &Era, name: &str) ->
 }
 
 /// Returns the effective `min.insync.replicas` of a topic.
-fn minimum(laid: &Cluster, spec: &TopicSpec, era: &Era) -> u32 {
+fn minimum(built: &Cluster, spec: &TopicSpec, era: &Era) -> u32 {
     let own = spec.settings.get("min.insync.replicas").and_then(|Setting(value)| value.trim().parse().ok());
-    let of_all = || number(&laid.settings, ConfigKind::Broker, era, "min.insync.replicas");
+    let of_all = || number(&built.settings, ConfigKind::Broker, era, "min.insync.replicas");
     own.or_else(|| of_all().map(|minimum| minimum as u32)).unwrap_or(1)
 }
 
 /// Adds replicas to generated topics until they satisfy `min.insync.replicas`, so that producers can write.
-fn enough_replicas(laid: &mut Cluster, era: &Era, shape: &mut Shape) {
-    let wanted: Vec<u32> = laid.topics.0.iter().map(|(_, spec)| minimum(laid, spec, era)).collect();
-    for ((name, spec), wanted) in laid.topics.0.iter_mut().zip(wanted) {
+fn enough_replicas(built: &mut Cluster, era: &Era, shape: &mut Shape) {
+    let wanted: Vec<u32> = built.topics.0.iter().map(|(_, spec)| minimum(built, spec, era)).collect();
+    for ((name, spec), wanted) in built.topics.0.iter_mut().zip(wanted) {
         for (number, replicas) in spec.assignment.iter_mut().flatten().enumerate() {
             let others: Vec<i32> = (0..shape.brokers as i32).filter(|id| !replicas.contains(id)).collect();
             let missing = (wanted as usize).saturating_sub(replicas.len());
@@ -414,10 +416,10 @@ fn enough_replicas(laid: &mut Cluster, era: &Era, shape: &mut Shape) {
 }
 
 /// Updates `shape` from the settings of the final cluster.
-fn measure(laid: &Cluster, era: &Era, shape: &mut Shape) {
-    let of_brokers = |name: &str| number(&laid.settings, ConfigKind::Broker, era, name);
+fn update_shape(built: &Cluster, era: &Era, shape: &mut Shape) {
+    let of_brokers = |name: &str| number(&built.settings, ConfigKind::Broker, era, name);
     let time = |name: &str, known: Micros| of_brokers(name).map_or(known, millis);
-    let session = match quorum::has_quorum(laid, era) {
+    let session = match quorum::has_quorum(built, era) {
         false => "zookeeper.session.timeout.ms",
         true => "broker.session.timeout.ms",
     };
@@ -426,11 +428,11 @@ fn measure(laid: &Cluster, era: &Era, shape: &mut Shape) {
     let socket = time("replica.socket.timeout.ms", shape.socket);
     shape.socket = socket.max(time("controller.socket.timeout.ms", socket));
     shape.request =
-        laid.settings.get("request.timeout.ms").and_then(|Setting(value)| value.parse().ok()).map(millis);
-    let busy = laid.topics.0.iter().filter(|(name, spec)| takes_anything(name, spec));
-    shape.min_isr = busy.map(|(_, spec)| minimum(laid, spec, era)).min().unwrap_or(1).max(1);
+        built.settings.get("request.timeout.ms").and_then(|Setting(value)| value.parse().ok()).map(millis);
+    let busy = built.topics.0.iter().filter(|(name, spec)| accepts_random_records(name, spec));
+    shape.min_isr = busy.map(|(_, spec)| minimum(built, spec, era)).min().unwrap_or(1).max(1);
     let producers =
-        laid.clients.0.iter().filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Producer));
+        built.clients.0.iter().filter(|(name, _)| ClientKind::of(name) == Some(ClientKind::Producer));
     let waits = |spec: &ClientSpec| {
         let acks = value(&spec.settings, ConfigKind::Producer, era, "acks");
         acks.is_some_and(|acks| matches!(acks.as_str(), "all" | "-1"))
@@ -458,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_is_the_same_in_every_plan_and_what_does_not_go_with_it_gives_way() {
+    fn user_settings_apply_to_every_plan_and_override_conflicting_ones() {
         let set = given(&[
             ("min.insync.replicas", "2"),
             ("acks", "all"),
@@ -487,7 +489,7 @@ mod tests {
     }
 
     #[test]
-    fn plans_stand_on_the_cluster_of_a_file() {
+    fn plans_use_the_cluster_of_a_file() {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("my cluster.json").display().to_string();
         let text = r#"{
@@ -531,7 +533,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_is_said_before_the_first_plan() {
+    fn invalid_settings_are_rejected_before_the_search() {
         let refused = |settings: &[(&str, &str)]| {
             let asked = question("3.9", Profile::Elections, Ground { cluster: None, set: given(settings) });
             asked.unwrap_err().to_string()

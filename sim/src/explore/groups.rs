@@ -43,7 +43,7 @@ const ASSIGNORS: [(Release, &str); 4] = [
 ];
 
 /// The only partition of `__consumer_offsets`. Its leader is the group coordinator.
-fn home() -> TopicPartition {
+fn coordinator_partition() -> TopicPartition {
     TopicPartition::new(OFFSETS_TOPIC, 0)
 }
 
@@ -126,14 +126,14 @@ fn topics(shape: &Shape) -> Many<String> {
 
 impl Drawing<'_> {
     /// Generates a fault of a group member or of the group coordinator.
-    pub(super) fn befall_group(&mut self, kind: FaultKind) {
+    pub(super) fn group_fault(&mut self, kind: FaultKind) {
         let draw = self.draw;
         let (name, wants) = draw.of(4, &self.shape.members);
         let (member, by) = (Role::Node(name.clone()), Many(vec![name.clone()]));
-        let in_vain = draw.one_in(9, 3);
-        if in_vain && kind != FaultKind::MemberLeaves {
+        let disturbs_request = draw.one_in(9, 3);
+        if disturbs_request && kind != FaultKind::MemberLeaves {
             let (any, _) = draw.of(11, &self.shape.members);
-            self.now(self.speaks_in_vain(any));
+            self.now(self.delay_or_drop_group_request(any));
         }
         match kind {
             FaultKind::MemberDies => {
@@ -160,13 +160,13 @@ impl Drawing<'_> {
                     false => self.now(Step::Unsubscribe(by.clone())),
                 }
                 let back = self.lasts(5);
-                if in_vain {
-                    self.later(back, self.speaks_in_vain(name));
+                if disturbs_request {
+                    self.later(back, self.delay_or_drop_group_request(name));
                 }
                 self.later(back, Step::Subscribe(Subscribe { by, to: Some(wants), pattern: None }));
             }
             FaultKind::CoordinatorGoes => {
-                let coordinator = Role::Leader(home());
+                let coordinator = Role::Leader(coordinator_partition());
                 match draw.up_to(7, 3) {
                     0 => self.now(Step::Pause(coordinator)),
                     1 => self.now(Step::ExpireSession(coordinator)),
@@ -179,8 +179,8 @@ impl Drawing<'_> {
                 if draw.one_in(8, 2) {
                     self.operate(
                         back + millis(2_000),
-                        home(),
-                        Step::ElectPreferred(Many(vec![Partition(home())])),
+                        coordinator_partition(),
+                        Step::ElectPreferred(Many(vec![Partition(coordinator_partition())])),
                     );
                 }
             }
@@ -190,7 +190,7 @@ impl Drawing<'_> {
 
     /// Returns a step that delays or drops the member's next JoinGroup or SyncGroup request, or its response. The delay
     /// may exceed the session timeout.
-    fn speaks_in_vain(&self, member: String) -> Step {
+    fn delay_or_drop_group_request(&self, member: String) -> Step {
         let draw = self.draw;
         let api = draw.weighed(10, &[("JoinGroup", 2), ("SyncGroup", 1)]);
         let from = Some(Role::Node(member));

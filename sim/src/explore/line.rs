@@ -61,17 +61,17 @@ impl fmt::Display for Line {
 
 /// Formats the `cluster=` and `set=` words of a replay line, each preceded by a space.
 pub(super) fn given(cluster: Option<&str>, set: &[Given]) -> String {
-    let cluster = cluster.map(|file| format!(" cluster={}", in_a_word(file)));
-    let set = set.iter().map(|(name, value)| format!(" set={name}={}", in_a_word(value)));
+    let cluster = cluster.map(|file| format!(" cluster={}", escape_word(file)));
+    let set = set.iter().map(|(name, value)| format!(" set={name}={}", escape_word(value)));
     cluster.into_iter().chain(set).collect()
 }
 
 /// Escapes spaces and `%`, so that the text is a single word of a replay line.
-fn in_a_word(text: &str) -> String {
+fn escape_word(text: &str) -> String {
     text.replace('%', "%25").replace(' ', "%20")
 }
 
-fn from_a_word(word: &str) -> String {
+fn unescape_word(word: &str) -> String {
     word.replace("%20", " ").replace("%25", "%")
 }
 
@@ -139,12 +139,12 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 rules.push((rule.to_owned(), value.to_owned()));
                 false
             }
-            "cluster" => cluster.replace(from_a_word(value)).is_some(),
+            "cluster" => cluster.replace(unescape_word(value)).is_some(),
             "set" => {
                 let Some((name, value)) = value.split_once('=') else {
                     return Err(Problem::new(format!("`{word}` has no value; expected set=SETTING=VALUE")));
                 };
-                set.push((name.to_owned(), from_a_word(value)));
+                set.push((name.to_owned(), unescape_word(value)));
                 false
             }
             "fails" => check_properties(&[value.to_owned()]).map(|()| false)?,
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_reads_as_it_prints() {
+    fn a_replay_line_round_trips() {
         let line = Line {
             era: kafka::era::Era::parse("2.8.0").unwrap().release,
             profile: Profile::Elections,
@@ -309,7 +309,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_is_no_line_whatever_it_is_called() {
+    fn a_path_containing_an_equals_sign_is_not_a_replay_line() {
         let directory = tempfile::tempdir().unwrap();
         let there = directory.path().join("seed=3");
         std::fs::write(&there, "{}").unwrap();
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_with_a_line_is_said() {
+    fn invalid_replay_lines_are_reported() {
         for (text, expected) in [
             ("era=2.8.0 profile=elections", "`seed` is missing"),
             ("era=7.7 profile=elections seed=1", "7.7"),

@@ -93,15 +93,16 @@ pub(super) fn draw_as(
     seed: u64,
 ) -> Drawn {
     let draws = Draws::new(seed);
-    let (mut cluster, mut shape) = ground.lay(&draws, era, profile);
+    let (mut cluster, mut shape) = ground.build_cluster(&draws, era, profile);
     // Do not add a transactional producer if the user gave a cluster or settings.
     let is_mixed = generation >= Generation::Transactions
         && ground.is_drawn()
         && transactions::mix_in(&draws, era, profile, &mut cluster, &mut shape);
     let has_quorum = quorum::has_quorum(&cluster, era);
-    let are_befallen = has_quorum && generation >= Generation::Controllers;
+    let has_controller_faults = has_quorum && generation >= Generation::Controllers;
     // Do not change the metadata log settings of the user's own cluster.
-    let is_log_touched = are_befallen && generation >= Generation::MetadataLog && ground.cluster.is_none();
+    let is_log_touched =
+        has_controller_faults && generation >= Generation::MetadataLog && ground.cluster.is_none();
     let window = Micros(draws.about(Purpose::Moments, 1).between(0, 5_000, 16_000) * 1000);
     let moments = faults::moments(&draws, window);
     let kinds = faults::kinds(&draws, profile);
@@ -139,7 +140,7 @@ pub(super) fn draw_as(
             planned.extend(steps);
         }
     }
-    if are_befallen {
+    if has_controller_faults {
         controllers::count(&draws, &mut cluster);
         let (kinds, faults) = controllers::faults(&draws, &cluster, &shape, profile, &moments, window);
         had.extend(kinds);
@@ -163,7 +164,7 @@ pub(super) fn draw_as(
     let mut in_force = settle::liveness(&shape);
     // Insert before the final wait for the cluster to recover. Clients have been restarted by then.
     last.splice(last.len() - 1..last.len() - 1, settle_extras);
-    if are_befallen {
+    if has_controller_faults {
         last.splice(0..0, controllers::settle(&cluster, &shape));
         in_force.push(controllers::LIVENESS.to_owned());
     }

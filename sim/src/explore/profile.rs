@@ -377,7 +377,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_kind_stands_in_the_table_once_and_in_everything_or_with_clients() {
+    fn every_fault_kind_has_one_row_and_is_used_by_a_profile() {
         for (index, row) in TABLE.iter().chain(OF_CONTROLLERS).enumerate() {
             assert_eq!(row.0 as usize, index, "{:?}", row.0);
         }

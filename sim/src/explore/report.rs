@@ -163,7 +163,7 @@ fn causes(summary: &Summary) -> String {
     let titles = ["because of", "", "fixed in", "trials", "first"];
     let mut rows = vec![titles.map(str::to_owned).to_vec()];
     for (cause, kind) in &summary.causes {
-        let mended = match cause {
+        let fixed_in = match cause {
             Cause::Rule(change) => change.since.to_string(),
             Cause::Release(release) => release.to_string(),
             Cause::Known(name) => {
@@ -171,7 +171,7 @@ fn causes(summary: &Summary) -> String {
             }
         };
         let (trials, first) = (number(kind.trials), format!("seed {}", kind.first));
-        rows.push(vec![cause.name().to_owned(), cause.source(), mended, trials, first]);
+        rows.push(vec![cause.name().to_owned(), cause.source(), fixed_in, trials, first]);
     }
     let mut text = String::new();
     if rows.len() > 1 {

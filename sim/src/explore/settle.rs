@@ -31,7 +31,7 @@ pub fn liveness(shape: &Shape) -> Vec<String> {
 }
 
 /// Returns a step that restores links to normal speed.
-pub(super) fn quick(from: Many<Role>, to: Many<Role>) -> Step {
+pub(super) fn restore_link_speed(from: Many<Role>, to: Many<Role>) -> Step {
     let fast = Some(Span(Micros(1000)));
     Step::SlowLink(SlowLink { from, to, latency: fast, jitter: fast, bandwidth: None, one_way: false })
 }
@@ -53,7 +53,7 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     if has(|step| matches!(step, Step::SlowLink(_))) {
         let mut others = brokers.clone();
         others.push(Role::Node("zookeeper".to_owned()));
-        last.push(quick(Many(brokers.clone()), Many(others)));
+        last.push(restore_link_speed(Many(brokers.clone()), Many(others)));
     }
     for node in &brokers {
         if has(|step| matches!(step, Step::SlowCpu(_))) {
@@ -76,7 +76,7 @@ pub fn settle(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     last.extend(clients::settle(shape));
     last.extend(groups::settle(shape));
     last.extend(transactions::settle(shape));
-    last.push(Step::RunFor(Span(patience(shape, has(|step| matches!(step, Step::Drop(_)))))));
+    last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));
     last
 }
 
@@ -100,7 +100,7 @@ const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
 
 /// Returns how long the cluster gets to recover: a multiple of its longest timeout, plus a margin. `lost` says whether
 /// messages may have been dropped.
-fn patience(shape: &Shape, lost: bool) -> Micros {
+fn recovery_time(shape: &Shape, lost: bool) -> Micros {
     let longest = shape.session.max(shape.lag).max(shape.socket).max(METADATA_AGE);
     let missed = if lost { REQUEST_TIMEOUT } else { Micros::ZERO };
     let group = if shape.members.is_empty() { Micros::ZERO } else { groups::PATIENCE };

@@ -44,7 +44,7 @@ const GROUP: &str = "w";
 const MOST: u32 = 14;
 
 /// The only partition of `__transaction_state`. Its leader is the transaction coordinator.
-fn home() -> TopicPartition {
+fn coordinator_partition() -> TopicPartition {
     TopicPartition::new(TRANSACTION_STATE_TOPIC, 0)
 }
 
@@ -206,7 +206,7 @@ fn produce(by: &str, partition: TopicPartition, values: Vec<String>) -> Produce 
 }
 
 /// The APIs used by transactions, each with its weight for being delayed or dropped.
-const SAID: [(&str, u32); 7] = [
+const TRANSACTION_APIS: [(&str, u32); 7] = [
     ("Produce", 5),
     ("WriteTxnMarkers", 5),
     ("EndTxn", 5),
@@ -218,11 +218,11 @@ const SAID: [(&str, u32); 7] = [
 
 impl Drawing<'_> {
     /// Generates a fault of a transaction's messages, its producer or its coordinator.
-    pub(super) fn befall_transaction(&mut self, kind: FaultKind) {
+    pub(super) fn transaction_fault(&mut self, kind: FaultKind) {
         let draw = self.draw;
         match kind {
             FaultKind::TransactionCoordinatorGoes => {
-                let coordinator = Role::Leader(home());
+                let coordinator = Role::Leader(coordinator_partition());
                 match draw.up_to(7, 4) {
                     0 => self.now(Step::Pause(coordinator)),
                     1 => self.now(Step::ExpireSession(coordinator)),
@@ -233,12 +233,13 @@ impl Drawing<'_> {
                 self.resume_all(back);
                 self.restart_all(back);
                 if draw.one_in(8, 2) {
-                    let elect = Step::ElectPreferred(Many(vec![Partition(home())]));
-                    self.operate(back + millis(2_000), home(), elect);
+                    let elect = Step::ElectPreferred(Many(vec![Partition(coordinator_partition())]));
+                    self.operate(back + millis(2_000), coordinator_partition(), elect);
                 }
             }
             FaultKind::LateInTransaction => {
-                let messages = self.messages(Some(draw.weighed(4, &SAID)), None, None, draw.one_in(5, 3));
+                let messages =
+                    self.messages(Some(draw.weighed(4, &TRANSACTION_APIS)), None, None, draw.one_in(5, 3));
                 let name = messages.name.clone().expect("`messages` always sets a name");
                 let count = draw.weighed(6, &[(Some(1), 4), (Some(2), 3), (None, 1)]);
                 let messages = Messages { count, ..messages };

@@ -117,7 +117,7 @@ mod tests {
     use crate::explore::profile::Profile;
 
     #[test]
-    fn only_some_plans_of_transactions_have_it() {
+    fn only_some_transaction_plans_have_a_transform() {
         let era = Era::parse("2.4").expect("a release");
         let with = |profile| {
             let plans = (1..=40).map(|seed| plan::draw(&era, &[], profile, seed).scenario);

@@ -97,10 +97,10 @@ pub fn realise_to_its_end(
     begins: &mut dyn FnMut(),
     onlooker: &mut dyn FnMut(&World) -> bool,
 ) -> (RunResult, Scenario) {
-    realise_patiently(ready, seed, [BUDGET, PATIENCE], begins, onlooker)
+    run_with_retry(ready, seed, [BUDGET, PATIENCE], begins, onlooker)
 }
 
-fn realise_patiently(
+fn run_with_retry(
     ready: &Ready,
     seed: u64,
     [first, last]: [Budget; 2],
@@ -317,13 +317,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_trial_that_is_only_busy_comes_to_its_end() {
+    fn a_busy_trial_is_rerun_with_a_larger_budget() {
         let question = Question::read("3.9", &[], "elections", &[]).unwrap();
         let (_, ready) = question.plan(1);
         let run = |events: [u64; 2]| {
             let budgets = events.map(|events| Budget { events, ..BUDGET });
             let mut runs = 0;
-            let (result, _) = realise_patiently(&ready, 1, budgets, &mut || runs += 1, &mut |_: &World| true);
+            let (result, _) = run_with_retry(&ready, 1, budgets, &mut || runs += 1, &mut |_: &World| true);
             (result.hash, result.unmet.is_some(), runs)
         };
         let whole = run([BUDGET.events; 2]);

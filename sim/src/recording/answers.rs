@@ -181,7 +181,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_end_of_a_metadata_log_is_told_against_the_longest() {
+    fn metadata_log_ends_are_relative_to_the_longest() {
         let ends = [("101", 1500), ("3", 1499), ("102", 0), ("103", 1400)];
         let ends = ends.into_iter().map(|(id, end)| (id.to_owned(), end)).collect();
         assert_eq!(log_ends(ends), "3: complete; 101: complete; 102: empty; 103: partial");

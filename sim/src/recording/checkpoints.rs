@@ -1,5 +1,5 @@
-//! A race of the recorder: it may read a follower's `replication-offset-checkpoint` just before the follower rewrites
-//! it.
+//! Handles a race in which the recorder reads a follower's `replication-offset-checkpoint` just before the follower
+//! rewrites the file.
 //!
 //! A recorder reads the cluster state one second after the last change that it can observe. A follower learns the final
 //! high watermark from an empty fetch response, up to `replica.fetch.wait.max.ms` after the last append, and writes it

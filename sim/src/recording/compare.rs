@@ -76,22 +76,27 @@ pub fn compare_within(recording: &Recording, budget: u32) -> Comparison {
         return Comparison { equal: 0, forced: Vec::new(), difference: None, needs };
     }
     crate::kernel::host::host(0, || {
-        let firsts = first_controllers(recording);
-        let budget = budget.div_ceil(firsts.len() as u32);
-        let work = WORK / firsts.len() as u64;
+        let candidates = first_controllers(recording);
+        let budget = budget.div_ceil(candidates.len() as u32);
+        let work = WORK / candidates.len() as u64;
         let mut deepest = None;
-        for first in &firsts {
+        for first in &candidates {
             let half = budget.div_ceil(2);
-            let mut search =
-                Search { recording, budget: half, work: work / 2, deepest, in_vain: Some(BTreeSet::new()) };
+            let mut search = Search {
+                recording,
+                budget: half,
+                work: work / 2,
+                deepest,
+                unmatched_steps: Some(BTreeSet::new()),
+            };
             let player = Player::new(recording, *first);
             let found = search.all_steps(&player).or_else(|| {
-                (search.budget, search.in_vain) = (search.budget + budget / 2, None);
+                (search.budget, search.unmatched_steps) = (search.budget + budget / 2, None);
                 search.work += work / 2;
                 search.all_steps(&player)
             });
             if let Some((equal, mut forced)) = found {
-                if *first != firsts[0] {
+                if *first != candidates[0] {
                     forced.push((1, format!("broker-{first} is the initial controller")));
                 }
                 forced.reverse();
@@ -123,7 +128,7 @@ pub fn show(recording: &Recording) -> Vec<Shown> {
             all.push(Shown { words: step.words.clone(), facts });
         }
         if recording.last.is_some() {
-            let race = race::of_the_end(&player.running()).swap_remove(0);
+            let race = race::of_final_shutdown(&player.running()).swap_remove(0);
             player.stop(&race);
             all.push(Shown { words: "all brokers are stopped".to_owned(), facts: player.facts() });
         }
@@ -170,7 +175,7 @@ struct Search<'a> {
     /// The furthest step that failed: the equal facts and forced races before it, and its difference.
     deepest: Option<(Found, Difference)>,
     /// Steps that no race outcome has matched, which are then played only with default timing. `None` disables this.
-    in_vain: Option<BTreeSet<usize>>,
+    unmatched_steps: Option<BTreeSet<usize>>,
 }
 
 /// The number of equal facts, and the forced race outcomes with the last step first.
@@ -191,10 +196,10 @@ impl<'a> Search<'a> {
         let step = self.recording.steps.get(index);
         let mut races = match (step, &self.recording.last) {
             (Some(step), _) => race::of_step(step, self.recording),
-            (None, Some(_)) => race::of_the_end(&player.running()),
+            (None, Some(_)) => race::of_final_shutdown(&player.running()),
             (None, None) => return Some((before, Vec::new())),
         };
-        if self.in_vain.as_ref().is_some_and(|in_vain| in_vain.contains(&index)) {
+        if self.unmatched_steps.as_ref().is_some_and(|unmatched_steps| unmatched_steps.contains(&index)) {
             races.truncate(1);
         }
         let mut was_equal = false;
@@ -244,8 +249,8 @@ impl<'a> Search<'a> {
                 return Some((equal, all));
             }
         }
-        if let Some(in_vain) = self.in_vain.as_mut().filter(|_| !was_equal) {
-            in_vain.insert(index);
+        if let Some(unmatched_steps) = self.unmatched_steps.as_mut().filter(|_| !was_equal) {
+            unmatched_steps.insert(index);
         }
         None
     }

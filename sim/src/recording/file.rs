@@ -8,7 +8,7 @@ use super::operation::Reader;
 use super::reader::At;
 use super::then::{self, Seen};
 use super::then_transactions;
-use super::transaction_facts::Firsts;
+use super::transaction_facts::Baselines;
 use crate::scenario::eras;
 use crate::scenario::parse::not_json;
 use crate::scenario::problem::Problem;
@@ -142,7 +142,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     let era = eras::read(kafka.text()?).map_err(|problem| (kafka.path.clone(), problem))?;
     let ids = at.need("brokers")?;
     let brokers = ids.ids()?;
-    if brokers.is_empty() || has_twins(&brokers) {
+    if brokers.is_empty() || has_duplicates(&brokers) {
         return Err(ids.bad("expected a non-empty list of broker ids, each once"));
     }
     let controllers = controllers(at, &era)?;
@@ -171,7 +171,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     };
     let start = at.get("start");
     let coordinators = start.as_ref().map_or(Ok(None), |start| self::coordinators(start, &brokers))?;
-    let mut firsts = Firsts::default();
+    let mut baselines = Baselines::default();
     let steps = at.need("steps")?;
     let mut topic = None;
     let mut read = Vec::new();
@@ -189,7 +189,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
         }
         operations.extend(late);
         let then = one.get("then").map(|then| match coordinators {
-            Some(_) => then_transactions::then(&then, &mut firsts),
+            Some(_) => then_transactions::then(&then, &mut baselines),
             None => then::then(&then, topic),
         });
         let then = then.transpose()?;
@@ -216,7 +216,7 @@ fn recording(at: &At<'_>, source: &Arc<Source>, positions: &Arc<Positions>) -> R
     })
 }
 
-fn has_twins(ids: &[i32]) -> bool {
+fn has_duplicates(ids: &[i32]) -> bool {
     (1..ids.len()).any(|index| ids[..index].contains(&ids[index]))
 }
 
@@ -248,7 +248,7 @@ fn controllers(at: &At<'_>, era: &Era) -> Result<Vec<i32>, Found> {
             (ids.clone(), ids.ids()?)
         }
     };
-    if controllers.is_empty() || has_twins(&controllers) {
+    if controllers.is_empty() || has_duplicates(&controllers) {
         return Err(ids.bad("expected a non-empty list of controller ids, each once"));
     }
     Ok(controllers)

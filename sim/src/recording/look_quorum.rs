@@ -18,30 +18,32 @@ use kafka::raft::quorum_state::Election;
 
 /// A snapshot for detecting whether a cluster is still changing: leaders, ISRs, registrations and log offsets.
 #[derive(PartialEq, Eq, Debug)]
-pub(super) struct Pulse {
+pub(super) struct ActivitySnapshot {
     active: Option<NodeId>,
     versions: Vec<Option<ZkVersion>>,
     unfenced: Vec<BrokerId>,
     replicas: Vec<(Offset, Offset)>,
 }
 
-impl Pulse {
+impl ActivitySnapshot {
     /// Whether anything differs apart from the high watermarks of replicas, which a recorder cannot observe.
-    pub(super) fn differs_visibly(&self, other: &Pulse) -> bool {
-        let log_ends = |pulse: &Pulse| pulse.replicas.iter().map(|(end, _)| *end).collect::<Vec<_>>();
+    pub(super) fn differs_visibly(&self, other: &ActivitySnapshot) -> bool {
+        let log_ends = |activity_snapshot: &ActivitySnapshot| {
+            activity_snapshot.replicas.iter().map(|(end, _)| *end).collect::<Vec<_>>()
+        };
         (self.active, &self.versions, &self.unfenced) != (other.active, &other.versions, &other.unfenced)
             || log_ends(self) != log_ends(other)
     }
 }
 
 /// Takes a snapshot of the cluster's current state, for detecting changes.
-pub(super) fn pulse(world: &World) -> Pulse {
+pub(super) fn activity_snapshot(world: &World) -> ActivitySnapshot {
     let look = Look(world);
     let partitions = world.nodes.control_plane().partitions();
     let brokers = || world.nodes.broker_nodes();
     let replicas = brokers().flat_map(|(_, node)| partitions.iter().map(move |of| (node, *of)));
     let ends = replicas.filter_map(|(node, of)| look.replica(node, of));
-    Pulse {
+    ActivitySnapshot {
         active: world.nodes.active_controller().map(|(node, _)| node),
         versions: partitions.iter().map(|of| Some(look.state(*of)?.1)).collect(),
         unfenced: brokers().map(|(id, _)| id).filter(|id| look.is_registered(*id)).collect(),

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 
 /// Fields that are left out of the comparison, because they vary between runs or only identify the subject.
-const BY_CHANCE: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
+const IGNORED_FIELDS: &[&str] = &["brokerId", "brokerEpoch", "controllerId", "voters", "grantingVoters"];
 
 /// Fields that are 0 in every cluster that has never had ZooKeeper.
 const ALWAYS_ZERO: &[&str] = &["zkMigrationState"];
@@ -59,7 +59,7 @@ impl Appended {
             .filter(|(name, _)| {
                 *name != "type"
                     && *name != "partition"
-                    && !BY_CHANCE.iter().chain(ALWAYS_ZERO).any(|left| left == name)
+                    && !IGNORED_FIELDS.iter().chain(ALWAYS_ZERO).any(|left| left == name)
             })
             .map(|(name, value)| format!("{name}={value}"))
             .collect();

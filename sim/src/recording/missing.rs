@@ -22,7 +22,7 @@ mod tests {
     use crate::scenario::source::Source;
 
     #[test]
-    fn who_lost_a_vote_may_have_to_join_by_itself() {
+    fn auto_join_is_needed_only_after_a_voter_is_removed() {
         let needs = |setting: &str, operation: &str| {
             let text = format!(
                 r#"{{"kafka": "4.4.0", "mode": "KRaft", "brokers": [1], "controllers": [1, 2, 3],

@@ -213,7 +213,7 @@ impl Reader<'_> {
         let took = at.get("took_ms").or_else(|| at.get("after_ms"));
         let took = Micros::from_millis(took.map_or(Ok(0), |took| took.integer())?.clamp(0, 3_600_000));
         let mut done = Done { operation, told, took, path: at.path.clone() };
-        self.put_off(&mut done);
+        self.defer_result(&mut done);
         Ok(done)
     }
 

@@ -138,7 +138,7 @@ impl Reader<'_> {
     }
 
     /// Moves the result of an operation that was not awaited to the next step, during which it arrived.
-    pub(super) fn put_off(&self, done: &mut Done) {
+    pub(super) fn defer_result(&self, done: &mut Done) {
         let Operation::Transaction(asked @ TransactionOperation::NotAwaited(_)) = &done.operation else {
             return;
         };

@@ -5,7 +5,7 @@
 //! 2. Each operation uses a new client, as the recorder's script does. Records are sent one at a time, each after the
 //!    previous send has completed.
 //! 3. After the last operation of a step, the replay waits until the sessions of dead brokers have expired and no fact
-//!    has changed for a second. After a fault it waits at least [`AFTERMATH`] for delayed effects.
+//!    has changed for a second. After a fault it waits at least [`DELAYED_EFFECTS_WAIT`] for delayed effects.
 
 use super::answers;
 use super::checkpoints::LateCheckpoints;
@@ -13,8 +13,8 @@ use super::cluster::{latency, spec};
 use super::facts::{About, Facts, NOTHING};
 use super::file::{Recording, Step};
 use super::operation::Operation;
-use super::play_transactions::Watched;
-use super::race::{BUSIER, Looked, Pace, Race, SLOWER, Slow, leaves_aftermath};
+use super::play_transactions::TransactionReplayState;
+use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER, Slow, has_delayed_effects};
 use super::{look, look_quorum};
 use crate::scenario::look::Look;
 use crate::scenario::run::exceptions;
@@ -30,7 +30,7 @@ pub(super) const QUIET: Micros = Micros::from_millis(1000);
 /// The interval at which the cluster state is polled.
 pub(super) const LOOK: Micros = Micros::from_millis(100);
 /// The minimum wait after a fault, an election or a settings change before the cluster counts as stable.
-const AFTERMATH: Micros = Micros::from_millis(10_000);
+const DELAYED_EFFECTS_WAIT: Micros = Micros::from_millis(10_000);
 /// The timeout of every wait during a replay.
 pub(super) const PATIENCE: Micros = Micros::from_millis(300_000);
 /// A simulated cluster on which a recording is replayed.
@@ -45,7 +45,7 @@ pub(super) struct Player<'a> {
     /// The end of the metadata log when the current step started.
     pub(super) since: Offset,
     /// The state kept between the steps of a recording of transactions.
-    pub(super) watched: Watched,
+    pub(super) watched: TransactionReplayState,
     /// The checkpoints that a recorder may have read too early after the last step.
     pub(super) checkpoints: LateCheckpoints,
 }
@@ -66,7 +66,7 @@ impl<'a> Player<'a> {
         };
         let is_up = player.until(PATIENCE, &up);
         assert!(is_up, "the brokers and ZooKeeper must start");
-        player.run_for(AFTERMATH);
+        player.run_for(DELAYED_EFFECTS_WAIT);
         for client in usize::from(reader.0)..player.world.nodes.slots.len() {
             player.world.kill(NodeId(client as u16));
         }
@@ -75,7 +75,7 @@ impl<'a> Player<'a> {
     }
 
     pub(super) fn of(recording: &'a Recording, world: World, operator: NodeId, reader: NodeId) -> Player<'a> {
-        let (since, watched) = (Offset::ZERO, Watched::default());
+        let (since, watched) = (Offset::ZERO, TransactionReplayState::default());
         let checkpoints = LateCheckpoints::default();
         Player { recording, world, operator, reader, sends: 0, refused: None, since, watched, checkpoints }
     }
@@ -102,21 +102,22 @@ impl<'a> Player<'a> {
         }
         self.run_for(race.later);
         self.shape(race.slow, latency(self.recording) + SLOWER, BUSIER);
-        let late = self.hold_up(race.slow);
+        let late = self.delay_controlled_shutdown(race.slow);
         let mut told = Facts::new();
         let mut is_fault = false;
         for (index, operation) in step.operations.iter().map(|done| &done.operation).enumerate() {
             if let Some(answer) = self.operation(operation, race) {
                 told.insert(About::Told(index), answer);
             }
-            is_fault |= leaves_aftermath(operation);
+            is_fault |= has_delayed_effects(operation);
             if index + 1 < step.operations.len() && waits(operation) != (race.pace == Pace::Other) {
                 self.settle(self.world.now(), false);
             }
         }
-        let more_comes = step.operations.last().is_none_or(|last| leaves_aftermath(&last.operation));
-        if race.looked != Looked::AtOnce && (step.then.is_some() || more_comes) {
-            let is_patient = race.looked == Looked::Later || is_fault && race.looked == Looked::Settled;
+        let more_comes = step.operations.last().is_none_or(|last| has_delayed_effects(&last.operation));
+        if race.read_time != ReadTime::AtOnce && (step.then.is_some() || more_comes) {
+            let is_patient =
+                race.read_time == ReadTime::Later || is_fault && race.read_time == ReadTime::Settled;
             self.settle(self.world.now(), is_patient);
         }
         self.shape(race.slow, latency(self.recording), 1);
@@ -179,7 +180,7 @@ impl<'a> Player<'a> {
     }
 
     /// Delays the responses to a broker's ControlledShutdown requests.
-    fn hold_up(&mut self, slow: Option<Slow>) -> Option<MessageRuleId> {
+    fn delay_controlled_shutdown(&mut self, slow: Option<Slow>) -> Option<MessageRuleId> {
         let Some(Slow::Leave(broker)) = slow else { return None };
         let matches = MessageMatch {
             api: Some(ApiKey::ControlledShutdown),
@@ -194,7 +195,7 @@ impl<'a> Player<'a> {
     pub(super) fn run_for(&mut self, span: Micros) {
         let until = self.world.now() + span;
         while self.world.step(until).is_some() {
-            self.hear();
+            self.collect_results();
         }
     }
 
@@ -217,7 +218,7 @@ impl<'a> Player<'a> {
         let (mut last, mut since) = (self.facts(), self.world.now());
         loop {
             let now = self.world.now();
-            let waited = !wait || (now >= began + AFTERMATH && self.no_dead_sessions());
+            let waited = !wait || (now >= began + DELAYED_EFFECTS_WAIT && self.no_dead_sessions());
             if now >= until || (waited && now >= since + QUIET) {
                 return;
             }
@@ -321,7 +322,7 @@ impl<'a> Player<'a> {
         self.world.command(self.operator, command);
         let until = self.world.now() + PATIENCE;
         while self.world.step(until).is_some() {
-            self.hear();
+            self.collect_results();
             for (_, delivery) in self.world.deliveries() {
                 if let Delivery::Done(done) = delivery {
                     self.refused = done.clone().err();

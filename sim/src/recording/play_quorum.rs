@@ -12,7 +12,7 @@ use super::file::{Recording, Step};
 use super::look_quorum;
 use super::operation::Operation;
 use super::play::{LOOK, PATIENCE, Player, QUIET};
-use super::race::{BUSIER, Looked, Pace, Race, SLOWER};
+use super::race::{BUSIER, Pace, Race, ReadTime, SLOWER};
 use super::race_quorum::may_be_awaited;
 use crate::scenario::look::Look;
 use crate::world::nodes::{Process, Status};
@@ -45,7 +45,7 @@ impl<'a> Player<'a> {
             let mut player = Player::elect(recording, active.unwrap_or(recording.controllers[0]), seed);
             let elected = player.active();
             (elected.is_some() && (active.is_none() || elected == active)).then(|| {
-                player.come_up();
+                player.wait_for_brokers();
                 player
             })
         };
@@ -69,7 +69,7 @@ impl<'a> Player<'a> {
     }
 
     /// Waits until every broker is ready. If the recorded cluster was new, its whole metadata log is compared.
-    fn come_up(&mut self) {
+    fn wait_for_brokers(&mut self) {
         let serves = |player: &Player<'_>| {
             let look = Look(&player.world);
             player.recording.brokers.iter().all(|id| look.is_registered(BrokerId(*id)))
@@ -141,12 +141,12 @@ impl<'a> Player<'a> {
         }
         if let Some(then) = &step.then {
             let seen = Micros::from_millis(then.after);
-            let until = match race.looked {
-                Looked::Later => seen + LATER,
-                Looked::AfterScan => seen + SCAN,
+            let until = match race.read_time {
+                ReadTime::Later => seen + LATER,
+                ReadTime::AfterScan => seen + SCAN,
                 _ => seen,
             };
-            self.settle_quorum(began + until, race.looked != Looked::Soon);
+            self.settle_quorum(began + until, race.read_time != ReadTime::Soon);
         }
         self.shape(race.slow, latency(self.recording), 1);
         told
@@ -156,7 +156,7 @@ impl<'a> Player<'a> {
     fn settle_quorum(&mut self, not_before: Time, expects: bool) {
         let expectation = self.world.now() + EXPECTATION;
         let until = (self.world.now() + PATIENCE).max(not_before);
-        let (mut last, mut since) = (look_quorum::pulse(&self.world), self.world.now());
+        let (mut last, mut since) = (look_quorum::activity_snapshot(&self.world), self.world.now());
         self.checkpoints = LateCheckpoints::since_now(&self.world);
         loop {
             let now = self.world.now();
@@ -165,7 +165,7 @@ impl<'a> Player<'a> {
                 return;
             }
             self.run_for(LOOK);
-            let is = look_quorum::pulse(&self.world);
+            let is = look_quorum::activity_snapshot(&self.world);
             match is.differs_visibly(&last) {
                 true => self.checkpoints = LateCheckpoints::since_now(&self.world),
                 false => self.checkpoints.update(&self.world),

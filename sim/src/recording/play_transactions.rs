@@ -14,8 +14,8 @@ use super::file::{Recording, Step};
 use super::look_transactions::{self, Ends};
 use super::operation_transactions::TransactionOperation;
 use super::play::{PATIENCE, Player, QUIET};
-use super::race::{BUSIER, Looked, Race, SLOWER, leaves_aftermath};
-use super::transaction_facts::{Firsts, ReaderShown};
+use super::race::{BUSIER, Race, ReadTime, SLOWER, has_delayed_effects};
+use super::transaction_facts::{Baselines, ReaderShown};
 use super::{look, look_quorum};
 use crate::net::connection::Direction;
 use crate::scenario::look::Look;
@@ -58,10 +58,10 @@ enum Asked {
 
 /// The state that a replay of transactions keeps between steps.
 #[derive(Clone, Default)]
-pub(super) struct Watched {
+pub(super) struct TransactionReplayState {
     /// The facts collected after the last step.
     shown: Facts,
-    firsts: Firsts,
+    baselines: Baselines,
     ends: Ends,
     producers: BTreeMap<String, NodeId>,
     /// The message rules that hold back WriteTxnMarkers, each with its destination broker.
@@ -117,7 +117,7 @@ impl Player<'_> {
                 settings: settings.into_iter().collect(),
             });
         }
-        self.settle_known(QUIET);
+        self.wait_until_stable(QUIET);
         self.watched.ends = look_transactions::ends(&self.world);
     }
 
@@ -137,9 +137,13 @@ impl Player<'_> {
             }
             self.run_for(Micros(done.took.0.saturating_sub(self.world.now().since(asked).0)));
         }
-        let is_fault = step.operations.iter().any(|done| leaves_aftermath(&done.operation));
-        self.settle_known(if is_fault && race.looked == Looked::Settled { QUIET + QUIET } else { QUIET });
-        if race.looked == Looked::Later {
+        let is_fault = step.operations.iter().any(|done| has_delayed_effects(&done.operation));
+        self.wait_until_stable(if is_fault && race.read_time == ReadTime::Settled {
+            QUIET + QUIET
+        } else {
+            QUIET
+        });
+        if race.read_time == ReadTime::Later {
             self.run_for(LATER);
         }
         self.shape(race.slow, latency(self.recording), 1);
@@ -148,7 +152,7 @@ impl Player<'_> {
     }
 
     /// Runs until exactly the running brokers are registered and nothing has changed for `quiet`.
-    fn settle_known(&mut self, quiet: Micros) {
+    fn wait_until_stable(&mut self, quiet: Micros) {
         let is_known = |player: &Player<'_>| {
             let look = Look(&player.world);
             player.recording.brokers.iter().all(|id| {
@@ -158,10 +162,10 @@ impl Player<'_> {
         };
         self.until(EXPECTATION, &is_known);
         let until = self.world.now() + PATIENCE;
-        let (mut last, mut since) = (look_quorum::pulse(&self.world), self.world.now());
+        let (mut last, mut since) = (look_quorum::activity_snapshot(&self.world), self.world.now());
         while self.world.now() < until && self.world.now() < since + quiet {
             self.run_for(super::play::LOOK);
-            let is = look_quorum::pulse(&self.world);
+            let is = look_quorum::activity_snapshot(&self.world);
             if is != last {
                 (last, since) = (is, self.world.now());
             }
@@ -172,7 +176,7 @@ impl Player<'_> {
         let mut shown = look_transactions::shown(&self.world, self.watched.ends);
         shown.readers = read(&self.world);
         self.watched.ends = look_transactions::ends(&self.world);
-        let mut found = shown.facts(&mut self.watched.firsts);
+        let mut found = shown.facts(&mut self.watched.baselines);
         look::alive(&self.world, &mut found);
         found.extend(self.committed());
         self.watched.shown = found;
@@ -236,7 +240,7 @@ impl Player<'_> {
                     .partition(|(id, _)| brokers.contains(id));
                 self.watched.held = kept;
                 let released: Vec<(i32, MessageRuleId)> = released;
-                self.lose_markers_of_the_dead(&released);
+                self.drop_markers_of_dead_coordinators(&released);
                 released.into_iter().for_each(|(_, rule)| self.world.remove_message_rule(rule));
                 None
             }
@@ -314,12 +318,12 @@ impl Player<'_> {
             if self.world.step(until).is_none() {
                 return format!("{NOTHING} within {} s", PATIENCE.0 / 1_000_000);
             }
-            self.hear();
+            self.collect_results();
         }
     }
 
     /// Stores the call results that the last event delivered.
-    pub(super) fn hear(&mut self) {
+    pub(super) fn collect_results(&mut self) {
         if self.watched.open.is_empty() {
             return;
         }
@@ -343,7 +347,7 @@ impl Player<'_> {
     }
 
     /// Discards the requests that these rules hold back if the coordinator that sent them is down.
-    fn lose_markers_of_the_dead(&mut self, held: &[(i32, MessageRuleId)]) {
+    fn drop_markers_of_dead_coordinators(&mut self, held: &[(i32, MessageRuleId)]) {
         let nodes = &self.world.nodes;
         let connections = &mut self.world.kernel.network.connections;
         for id in connections.ids(|connection| nodes.slot(connection.opener).status == Status::Down) {

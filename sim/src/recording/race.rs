@@ -21,7 +21,7 @@ pub(super) struct Race {
     /// The node or links that are slowed down during the step.
     pub slow: Option<Slow>,
     /// When the recorder read the cluster state.
-    pub looked: Looked,
+    pub read_time: ReadTime,
     /// Whether the producer of an earlier step is reused, with its cached metadata.
     pub same_client: bool,
     /// Whether the periodic metadata refresh of the reused producer is due when it sends.
@@ -61,7 +61,7 @@ pub(super) enum Drawn {
 
 /// When the recorder read the cluster state after a step.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub(super) enum Looked {
+pub(super) enum ReadTime {
     /// After all delayed effects of the step had had time to happen.
     #[default]
     Settled,
@@ -136,14 +136,14 @@ impl fmt::Display for Race {
             }
             None => {}
         }
-        match self.looked {
-            Looked::Settled => {}
-            Looked::Soon => parts.push("state read after one second without changes".to_owned()),
-            Looked::Later => parts.push("state read a few seconds later".to_owned()),
-            Looked::AfterScan => {
+        match self.read_time {
+            ReadTime::Settled => {}
+            ReadTime::Soon => parts.push("state read after one second without changes".to_owned()),
+            ReadTime::Later => parts.push("state read a few seconds later".to_owned()),
+            ReadTime::AfterScan => {
                 parts.push("state read after the next scan for unclean elections".to_owned())
             }
-            Looked::AtOnce => parts.push("state read immediately".to_owned()),
+            ReadTime::AtOnce => parts.push("state read immediately".to_owned()),
         }
         if self.same_client {
             parts.push("the producer of an earlier step is reused".to_owned());
@@ -197,10 +197,10 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let operations = || step.operations.iter().map(|done| &done.operation);
     if step.operations.is_empty() {
         // The recorder only waited: until the cluster was stable, not at all, or for delayed effects.
-        let looked = [Looked::Settled, Looked::AtOnce, Looked::Later];
-        return looked.map(|looked| Race { looked, ..plain.clone() }).to_vec();
+        let read_time = [ReadTime::Settled, ReadTime::AtOnce, ReadTime::Later];
+        return read_time.map(|read_time| Race { read_time, ..plain.clone() }).to_vec();
     }
-    let is_fault = operations().any(leaves_aftermath);
+    let is_fault = operations().any(has_delayed_effects);
     if operations().any(|operation| matches!(operation, Operation::Produce { .. })) {
         all.push(Race { same_client: true, ..plain.clone() });
         // A producer sends its metadata refresh on an existing connection, which may lead to the paused broker.
@@ -213,7 +213,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.push(Race { pace: Pace::Other, ..plain.clone() });
     }
     if !is_fault {
-        all.push(Race { looked: Looked::AtOnce, ..plain });
+        all.push(Race { read_time: ReadTime::AtOnce, ..plain });
         return all;
     }
     let brokers = &recording.brokers;
@@ -240,7 +240,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         but.chain(zookeeper).chain(peers).chain(brokers.iter().map(|broker| Slow::Cpu(*broker)))
     };
     all.extend(slow().map(|slow| Race { slow: Some(slow), ..plain.clone() }));
-    all.push(Race { looked: Looked::Soon, ..plain.clone() });
+    all.push(Race { read_time: ReadTime::Soon, ..plain.clone() });
     let phases = || (1..PHASES).map(|phase| Micros(phase * PHASE.0));
     all.extend(phases().map(|later| Race { later, ..plain.clone() }));
     if step.operations.len() > 1 {
@@ -251,7 +251,7 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         let heartbeats = PHASES..recording.heartbeat.0 / PHASE.0;
         all.extend(heartbeats.map(|phase| Race { later: Micros(phase * PHASE.0), ..plain.clone() }));
     }
-    all.extend(phases().map(|later| Race { later, looked: Looked::Soon, ..plain.clone() }));
+    all.extend(phases().map(|later| Race { later, read_time: ReadTime::Soon, ..plain.clone() }));
     let both = slow().flat_map(|slow| phases().map(move |later| (slow, later)));
     all.extend(both.map(|(slow, later)| Race { slow: Some(slow), later, ..plain.clone() }));
     all
@@ -264,7 +264,7 @@ fn recorded_controller(step: &Step, brokers: &[i32]) -> Option<i32> {
 }
 
 /// Returns whether an operation has delayed effects on the cluster.
-pub(super) fn leaves_aftermath(operation: &Operation) -> bool {
+pub(super) fn has_delayed_effects(operation: &Operation) -> bool {
     !matches!(
         operation,
         Operation::Produce { .. }
@@ -276,7 +276,7 @@ pub(super) fn leaves_aftermath(operation: &Operation) -> bool {
 }
 
 /// Returns the variations to try for the final shutdown: each order of brokers, all at once, and slow links.
-pub(super) fn of_the_end(running: &[i32]) -> Vec<Race> {
+pub(super) fn of_final_shutdown(running: &[i32]) -> Vec<Race> {
     let orders = match running.len() {
         0..=4 => permutations(running),
         _ => vec![running.to_vec(), running.iter().rev().copied().collect()],
@@ -308,7 +308,7 @@ mod tests {
 
     #[test]
     fn three_brokers_can_be_stopped_in_six_orders() {
-        let all = of_the_end(&[1, 2, 3]);
+        let all = of_final_shutdown(&[1, 2, 3]);
         assert_eq!(all.iter().filter(|race| race.stop_order.len() == 3).count(), 6);
         assert_eq!(all[0].in_words().as_deref(), Some("stopped in the order broker-1, broker-2, broker-3"));
         assert_eq!(Race::default().in_words(), None);

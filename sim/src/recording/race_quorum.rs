@@ -4,7 +4,7 @@
 use super::facts::About;
 use super::file::{Recording, Step};
 use super::operation::Operation;
-use super::race::{Drawn, Looked, PHASE, Pace, Race, Slow};
+use super::race::{Drawn, PHASE, Pace, Race, ReadTime, Slow};
 use kafka::time::Micros;
 
 /// The number of seeds that are tried. Each of three controllers wins half of the elections that it can win.
@@ -48,13 +48,13 @@ pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
         all.extend(draws.map(|(draw, pace)| Race { draw: Some((draw, drawn)), ..pace.clone() }));
     }
     if operations().any(|operation| matches!(operation, Operation::Set(..))) {
-        all.push(Race { looked: Looked::AfterScan, ..plain.clone() });
+        all.push(Race { read_time: ReadTime::AfterScan, ..plain.clone() });
     }
     if touched.is_empty() {
         return all;
     }
-    all.push(Race { looked: Looked::Later, ..plain.clone() });
-    all.push(Race { looked: Looked::Soon, ..plain.clone() });
+    all.push(Race { read_time: ReadTime::Later, ..plain.clone() });
+    all.push(Race { read_time: ReadTime::Soon, ..plain.clone() });
     for pace in &paces {
         let slow = recording.brokers.iter().map(|broker| Slow::Peers(*broker));
         all.extend(slow.map(|slow| Race { slow: Some(slow), ..pace.clone() }));

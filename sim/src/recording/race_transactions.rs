@@ -1,7 +1,7 @@
 //! The races in a recording of transactions: timer phases, which broker is slow, and when the state was read.
 
 use super::file::{Recording, Step};
-use super::race::{Looked, PHASE, Race, Slow, leaves_aftermath};
+use super::race::{PHASE, Race, ReadTime, Slow, has_delayed_effects};
 use kafka::time::Micros;
 
 /// The number of phases of the brokers' periodic timers that are tried.
@@ -11,8 +11,8 @@ const PHASES: u64 = 6;
 pub(super) fn of_step(step: &Step, recording: &Recording) -> Vec<Race> {
     let plain = Race::default();
     let mut all = vec![plain.clone()];
-    all.extend([Looked::Later, Looked::Soon].map(|looked| Race { looked, ..plain.clone() }));
-    if !step.operations.iter().any(|done| leaves_aftermath(&done.operation)) {
+    all.extend([ReadTime::Later, ReadTime::Soon].map(|read_time| Race { read_time, ..plain.clone() }));
+    if !step.operations.iter().any(|done| has_delayed_effects(&done.operation)) {
         return all;
     }
     let slow = recording.brokers.iter().map(|broker| Slow::Peers(*broker));

@@ -77,7 +77,7 @@ fn shortened(one: &str, other: &str) -> (String, String) {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn long_texts_are_shown_from_where_they_part() {
+    fn long_texts_are_shown_from_their_first_difference() {
         let (one, other) =
             super::shortened(&format!("{}a", "x".repeat(100)), &format!("{}b", "x".repeat(100)));
         assert_eq!(one, format!("…{}a", "x".repeat(40)));

@@ -4,13 +4,13 @@ use super::facts::{About, NOTHING};
 use super::reader::At;
 use super::then::{Seen, sorted};
 use super::transaction_facts::{
-    AbortedShown, BatchShown, Firsts, Holds, PartitionShown, ReaderShown, Shown, StateShown,
+    AbortedShown, Baselines, BatchShown, Holds, PartitionShown, ReaderShown, Shown, StateShown,
 };
 use crate::scenario::source::Found;
 use std::collections::BTreeMap;
 
 /// Parses the `then` of a step in a recording of transactions.
-pub(super) fn then(at: &At<'_>, firsts: &mut Firsts) -> Result<Seen, Found> {
+pub(super) fn then(at: &At<'_>, baselines: &mut Baselines) -> Result<Seen, Found> {
     at.only(&[
         "alive",
         "paused",
@@ -41,7 +41,7 @@ pub(super) fn then(at: &At<'_>, firsts: &mut Firsts) -> Result<Seen, Found> {
             shown.readers.insert((isolation.to_owned(), one.partition_called(name)?), reader(&one)?);
         }
     }
-    for (about, is) in shown.facts(firsts) {
+    for (about, is) in shown.facts(baselines) {
         let place = match &about {
             About::TransactionState => &states,
             About::ConsumerOffsets => &offsets,

@@ -109,7 +109,7 @@ pub(super) struct ReaderShown {
 
 /// The first observed producer ids, offsets and epochs, relative to which later ones are formatted.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct Firsts {
+pub(super) struct Baselines {
     producers: Vec<i64>,
     /// The offset and leader epoch of the first record observed in `__transaction_state`.
     state: Option<(i64, i64)>,
@@ -117,7 +117,7 @@ pub(super) struct Firsts {
     offsets: Option<(i64, i64)>,
 }
 
-impl Firsts {
+impl Baselines {
     fn producer(&mut self, id: i64) -> String {
         if id < 0 {
             return "none".to_owned();
@@ -187,27 +187,27 @@ impl Firsts {
 
 impl Shown {
     /// Converts the observation into facts.
-    pub fn facts(&self, firsts: &mut Firsts) -> Facts {
+    pub fn facts(&self, baselines: &mut Baselines) -> Facts {
         let mut found = Facts::new();
-        let states = self.states.iter().map(|record| firsts.state(record)).collect();
+        let states = self.states.iter().map(|record| baselines.state(record)).collect();
         found.insert(About::TransactionState, or_nothing(states));
         for (of, partition) in &self.partitions {
             let leader = if partition.leader < 0 { "none".to_owned() } else { partition.leader.to_string() };
             found.insert(About::Leader(*of), leader);
-            found.insert(About::Batches(*of), firsts.batches(&partition.batches));
-            found.insert(About::AbortedIndex(*of), firsts.index(&partition.index));
+            found.insert(About::Batches(*of), baselines.batches(&partition.batches));
+            found.insert(About::AbortedIndex(*of), baselines.index(&partition.index));
             let others = partition.other_replicas.iter();
-            let others = others.map(|(id, log)| format!("{id}: {}", firsts.batches(log))).collect();
+            let others = others.map(|(id, log)| format!("{id}: {}", baselines.batches(log))).collect();
             found.insert(About::OtherReplicas(*of), or_nothing(others));
             let others = partition.other_indexes.iter();
-            let others = others.map(|(id, index)| format!("{id}: {}", firsts.index(index))).collect();
+            let others = others.map(|(id, index)| format!("{id}: {}", baselines.index(index))).collect();
             found.insert(About::OtherIndexes(*of), or_nothing(others));
         }
         if let Some(batch) = self.offsets.first() {
-            firsts.offsets.get_or_insert((batch.offsets.0, batch.epoch));
+            baselines.offsets.get_or_insert((batch.offsets.0, batch.epoch));
         }
-        let first = firsts.offsets.unwrap_or_default();
-        let offsets = self.offsets.iter().map(|batch| firsts.batch(batch, first)).collect();
+        let first = baselines.offsets.unwrap_or_default();
+        let offsets = self.offsets.iter().map(|batch| baselines.batch(batch, first)).collect();
         found.insert(About::ConsumerOffsets, or_nothing(offsets));
         for ((isolation, of), reader) in &self.readers {
             let records = or_nothing(reader.records.clone());
@@ -252,7 +252,7 @@ mod tests {
 
     /// Returns the facts of two steps in a cluster whose producer ids, offsets and epochs start at the given values.
     fn told(producers: [i64; 2], offset: i64, epoch: i64) -> Vec<Facts> {
-        let mut firsts = Firsts::default();
+        let mut baselines = Baselines::default();
         let one = Shown { states: vec![record(producers[0], offset, epoch)], ..Shown::default() };
         let of = TopicPartition::new("t", 0);
         let batches = vec![marker(producers[1], epoch + 1), marker(producers[0], epoch)];
@@ -262,11 +262,11 @@ mod tests {
             partitions: BTreeMap::from([(of, partition)]),
             ..Shown::default()
         };
-        [one, other].iter().map(|shown| shown.facts(&mut firsts)).collect()
+        [one, other].iter().map(|shown| shown.facts(&mut baselines)).collect()
     }
 
     #[test]
-    fn two_clusters_of_another_age_show_the_same() {
+    fn clusters_of_different_ages_give_the_same_facts() {
         assert_eq!(told([7, 9], 60, 2), told([4000, 3], 0, 0));
         assert_ne!(told([7, 9], 60, 2), told([7, 7], 60, 2), "different producer ids must not compare equal");
         let batches = &told([7, 9], 60, 2)[1][&About::Batches(TopicPartition::new("t", 0))];

@@ -74,13 +74,15 @@ pub fn finished_before(folder: &Path, search: &Search, part: Part) -> Result<boo
     Ok(own.is_some())
 }
 
-/// Reads a result file and checks that it belongs to `search`. `whom` names that search in the error message.
-fn part_of(search: &Search, whom: &str, path: &Path) -> Result<Finished, Problem> {
+/// Reads a result file and checks that it belongs to `search`. `search_name` names that search in the error message.
+fn part_of(search: &Search, search_name: &str, path: &Path) -> Result<Finished, Problem> {
     let part = Finished::read(path)?;
     let Some((own, other)) = search.difference(&part.search) else { return Ok(part) };
     let name = path.display();
-    Err(Problem::new(format!("{name} belongs to another search: it has {other}, but {whom} has {own}"))
-        .help("give each search its own directory with `--found DIRECTORY`"))
+    Err(Problem::new(format!(
+        "{name} belongs to another search: it has {other}, but {search_name} has {own}"
+    ))
+    .help("give each search its own directory with `--found DIRECTORY`"))
 }
 
 fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
