@@ -6,7 +6,8 @@
 //! enum: it returns *what to do* and never does it. Only these files match on a rule, and only `era.rs` compares
 //! releases.
 //!
-//! A scenario may override a single rule (`"rules": {"truncation": "to-epoch-end"}`).
+//! A scenario may override a single rule (`"rules": {"truncation": "to-epoch-end"}`). Some rules have a second,
+//! more descriptive name: see [`plain_name`].
 //!
 //! [`crate::fixes`] lists every known broker and client fix, each with the rules that model it.
 
@@ -186,6 +187,41 @@ pub enum UnknownRule {
     },
 }
 
+/// The rules that have two names: the original name and the plain name.
+const PLAIN_NAMES: &[(&str, &str)] = &[
+    ("barred-follower", "wait-for-ineligible-follower"),
+    ("commit-news", "metadata-high-watermark-propagation"),
+    ("earlier-start", "transaction-start-time-regression"),
+    ("ended-meanwhile", "transaction-ended-during-verification"),
+    ("fixed-voters", "static-voters-upgrade"),
+    ("former-life", "quick-broker-restart"),
+    ("joined-when", "rejoin-completion"),
+    ("lone-coordinator", "standalone-coordinator-lookup"),
+    ("marker-only", "producer-known-only-from-marker"),
+    ("missed-deletion", "missed-controller-znode-deletion"),
+    ("moving-epoch", "leader-epoch-during-reassignment"),
+    ("overtaken-metadata", "new-topic-during-metadata-request"),
+    ("passed-over", "empty-poll-after-aborted-records"),
+    ("raising-fetch", "high-watermark-in-fetch-response"),
+    ("resigned-moves", "reassignments-after-resignation"),
+    ("rolled-producers", "producer-snapshot-at-roll"),
+    ("silent-application", "poll-interval-exceeded"),
+    ("unheard-answer", "fetch-session-after-ignored-response"),
+    ("unread-settings", "leader-and-isr-after-session-expiry"),
+    ("unstored-join", "join-rebalance-in-progress"),
+];
+
+/// Returns the second, more descriptive name of the rule whose [`Rule::NAME`] is `rule`, if it has one. Input may use
+/// either name. Output uses the original name, because other programs read it.
+pub fn plain_name(rule: &str) -> Option<&'static str> {
+    PLAIN_NAMES.iter().find(|(original, _)| *original == rule).map(|(_, plain)| *plain)
+}
+
+/// Converts the plain name of a rule to its [`Rule::NAME`]. Returns any other text unchanged.
+pub fn original_name(rule: &str) -> &str {
+    PLAIN_NAMES.iter().find(|(_, plain)| *plain == rule).map_or(rule, |(original, _)| *original)
+}
+
 macro_rules! rules {
     ($($field:ident: $rule:path,)*) => {
         /// All rules of an era.
@@ -198,11 +234,12 @@ macro_rules! rules {
                 Rules { $($field: Rule::of(release),)* }
             }
 
-            /// Overrides one rule by name.
+            /// Overrides one rule by its name or its plain name.
             ///
             /// # Errors
             /// If there is no such rule, or no such value of it.
             pub fn set(&mut self, rule: &str, value: &str) -> Result<(), UnknownRule> {
+                let rule = original_name(rule);
                 $(if rule == <$rule as Rule>::NAME {
                     self.$field = <$rule as Rule>::parse(value).ok_or_else(|| UnknownRule::Value {
                         rule: <$rule as Rule>::NAME,
@@ -499,6 +536,16 @@ mod tests {
             }
             assert_eq!(rules.values().len(), Rules::list().len());
         }
+    }
+
+    #[test]
+    fn every_plain_name_is_unique_and_belongs_to_a_rule() {
+        let is_rule = |name: &str| Rules::list().iter().any(|info| info.name == name);
+        for (original, plain) in PLAIN_NAMES.iter().copied() {
+            assert!(is_rule(original) && !is_rule(plain), "{original}");
+            assert_eq!((plain_name(original), original_name(plain)), (Some(plain), original));
+        }
+        assert_eq!((plain_name("truncation"), original_name("truncation")), (None, "truncation"));
     }
 
     #[test]

@@ -136,8 +136,8 @@ A scenario file refers to the schema by a relative path in its first line: `\"$s
   trial run scenarios
 
 With one file, `run` prints the story of one release and then checks all verdicts. The release is that of --era. \
-Without --era it is the file's `told` release, or else the newest release in which the scenario fails, or else the \
-newest release. Each run must match the verdict that the file gives for its release. For a release without a \
+Without --era it is the file's `story_release` (older name: `told`), or else the newest release in which the \
+scenario fails, or else the newest release. Each run must match the verdict that the file gives for its release. For a release without a \
 verdict, and with --rule or --set, the result is only reported, and the exit code is 1 if a property is violated.")]
 pub struct Run {
     /// Scenario files, directories of scenario files, or names of built-in stories (see `trial course`).

@@ -7,6 +7,7 @@ use super::run::{outcome, read_all};
 use super::{Outcome, jobs, upgrade};
 use crate::builtin;
 use crate::scenario::course::{self, Cell};
+use crate::scenario::eras::rule_names;
 use crate::scenario::problem::Problem;
 use crate::scenario::report::era_table;
 use crate::scenario::run::{run as run_trial, seed_of};
@@ -14,18 +15,17 @@ use crate::scenario::validate::Ready;
 use crate::trace::layout::{PAGE, wrapped};
 use crate::why::known::KNOWN;
 use kafka::era::{RELEASES, Release};
-use kafka::rules::Rules;
+use kafka::rules::{Rules, plain_name};
 
 /// Runs `trial eras`.
 pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
     if let Some(rule) = &arguments.list {
-        let rules = Rules::list();
-        let is_rule = rules.iter().any(|info| info.name.contains(rule));
+        let is_rule = rule_names().any(|name| name.contains(rule));
         let flaws: Vec<_> =
             KNOWN.iter().filter(|known| !rule.is_empty() && known.name.contains(rule)).collect();
         if !is_rule && flaws.is_empty() {
             let problem = Problem::new(format!("there is no rule with `{rule}` in its name"));
-            let names = rules.iter().map(|info| info.name).chain(KNOWN.iter().map(|known| known.name));
+            let names = rule_names().chain(KNOWN.iter().map(|known| known.name));
             return Err(problem.near_or_list(rule, names));
         }
         let mut parts = Vec::from_iter(is_rule.then(|| rule_changes(rule)));
@@ -159,7 +159,7 @@ fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Pro
 }
 
 /// Lists, by release, the changes of all rules whose names contain `wanted`: old value, new value, and KIP or KAFKA
-/// number.
+/// number. A rule's plain name follows its original name in parentheses.
 fn rule_changes(wanted: &str) -> String {
     let rules = Rules::list();
     let mut text = String::from(
@@ -172,9 +172,12 @@ fn rule_changes(wanted: &str) -> String {
         let mut lines = Vec::new();
         for (index, (rule, value)) in values.iter().enumerate() {
             let old = before.as_ref().map(|before| before[index].1);
-            if old == Some(*value) || !rule.contains(wanted) {
+            let plain = plain_name(rule);
+            let is_wanted = rule.contains(wanted) || plain.is_some_and(|plain| plain.contains(wanted));
+            if old == Some(*value) || !is_wanted {
                 continue;
             }
+            let rule = plain.map_or_else(|| (*rule).to_owned(), |plain| format!("{rule} ({plain})"));
             let info = &rules[index];
             let known = info.values.iter().find(|known| known.name == *value);
             let known = known.expect("a rule has the values it lists");

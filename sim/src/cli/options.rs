@@ -7,7 +7,7 @@ pub use crate::scenario::given::read as setting;
 use crate::scenario::words::Span;
 use clap::Args;
 use clap::builder::{PossibleValue, TypedValueParser};
-use kafka::rules::Rules;
+use kafka::rules::{Rules, plain_name};
 use std::ffi::OsStr;
 use std::ops::{Range, RangeInclusive};
 use std::sync::OnceLock;
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// The options that select the release and the seed of a run.
 #[derive(Args, Debug)]
 pub struct Which {
-    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `told` release, or else the
+    /// The Kafka release: `2.8.1`, or `2.8` for the last 2.8.x. The default is the file's `story_release`, or else the
     /// newest release in which the scenario fails, or else the newest release.
     #[arg(long, hide_possible_values = true, value_parser = Completed { parse: any, known: releases })]
     pub era: Option<String>,
@@ -154,12 +154,16 @@ fn releases() -> &'static [String] {
     KNOWN.get_or_init(|| can_run().map(|release| release.to_string()).collect())
 }
 
-/// Returns `NAME=VALUE` for every value of every rule.
+/// Returns `NAME=VALUE` for every value of every rule, under each name of the rule.
 fn rules() -> &'static [String] {
     static KNOWN: OnceLock<Vec<String>> = OnceLock::new();
     let all = || {
         Rules::list().into_iter().flat_map(|rule| {
-            rule.values.into_iter().map(move |value| format!("{}={}", rule.name, value.name))
+            let mut overrides = Vec::new();
+            for name in std::iter::once(rule.name).chain(plain_name(rule.name)) {
+                overrides.extend(rule.values.iter().map(|value| format!("{name}={}", value.name)));
+            }
+            overrides
         })
     };
     KNOWN.get_or_init(|| all().collect())

@@ -48,6 +48,7 @@ mod output;
 mod pages;
 mod partitioner;
 mod parts;
+mod plain_words;
 mod plan_sweep;
 mod planted;
 #[path = "../probe/mod.rs"]

@@ -17,13 +17,14 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{is_violated_as_written, may_miss, seed_of};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step};
+use crate::scenario::text::aliases::Scope;
 use crate::scenario::validate::Ready;
 use crate::scenario::words::{Partition, Setting};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
 
 /// The help line that explains how to allow a step without effect.
-pub const ALLOW: &str = "if this is intended, add `\"may_miss\": true` next to the verb";
+pub const ALLOW: &str = "if this is intended, add `\"allow_no_effect\": true` next to the verb";
 
 /// Checks all steps, for the releases of the verdicts. A step without effect is accepted if the file expects a
 /// violation and the run produces it.
@@ -182,7 +183,8 @@ fn time_passes(steps: &[Step]) -> Result<(), Found> {
         .skip(last)
         .find(|(_, step)| !matches!(step, Step::MayMiss(_)) && waits(step));
     let Some((index, step)) = found else { return Ok(()) };
-    let problem = Problem::new(format!("the run ends before `{}` can have an effect", step.verb()));
+    let problem =
+        Problem::new(format!("the run ends before `{}` can have an effect", Scope::Step.plain(step.verb())));
     let help = "add a step that advances time after it: {\"run_for\": \"10s\"}, or {\"run_until\": ...} \
              with the expected result";
     Err((Path::default().key("steps").index(index), problem.help(help)))

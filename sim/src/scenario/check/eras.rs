@@ -6,7 +6,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::words::Table;
 use kafka::era::{Era, RELEASES, Release, WhyUnknown};
-use kafka::rules::{Rules, UnknownRule};
+use kafka::rules::{Rules, UnknownRule, original_name, plain_name};
 
 /// A rule override: the name of the rule and its new value.
 pub type Override = (String, String);
@@ -22,12 +22,12 @@ pub fn read_override(text: &str) -> Result<Override, String> {
     Ok(given)
 }
 
-/// Converts a rule name and its value to lower case if both exist in that form. Unknown names keep their spelling for
-/// the error message.
+/// Converts a rule name and its value to lower case if both exist in that form, and a plain rule name to the original
+/// name. An invalid override keeps its spelling for the error message.
 pub(in crate::scenario) fn respell_override((rule, value): &mut Override) {
     let lower = (rule.to_ascii_lowercase(), value.to_ascii_lowercase());
     if Rules::of(RELEASES[0]).set(&lower.0, &lower.1).is_ok() {
-        (*rule, *value) = lower;
+        (*rule, *value) = (original_name(&lower.0).to_owned(), lower.1);
     }
 }
 
@@ -90,25 +90,29 @@ pub fn ladder() -> String {
 /// The index and the problem of the first override that is unknown, or that repeats the rule of an earlier override.
 pub fn override_rules(era: &mut Era, overrides: &[Override]) -> Result<(), (usize, Problem)> {
     for (index, (rule, value)) in overrides.iter().enumerate() {
-        era.rules.set(rule, value).map_err(|unknown| (index, unknown_rule(&unknown)))?;
-        if let Some((_, before)) = overrides[..index].iter().find(|(known, _)| known == rule) {
+        era.rules.set(rule, value).map_err(|unknown| (index, unknown_rule(rule, &unknown)))?;
+        let rule = original_name(rule);
+        if let Some((_, before)) = overrides[..index].iter().find(|(known, _)| original_name(known) == rule) {
             let problem = Problem::new(format!("rule `{rule}` is set twice: `{before}` and `{value}`"));
-            return Err((index, problem.help("remove one of the two")));
+            let alias = plain_name(rule).map(|plain| format!(" (`{plain}` is another name for `{rule}`)"));
+            return Err((index, problem.help(format!("remove one of the two{}", alias.unwrap_or_default()))));
         }
     }
     Ok(())
 }
 
-fn unknown_rule(unknown: &UnknownRule) -> Problem {
+/// Describes an invalid override. `name` is the rule name as the user wrote it.
+fn unknown_rule(name: &str, unknown: &UnknownRule) -> Problem {
     let rules = Rules::list();
     match unknown {
-        UnknownRule::Rule(given) => Problem::new(format!("there is no rule `{given}`"))
-            .near_or_list(given, rules.iter().map(|info| info.name)),
+        UnknownRule::Rule(given) => {
+            Problem::new(format!("there is no rule `{given}`")).near_or_list(given, rule_names())
+        }
         UnknownRule::Value { rule, given } => {
             let values =
                 rules.iter().find(|info| info.name == *rule).map_or(&[][..], |info| &info.values[..]);
             let names: Vec<&str> = values.iter().map(|value| value.name).collect();
-            let problem = Problem::new(format!("`{given}` is not a value of rule `{rule}`"));
+            let problem = Problem::new(format!("`{given}` is not a value of rule `{name}`"));
             let problem = match crate::scenario::problem::near(given, names.iter().copied()) {
                 Some(near) => problem.help(format!("did you mean `{near}`?")),
                 None => problem,
@@ -116,6 +120,11 @@ fn unknown_rule(unknown: &UnknownRule) -> Problem {
             problem.help(format!("expected one of {}", crate::scenario::problem::list(&names)))
         }
     }
+}
+
+/// Returns every name by which a rule can be given, including the plain names.
+pub(crate) fn rule_names() -> impl Iterator<Item = &'static str> {
+    Rules::list().into_iter().flat_map(|info| [Some(info.name), plain_name(info.name)]).flatten()
 }
 
 /// Returns the releases of a scenario's verdicts, in order.
@@ -148,7 +157,7 @@ pub fn of(scenario: &Scenario) -> Result<Vec<Era>, Found> {
 pub fn apply(era: &mut Era, rules: &Table<String>) -> Result<(), Found> {
     override_rules(era, &rules.0).map_err(|(index, problem)| {
         let (rule, path) = (&rules.0[index].0, Path::default().key("rules"));
-        let known = Rules::list().iter().any(|info| info.name == rule);
+        let known = rule_names().any(|name| name == rule);
         (if known { path.key(rule) } else { path.name(rule) }, problem)
     })
 }

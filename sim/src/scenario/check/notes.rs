@@ -65,7 +65,7 @@ impl Ready {
             }
         }
         for era in self.eras.iter().filter(|era| why_not(self.scenario(), era).is_some()) {
-            notes.push(format!("there is a verdict for {era}, although `not_since` excludes that release"));
+            notes.push(format!("there is a verdict for {era}, although `impossible_since` (or `not_since`) excludes that release"));
         }
         notes
     }

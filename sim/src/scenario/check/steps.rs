@@ -38,7 +38,9 @@ pub fn steps(names: &Names, steps: &[Step], path: &Path, in_trigger: bool) -> Re
 
 fn check_step(names: &Names, step: &Step, path: &Path) -> Result<(), Found> {
     if matches!(step, Step::MayMiss(_)) && step.kind() == Kind::Words {
-        let problem = Problem::new("`may_miss` cannot be used with `say`, `ask`, `answer` or `expect`");
+        let problem = Problem::new(
+            "`allow_no_effect` (or `may_miss`) cannot be used with `say`, `ask`, `answer` or `expect`",
+        );
         let help = "use it on a step that performs an action or waits for a condition";
         return Err((path.name("may_miss"), problem.help(help)));
     }

@@ -262,13 +262,13 @@ fn words(scenario: &Scenario, names: &Names, known: &[Era]) -> Result<(), Found>
             return Err((root.key("sees").index(index), problem));
         }
     }
-    let told = scenario.told.iter().map(|name| (name, "told", root.key("told")));
+    let told = scenario.told.iter().map(|name| (name, "`story_release` (or `told`)", root.key("told")));
     let traced = scenario.trace.iter().flatten().enumerate();
-    let traced = traced.map(|(index, name)| (name, "trace", root.key("trace").index(index)));
+    let traced = traced.map(|(index, name)| (name, "`trace`", root.key("trace").index(index)));
     for (name, key, path) in told.chain(traced) {
         let era = eras::read(name).map_err(|problem| (path.clone(), problem))?;
         if !known.iter().any(|known| known.release == era.release) {
-            let problem = Problem::new(format!("`{key}` names release {era}, which has no verdict"));
+            let problem = Problem::new(format!("{key} names release {era}, which has no verdict"));
             return Err((path, problem.near_or_list(name, scenario.verdicts.names())));
         }
     }

@@ -25,6 +25,7 @@ use super::problem::Problem;
 use super::run::watch::Watch;
 use super::source::{Found, Path};
 use super::strict::written;
+use super::text::aliases::Scope;
 use super::text::tagged::{self, Tagged};
 use super::words::{Many, Role, Span, Table};
 use crate::kernel::changes::LooksAt;
@@ -221,7 +222,7 @@ impl Condition {
             Condition::Not(one) => one.exists(cluster, &path),
             Condition::InEra(table) => own(table, cluster.era).map_or(Ok(()), |all| each(&all.0, &path)),
             _ => {
-                let cluster = Cluster { word: self.word(), ..*cluster };
+                let cluster = Cluster { word: Scope::Condition.plain(self.word()), ..*cluster };
                 self.exists_itself(&cluster).map_err(|problem| (path, problem))
             }
         }
@@ -230,6 +231,7 @@ impl Condition {
 
 impl Tagged for Condition {
     const WHAT: &'static str = "a condition is one name and its argument, as in {\"acked\": \"m1\"}";
+    const SCOPE: Scope = Scope::Condition;
 
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error> {
         Condition::deserialize(entry)

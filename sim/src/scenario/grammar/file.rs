@@ -11,12 +11,13 @@ use crate::scenario::cluster::Cluster;
 use crate::scenario::problem::near;
 use crate::scenario::step::Step;
 use crate::scenario::strict::{is_default, objects, words};
-use crate::scenario::text::{format, spelling};
+use crate::scenario::text::{aliases, format, spelling};
 use crate::scenario::what_if::WhatIf;
 use crate::scenario::words::Table;
+use kafka::rules::original_name;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserializer, Error, MapAccess, Visitor};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use std::borrow::Cow;
 use std::fmt;
 
@@ -56,7 +57,7 @@ pub struct Scenario {
     #[serde(default, skip_serializing_if = "is_default")]
     pub may_miss: bool,
     /// Overrides of the release's rules: a map from rule name to value.
-    #[serde(default, skip_serializing_if = "Table::is_empty")]
+    #[serde(default, skip_serializing_if = "Table::is_empty", serialize_with = "with_original_names")]
     pub rules: Table<String>,
     /// Properties to check even though the release does not guarantee them yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -83,6 +84,12 @@ pub struct Scenario {
     /// The first release in which the scenario cannot happen, with the reason: `{ "4.0": "There is no ZooKeeper." }`.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub not_since: Table<String>,
+}
+
+/// Writes rule overrides under the rules' original names, so that the text of a plan and its hash do not depend on
+/// which name the caller used.
+fn with_original_names<S: Serializer>(rules: &Table<String>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(rules.0.iter().map(|(rule, value)| (original_name(rule), value)))
 }
 
 /// The order in which simultaneous events are processed.
@@ -333,7 +340,7 @@ words!(DeclaredLoss, Phases, Ties);
 
 /// Returns the JSON Schema of scenario files.
 pub fn schema() -> String {
-    let mut schema = schemars::schema_for!(Scenario);
+    let mut schema = Schema::try_from(strict_schema()).expect("the schema is a JSON object");
     spelling::widen(&mut schema);
     // Visual Studio Code reads these two keywords.
     for keyword in ["allowComments", "allowTrailingCommas"] {
@@ -343,7 +350,9 @@ pub fn schema() -> String {
 }
 
 /// Returns the schema without alternative spellings: numbers and booleans have no quotes, and keywords are
-/// case-sensitive.
+/// case-sensitive. Words with two names are listed under both.
 pub(in crate::scenario) fn strict_schema() -> serde_json::Value {
-    schemars::schema_for!(Scenario).to_value()
+    let mut schema = schemars::schema_for!(Scenario).to_value();
+    aliases::add_to_schema(&mut schema);
+    schema
 }

@@ -5,6 +5,7 @@ pub use super::forms::{AcksWord, Sentence, StartWord};
 pub(crate) use crate::scenario::verbs::Kind;
 pub use crate::scenario::verbs::*;
 
+use crate::scenario::text::aliases::Scope;
 use crate::scenario::text::tagged::{self, Tagged};
 use schemars::{Schema, json_schema};
 use serde::de::{self, Deserializer, MapAccess, Visitor};
@@ -31,6 +32,7 @@ impl Step {
 
 impl Tagged for Step {
     const WHAT: &'static str = "a step is one verb and its argument, as in {\"kill\": \"broker-1\"}";
+    const SCOPE: Scope = Scope::Step;
 
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error> {
         Step::deserialize(entry)

@@ -15,6 +15,7 @@ use super::{At, Runner, Stop, Trigger, Unmet, any_condition};
 use crate::scenario::file::{Scenario, Ties};
 use crate::scenario::source::Path;
 use crate::scenario::step::Step;
+use crate::scenario::text::aliases::Scope;
 use crate::scenario::words::Span;
 use crate::trace::recorder::Voice;
 use crate::world::MessageRuleId;
@@ -97,6 +98,7 @@ struct Miss {
 
 impl Miss {
     fn new(path: &Path, verb: &str, why: &str) -> Miss {
+        let verb = Scope::Step.plain(verb);
         Miss { path: path.clone(), what: format!("`{verb}` had no effect: {why}"), instead: Vec::new() }
     }
 }

@@ -14,7 +14,7 @@ pub fn differences(expected: Option<&Verdict>, result: &RunResult) -> Vec<String
         verdicts(expected, result, &mut lines);
     }
     for fact in &result.unseen {
-        lines.push(format!("`sees` expects {fact}, which did not occur"));
+        lines.push(format!("`expect_notes` (or `sees`) lists {fact}, which did not occur"));
     }
     lines
 }

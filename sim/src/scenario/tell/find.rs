@@ -10,6 +10,7 @@
 use crate::builtin;
 use crate::scenario::course::{FIRST, chapter_of, place};
 use crate::scenario::problem::near;
+use kafka::rules::original_name;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -239,11 +240,13 @@ impl Story {
     }
 }
 
-/// Normalises an entry of a story's `read` list to an issue or a rule name. Older files name a rule by its source file
-/// (`src/rules/truncation.rs`).
+/// Normalises an entry of a story's `read` list to an issue or a rule's original name. Older files name a rule by its
+/// source file (`src/rules/truncation.rs`).
 pub fn what_is_read(read: &str) -> String {
     let file = read.strip_prefix("src/rules/").and_then(|path| path.strip_suffix(".rs"));
-    file.map_or(read.to_owned(), |path| path.rsplit('/').next().unwrap_or(path).replace('_', "-"))
+    file.map_or(original_name(read).to_owned(), |path| {
+        path.rsplit('/').next().unwrap_or(path).replace('_', "-")
+    })
 }
 
 /// Returns the stories that match a question, best first. If the question has KIP or KAFKA numbers, only stories that
@@ -255,6 +258,8 @@ pub fn find<'a>(all: &'a [Story], question: &str) -> Vec<&'a Story> {
         true => Some(word),
         false => near(&word, known.iter().copied().filter(|_| word.len() > 4)).map(str::to_owned),
     };
+    // Stories are indexed under the original names of their rules.
+    let question = &question.split_whitespace().map(original_name).collect::<Vec<_>>().join(" ");
     let numbers = issue_numbers(question);
     let asked: BTreeSet<String> =
         words(question).into_iter().chain(numbers.iter().cloned()).filter_map(meant).collect();

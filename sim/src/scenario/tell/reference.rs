@@ -6,6 +6,7 @@
 use crate::builtin;
 use crate::scenario::eras::with_zookeeper;
 use crate::scenario::file::strict_schema;
+use crate::scenario::text::aliases::Scope;
 use crate::scenario::write::inline;
 use crate::trace::layout::{PAGE, table, wrapped};
 use kafka::config::{ConfigKind, DefaultValue, Definition, has_an_effect};
@@ -18,8 +19,8 @@ const LONGEST_EXAMPLE: usize = 100;
 const STEPS: &str = "Steps: each step has one verb, as in { \"kill\": \"broker-1\" }. Time passes in `run_for` and \
      `run_until`. A node is `broker-1`, `producer-1`, `consumer-1`, `zookeeper`, or its role at that \
      moment: `controller`, `leader of orders-0`, `follower of orders-0`, `other follower of orders-0`. A \
-     duration is `500ms`, `10s` or `2m`. `\"may_miss\": true` next to a verb allows the step to have no \
-     effect.";
+     duration is `500ms`, `10s` or `2m`. `\"allow_no_effect\": true` (older name: `may_miss`) next to a \
+     verb allows the step to have no effect.";
 const CONDITIONS: &str = "Conditions: `run_until` waits for them, `expect` checks them, and `when` reacts to them. An \
      omitted field matches any value.";
 const SETTINGS: &str = "Settings, by their Kafka names. `trial run FILE --set NAME=VALUE` overrides one without editing \
@@ -73,10 +74,15 @@ const OF_APPLICATIONS: [(&str, &str); 9] = [
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
+    /// The original name, if `name` is a plain name. A search also matches it.
+    older_name: Option<String>,
     about: String,
     parts: Vec<(String, String)>,
     example: Option<String>,
 }
+
+/// The shortest example of each verb and condition, by scope and plain name.
+type Examples = BTreeMap<(Scope, String), String>;
 
 /// A section of the reference: its heading and its entries.
 struct Part {
@@ -86,21 +92,22 @@ struct Part {
 
 /// Returns the reference for the verbs and conditions whose names contain `wanted`, or `None` if none matches.
 pub fn verbs(wanted: &str) -> Option<String> {
-    text(forms(&[(STEPS, "Step"), (CONDITIONS, "Condition")]), wanted)
+    text(forms(&[(STEPS, Scope::Step), (CONDITIONS, Scope::Condition)]), wanted)
 }
 
 /// Returns the reference for the conditions whose names contain `wanted`, or `None` if none matches.
 pub fn conditions(wanted: &str) -> Option<String> {
-    text(forms(&[(CONDITIONS, "Condition")]), wanted)
+    text(forms(&[(CONDITIONS, Scope::Condition)]), wanted)
 }
 
-/// Builds one section from the schema for each pair of heading and schema definition.
-fn forms(kinds: &[(&str, &str)]) -> Vec<Part> {
+/// Builds one section from the schema for each pair of heading and scope.
+fn forms(kinds: &[(&str, Scope)]) -> Vec<Part> {
     let schema = strict_schema();
     let examples = examples();
-    let part = |(head, kind): &(&str, &str)| {
-        let forms = schema["$defs"][*kind]["oneOf"].as_array().into_iter().flatten();
-        let entries = forms.map(|form| entry(&schema, kind, form, &examples)).collect();
+    let part = |(head, scope): &(&str, Scope)| {
+        let definition = schema.pointer(scope.schema_pointers()[0]).expect("the schema has this scope");
+        let forms = definition["oneOf"].as_array().into_iter().flatten();
+        let entries = forms.filter_map(|form| entry(&schema, *scope, form, &examples)).collect();
         Part { head: (*head).to_owned(), entries }
     };
     kinds.iter().map(part).collect()
@@ -111,6 +118,7 @@ pub fn settings(wanted: &str) -> Option<String> {
     let schema = strict_schema();
     let plain = |name: &str, about: &str| Entry {
         name: name.to_owned(),
+        older_name: None,
         about: about.to_owned(),
         parts: Vec::new(),
         example: None,
@@ -151,14 +159,20 @@ pub fn settings(wanted: &str) -> Option<String> {
     text(parts, wanted)
 }
 
-/// Builds the entry for one verb or condition of the schema.
-fn entry(schema: &Value, kind: &str, form: &Value, examples: &BTreeMap<String, String>) -> Entry {
+/// Builds the entry for one verb or condition of the schema. Returns `None` for an older name, which the entry of the
+/// plain name mentions.
+fn entry(schema: &Value, scope: Scope, form: &Value, examples: &Examples) -> Option<Entry> {
     let name = form["required"][0].as_str().expect("a form requires its name").to_owned();
+    if scope.plain(&name) != name {
+        return None;
+    }
+    let older_name = Some(scope.original(&name).to_owned()).filter(|original| *original != name);
+    let mention = older_name.as_ref().map(|older| format!(" Older name: `{older}`.")).unwrap_or_default();
     let mut parts = parts_of(schema, &form["properties"][&name]);
     let beside = CONDITION_OPTIONS.iter().filter(|(of, ..)| *of == name);
     parts.extend(beside.map(|(_, key, about)| ((*key).to_owned(), (*about).to_owned())));
-    let example = examples.get(&format!("{kind} {name}")).cloned();
-    Entry { about: about(form), name, parts, example }
+    let example = examples.get(&(scope, name.clone())).cloned();
+    Some(Entry { about: format!("{}{mention}", about(form)), name, older_name, parts, example })
 }
 
 fn about(value: &Value) -> String {
@@ -192,7 +206,10 @@ fn parts_of(schema: &Value, value: &Value) -> Vec<(String, String)> {
 /// Returns a sentence that lists the allowed values of an enumeration, or an empty string for other types.
 fn allowed_values(schema: &Value, value: &Value) -> String {
     let forms = resolve_ref(schema, value)["oneOf"].as_array().into_iter().flatten();
-    let words: Vec<&str> = forms.filter_map(|form| form["const"].as_str()).collect();
+    let words: Vec<&str> = forms
+        .filter_map(|form| form["const"].as_str())
+        .filter(|word| Scope::Fault.plain(word) == *word)
+        .collect();
     if words.is_empty() { String::new() } else { format!(" One of {}.", words.join(", ")) }
 }
 
@@ -216,9 +233,8 @@ fn default_of(known: &Definition) -> String {
     format!("{}{}", newest.0, earlier.concat())
 }
 
-/// Returns the shortest example in the built-in scenarios for every verb (`Step kill`) and condition (`Condition
-/// acked`).
-fn examples() -> BTreeMap<String, String> {
+/// Returns the shortest example in the built-in scenarios for every verb and condition.
+fn examples() -> Examples {
     let mut found = BTreeMap::new();
     for (_, text) in builtin::scenarios() {
         let value: Value = serde_json::from_str(text).expect("scenarios are JSON");
@@ -227,10 +243,10 @@ fn examples() -> BTreeMap<String, String> {
     found
 }
 
-fn steps(all: &Value, found: &mut BTreeMap<String, String>) {
+fn steps(all: &Value, found: &mut Examples) {
     for step in all.as_array().into_iter().flatten().filter_map(Value::as_object) {
-        for (verb, argument) in step.iter().filter(|(verb, _)| *verb != "may_miss") {
-            keep("Step", verb, argument, found);
+        for (verb, argument) in step.iter().filter(|(verb, _)| Scope::Step.original(verb) != "may_miss") {
+            keep(Scope::Step, verb, argument, found);
             if matches!(verb.as_str(), "run_until" | "expect" | "when") {
                 conditions_in(argument, found);
             }
@@ -239,13 +255,13 @@ fn steps(all: &Value, found: &mut BTreeMap<String, String>) {
     }
 }
 
-fn conditions_in(value: &Value, found: &mut BTreeMap<String, String>) {
+fn conditions_in(value: &Value, found: &mut Examples) {
     let own = value.as_object();
     let all = value.as_array().into_iter().flatten();
     all.for_each(|one| conditions_in(one, found));
     let beside = |name: &str| CONDITION_OPTIONS.iter().any(|(_, key, _)| *key == name);
     for (name, argument) in own.into_iter().flatten().filter(|(name, _)| !beside(name)) {
-        keep("Condition", name, argument, found);
+        keep(Scope::Condition, name, argument, found);
         match name.as_str() {
             "all" | "any" | "not" => conditions_in(argument, found),
             "in_era" => argument
@@ -258,9 +274,10 @@ fn conditions_in(value: &Value, found: &mut BTreeMap<String, String>) {
     }
 }
 
-fn keep(kind: &str, name: &str, argument: &Value, found: &mut BTreeMap<String, String>) {
+fn keep(scope: Scope, name: &str, argument: &Value, found: &mut Examples) {
+    let name = scope.plain(name);
     let line = inline(&json!({ name: argument }));
-    let known = found.entry(format!("{kind} {name}")).or_insert_with(|| line.clone());
+    let known = found.entry((scope, name.to_owned())).or_insert_with(|| line.clone());
     if line.len() < known.len() {
         *known = line;
     }
@@ -268,7 +285,9 @@ fn keep(kind: &str, name: &str, argument: &Value, found: &mut BTreeMap<String, S
 
 /// Formats the sections. If `wanted` is not empty, only matching entries and their headings are included.
 fn text(parts: Vec<Part>, wanted: &str) -> Option<String> {
-    let is_wanted = |entry: &Entry| entry.name.contains(wanted);
+    let is_wanted = |entry: &Entry| {
+        entry.name.contains(wanted) || entry.older_name.iter().any(|name| name.contains(wanted))
+    };
     if !parts.iter().any(|part| part.entries.iter().any(is_wanted)) {
         return None;
     }

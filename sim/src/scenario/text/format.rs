@@ -11,6 +11,7 @@
 //! Both formats were released before files had a format number. A file that has no number and uses `drop` is therefore
 //! run in both formats, and is read as format 1 if only that format gives the expected verdicts.
 
+use super::aliases::{Keys, Scope};
 use super::parse::Parsed;
 use super::tagged;
 use crate::limits::LONGEST_SPAN;
@@ -179,7 +180,7 @@ impl<'de> de::Deserialize<'de> for Scenario {
                 f.write_str("an object")
             }
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Scenario, A::Error> {
-                let mut entries = WithoutNumber { map, number: None };
+                let mut entries = WithoutNumber { map, number: None, keys: Keys::new(Scope::File) };
                 let mut scenario = Scenario::deserialize(MapAccessDeserializer::new(&mut entries))?;
                 if entries.number == Some(1) {
                     convert_from_format_1(&mut scenario.steps);
@@ -191,10 +192,12 @@ impl<'de> de::Deserialize<'de> for Scenario {
     }
 }
 
-/// The entries of a file without the format number. The number is not a field of [`Scenario`], so it is stored here.
+/// The entries of a file under their original names, without the format number. The number is not a field of
+/// [`Scenario`], so it is stored here.
 struct WithoutNumber<A> {
     map: A,
     number: Option<u64>,
+    keys: Keys,
 }
 
 impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutNumber<A> {
@@ -203,6 +206,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for WithoutNumber<A> {
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
         while let Some(key) = self.map.next_key::<String>()? {
             if key != KEY {
+                let key = self.keys.original::<A::Error>(&key)?;
                 return seed.deserialize(key.into_deserializer()).map(Some);
             }
             tagged::once(&mut self.number, KEY, &mut self.map)?;

@@ -4,8 +4,9 @@
 //! argument}`, and `strict` rejects extra forms that serde would accept. `mistakes`, `numbers` and `slips` make parse
 //! errors readable. `serialize` and [`mod@write`] write a scenario, such as a generated plan, to a file. [`edit`]
 //! removes or renames names in steps. `spelling` accepts comments and other common spellings. `format` handles the
-//! format number and migrates older files.
+//! format number and migrates older files. `aliases` has the plain names of words of the format.
 
+pub(in crate::scenario) mod aliases;
 pub mod edit;
 pub(in crate::scenario) mod format;
 pub(in crate::scenario) mod mistakes;

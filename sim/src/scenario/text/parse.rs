@@ -6,6 +6,7 @@
 //! 3. serde's message is split into the error, a suggested name and the expected values, and its position is marked.
 //! 4. The parsed scenario is validated as a whole ([`crate::scenario::validate`]).
 
+use super::aliases::Scope;
 use super::{format, mistakes, numbers, slips, spelling};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::{Problem, either, near};
@@ -147,12 +148,18 @@ fn translate(source: &Arc<Source>, json: &str, error: &serde_json::Error, path: 
         }
         SerdeMessage::Unknown { what, given, expected } => {
             let problem = Problem::new(format!("there is no {what} `{given}`")).label("unknown");
-            let mut known: Vec<&str> = expected.iter().map(String::as_str).collect();
+            let scope = match what {
+                "key" => Scope::File,
+                "verb" => Scope::Step,
+                "condition" => Scope::Condition,
+                _ => Scope::Fault,
+            };
+            let mut known: Vec<&str> = expected.iter().map(|name| scope.plain(name)).collect();
             if known.contains(&"verdicts") {
                 known.insert(0, format::KEY);
             }
             let other = slips::by_other_name(given, &known);
-            match near(given, known.iter().copied()) {
+            match near(given, known.iter().copied().chain(expected.iter().map(String::as_str))) {
                 _ if !other.is_empty() => problem.help(format!("did you mean {}?", either(&other))),
                 Some(near) => problem.help(format!("did you mean `{near}`?")),
                 None => problem.help(format!("expected one of {}", crate::scenario::problem::list(&known))),

@@ -7,6 +7,7 @@
 //! 3. [`Positions`] maps the path of every value (`steps[3].kill`) to its bytes, so that an error found after parsing
 //!    can show its line. It is meant for valid JSON, but tolerates any text.
 
+use super::aliases::is_plain_name;
 use crate::builtin;
 use crate::scenario::problem::{Problem, either, near};
 use std::fmt;
@@ -261,6 +262,18 @@ pub(super) struct ValueSpan {
     pub parts: Vec<(Segment, ValueSpan)>,
 }
 
+impl ValueSpan {
+    /// Returns the child at `segment`. Paths use original names, so a key is also looked up under its plain name.
+    fn child(&self, segment: &Segment) -> Option<&ValueSpan> {
+        let is_alias = |part: &Segment| match (part, segment) {
+            (Segment::Key(written), Segment::Key(original)) => is_plain_name(written, original),
+            _ => false,
+        };
+        let exact = self.parts.iter().find(|(part, _)| part == segment);
+        exact.or_else(|| self.parts.iter().find(|(part, _)| is_alias(part))).map(|(_, child)| child)
+    }
+}
+
 impl Positions {
     /// Scans a JSON text for the positions of its values.
     pub fn of(text: &str) -> Positions {
@@ -278,7 +291,7 @@ impl Positions {
     pub(super) fn exactly(&self, path: &Path) -> Option<Range<usize>> {
         let mut spot = &self.0;
         for segment in path.segments() {
-            spot = &spot.parts.iter().find(|(part, _)| part == segment)?.1;
+            spot = spot.child(segment)?;
         }
         Some(if path.0.of_key { spot.key.clone() } else { spot.value.clone() })
     }
@@ -291,8 +304,8 @@ impl Positions {
     fn spot(&self, path: &Path) -> &ValueSpan {
         let mut spot = &self.0;
         for segment in path.segments() {
-            match spot.parts.iter().find(|(part, _)| part == segment) {
-                Some((_, part)) => spot = part,
+            match spot.child(segment) {
+                Some(part) => spot = part,
                 // A list of one element may be written without brackets.
                 None if *segment == Segment::Index(0) => {}
                 None => break,

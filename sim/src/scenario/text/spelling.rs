@@ -13,6 +13,7 @@ use crate::scenario::eras::respell_override;
 use crate::scenario::file::{Scenario, strict_schema};
 use crate::scenario::source::{Positions, Segment, ValueSpan};
 use crate::scenario::step::Step;
+use kafka::rules::original_name;
 use schemars::transform::transform_subschemas;
 use schemars::{Schema, json_schema};
 use serde_json::Value;
@@ -137,6 +138,7 @@ fn has_type(form: &Value, kind: &str) -> bool {
 }
 
 /// Corrects the case of the keywords that serde reads as plain strings: properties, rules, and `all` after `release`.
+/// Also converts plain rule names to the original names.
 pub(super) fn respell_names(scenario: &mut Scenario) {
     let violated = scenario.verdicts.0.iter_mut().flat_map(|(_, verdict)| &mut verdict.violates);
     for name in violated.chain(&mut scenario.in_force) {
@@ -146,6 +148,9 @@ pub(super) fn respell_names(scenario: &mut Scenario) {
     }
     let of_changes = scenario.what_if.iter_mut().flat_map(|change| &mut change.rules.0);
     of_changes.chain(&mut scenario.rules.0).for_each(respell_override);
+    for entry in &mut scenario.read {
+        *entry = original_name(entry).to_owned();
+    }
     let mut held_as = Vec::new();
     super::format::each_step(&mut scenario.steps, &mut |step| match step {
         Step::Hold(messages) | Step::Drop(messages) => held_as.extend(messages.name.clone()),

@@ -4,6 +4,7 @@
 //! null}`. Neither form is in the schema, and both are almost certainly mistakes. The types of scenario files are
 //! therefore deserialized through [`Object`] and [`Word`].
 
+use super::aliases::Scope;
 use serde::de::value::StringDeserializer;
 use serde::de::{Deserializer, EnumAccess, Error, IntoDeserializer, VariantAccess, Visitor};
 use serde::forward_to_deserialize_any;
@@ -133,13 +134,14 @@ impl<'de, E: Error> VariantAccess<'de> for Unit<E> {
 }
 
 /// A deserializer for an enum whose unit variants are strings and whose other variants are objects with one entry.
-pub struct WordOrEntry<D>(pub D);
+/// The scope selects the plain names that are accepted for the variants.
+pub struct WordOrEntry<D>(pub D, pub Scope);
 
 impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_any(TextsOrEntries(visitor))
+        self.0.deserialize_any(TextsOrEntries(visitor, self.1))
     }
 
     forward_to_deserialize_any! {
@@ -148,7 +150,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for WordOrEntry<D> {
     }
 }
 
-struct TextsOrEntries<V>(V);
+struct TextsOrEntries<V>(V, Scope);
 
 impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
     type Value = V::Value;
@@ -158,13 +160,14 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for TextsOrEntries<V> {
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<V::Value, E> {
-        Texts(self.0).visit_str(text)
+        Texts(self.0).visit_str(self.1.original(text))
     }
 
     fn visit_map<A: serde::de::MapAccess<'de>>(self, mut map: A) -> Result<V::Value, A::Error> {
         let Some(key) = map.next_key::<String>()? else {
             return Err(A::Error::custom("the object is empty: expected one entry"));
         };
+        let key = self.1.original(&key).to_owned();
         let value = self.0.visit_enum(super::tagged::Entry { key, map: &mut map })?;
         match map.next_key::<String>()? {
             None => Ok(value),

@@ -4,6 +4,7 @@
 //! second one. They also allow no extra keys, and `run_until` takes both a condition and `within`. This module
 //! therefore reads the entries itself, and passes the one variant entry to the enum.
 
+use super::aliases::{Keys, Scope};
 use serde::de::value::EnumAccessDeserializer;
 use serde::de::{Deserialize, Visitor};
 use serde::de::{
@@ -16,25 +17,29 @@ use std::marker::PhantomData;
 pub trait Tagged: Sized {
     /// A sentence for error messages that says how a value is written.
     const WHAT: &'static str;
+    /// The scope in which the plain names of the object's keys are looked up.
+    const SCOPE: Scope;
 
     /// Deserializes the enum from the entry that names its variant.
     fn from_entry<'de, D: Deserializer<'de>>(entry: D) -> Result<Self, D::Error>;
 }
 
-/// Reads an enum from the one entry of an object that `other` does not consume. `other` is offered each key first, and
-/// returns whether it read the value.
+/// Reads an enum from the one entry of an object that `other` does not consume. `other` is offered each key first,
+/// under its original name, and returns whether it read the value.
 pub fn read<'de, T: Tagged, A: MapAccess<'de>>(
     map: &mut A,
     mut other: impl FnMut(&str, &mut A) -> Result<bool, A::Error>,
 ) -> Result<T, A::Error> {
     let mut found = None;
-    while let Some(key) = map.next_key::<String>()? {
+    let mut keys = Keys::new(T::SCOPE);
+    while let Some(given) = map.next_key::<String>()? {
+        let key = keys.original::<A::Error>(&given)?;
         if other(&key, map)? {
             continue;
         }
         if found.is_some() {
             return Err(A::Error::custom(format!(
-                "`{key}` does not belong here: {}",
+                "`{given}` does not belong here: {}",
                 nesting(&key, T::WHAT)
             )));
         }

@@ -7,6 +7,7 @@ use crate::scenario::names::Names;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{At, InVain, Needs, Runner, Stop};
 use crate::scenario::source::{Found, Path};
+use crate::scenario::text::aliases::Scope;
 use crate::scenario::text::strict::{WordOrEntry, objects, words, written};
 use crate::scenario::words::Role;
 use crate::world::{DiskFault, Survives};
@@ -104,7 +105,7 @@ impl JsonSchema for PowerOff {
 pub struct DiskStep {
     /// The broker or controller whose disk is affected.
     pub at: Role,
-    /// The fault: `broken` (EIO), `full` (ENOSPC), `mended` (ends both), `written_back`, `wipe`, or an object with
+    /// The fault: `broken` (EIO), `full` (ENOSPC), `repaired` (ends both), `written_back`, `wipe`, or an object with
     /// `slow`, `rot`, `unreadable`, `readable` or `lose`.
     pub fault: Fault,
 }
@@ -151,7 +152,7 @@ written!(Fault);
 
 impl<'de> de::Deserialize<'de> for Fault {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Fault::deserialize(WordOrEntry(deserializer))
+        Fault::deserialize(WordOrEntry(deserializer, Scope::Fault))
     }
 }
 

@@ -154,8 +154,9 @@ fn all_initialized(whole: &EffectContext<'_>, by: &Many<String>, path: &Path) ->
         return Ok(());
     };
     let problem = Problem::new(format!("{name} cannot begin a transaction before its `init`"));
-    let help =
-        format!("add {{\"init\": \"{name}\"}} first, and wait for its result with the `told` condition");
+    let help = format!(
+        "add {{\"init\": \"{name}\"}} first, and wait for its result with the `call_result` condition"
+    );
     Err((path.clone(), problem.help(help).help(ALLOW)))
 }
 

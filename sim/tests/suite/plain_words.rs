@@ -1,0 +1,204 @@
+//! The plain names of format words and rules: each means the same as the original name, which Trial still writes.
+
+use crate::file_formats::trial_in;
+use kafka::rules::{Rules, plain_name};
+use serde_json::Value;
+use std::path::Path;
+use trial::explore::{line, plan};
+use trial::scenario::eras::read_override;
+use trial::scenario::file::{Verdict, schema};
+use trial::scenario::parse::read_text;
+use trial::scenario::reference::verbs;
+use trial::scenario::run::{first_era, run, seed_of};
+use trial::scenario::source::Source;
+use trial::scenario::validate::Ready;
+use trial::scenario::write::write;
+
+/// A scenario that uses the original name of every format word that has a plain name.
+const ORIGINAL: &str = r#"{
+  "title": "Every word that has a plain name",
+  "read": ["commit-news"],
+  "cluster": {
+    "brokers": 1,
+    "topics": {
+      "orders": { "assignment": [[0]] },
+      "__consumer_offsets": { "assignment": [[0]], "cleanup.policy": "compact" },
+      "__transaction_state": { "assignment": [[0]], "cleanup.policy": "compact", "min.insync.replicas": 1 }
+    },
+    "clients": {
+      "producer-1": { "transactional.id": "payments" },
+      "consumer-1": { "group.id": "billing", "subscribe": "orders" }
+    }
+  },
+  "seed": 7,
+  "ties": "drawn",
+  "may_miss": true,
+  "rules": { "joined-when": "assigned" },
+  "in_force": ["exactly-once-append"],
+  "steps": [
+    { "init": "producer-1" },
+    { "run_until": { "told": { "by": "producer-1", "call": "init" } } },
+    { "expect": { "not": { "not": { "told": { "by": "producer-1", "call": "init" } } } } },
+    { "when": { "told": { "by": "producer-1", "call": "init" }, "do": [{ "say": "Ready." }] } },
+    { "run_until": { "owns": { "by": "consumer-1", "count": 1 } } },
+    { "pause_reading": { "by": "consumer-1", "of": ["orders-0"] } },
+    { "run_for": "1s" },
+    { "read_on": { "by": "consumer-1", "of": ["orders-0"] } },
+    { "disk": { "at": "broker-0", "fault": "mended" }, "may_miss": false },
+    { "run_for": "1s" }
+  ],
+  "what_if": [{ "say": "another rule", "rules": { "passed-over": "returns" } }],
+  "sees": ["BecameLeader"],
+  "told": "2.8",
+  "verdicts": { "2.8": "holds", "3.9": "holds" },
+  "not_since": { "4.0": "There is no ZooKeeper." }
+}"#;
+
+/// Pieces of [`ORIGINAL`], each with the same text under a plain name.
+const REPLACEMENTS: [(&str, &str); 13] = [
+    (r#""told": "2.8""#, r#""story_release": "2.8""#),
+    (r#""may_miss": true"#, r#""allow_no_effect": true"#),
+    (r#""sees""#, r#""expect_notes""#),
+    (r#""in_force""#, r#""also_check""#),
+    (r#""not_since""#, r#""impossible_since""#),
+    (r#""ties""#, r#""event_order""#),
+    (r#""may_miss": false"#, r#""allow_no_effect": false"#),
+    (r#""read_on""#, r#""resume_reading""#),
+    (r#""told": {"#, r#""call_result": {"#),
+    (r#""mended""#, r#""repaired""#),
+    (r#""commit-news""#, r#""metadata-high-watermark-propagation""#),
+    (r#""joined-when""#, r#""rejoin-completion""#),
+    (r#""passed-over""#, r#""empty-poll-after-aborted-records""#),
+];
+
+/// Returns [`ORIGINAL`] with all plain names.
+fn all_plain() -> String {
+    REPLACEMENTS.iter().fold(ORIGINAL.to_owned(), |text, (original, plain)| text.replace(original, plain))
+}
+
+fn ready(text: &str) -> Ready {
+    read_text(Source::of("x.json", text), None, &[], &[])
+        .unwrap_or_else(|problem| panic!("{problem}\n{text}"))
+}
+
+/// Runs a scenario. Returns the hash, the verdict, and the text that Trial writes for the scenario.
+fn outcome(text: &str) -> (u64, Verdict, String) {
+    let ready = ready(text);
+    let result = run(&ready, first_era(&ready), seed_of(&ready, None), false).expect("the scenario runs");
+    assert_eq!(result.unmet, None, "{text}");
+    (result.hash, result.verdict, write(ready.scenario()))
+}
+
+#[test]
+fn a_plain_word_gives_the_same_run_and_is_written_as_the_original() {
+    let expected = outcome(ORIGINAL);
+    for (original, plain) in REPLACEMENTS {
+        assert!(ORIGINAL.contains(original), "{original}");
+        assert_eq!(outcome(&ORIGINAL.replace(original, plain)), expected, "{plain}");
+    }
+    assert_eq!(outcome(&all_plain()), expected);
+    let upper_case = all_plain().replace("event_order", "EVENT_ORDER").replace("repaired", "Repaired");
+    assert_eq!(outcome(&upper_case), expected);
+    let allowed =
+        |key: &str| outcome(&ORIGINAL.replace(r#""may_miss": false"#, &format!(r#""{key}": true"#)));
+    assert_eq!(allowed("allow_no_effect"), allowed("may_miss"));
+}
+
+#[test]
+fn a_plain_rule_name_works_in_files_options_replay_lines_and_the_library() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let path = folder.path().join("x.json");
+    std::fs::write(&path, ORIGINAL).expect("the file is written");
+    for rule in Rules::list() {
+        let Some(plain) = plain_name(rule.name) else { continue };
+        let value = rule.values[0].name;
+        let with_name = |name: &str| {
+            let text = ORIGINAL.replace(r#""joined-when": "assigned""#, &format!(r#""{name}": "{value}""#));
+            let replay = format!("era=2.8.0 profile=elections seed=1 rule={name}={value}");
+            let (drawn, _) = line::read(&[replay]).expect("the replay line is valid").plan_of_its_time();
+            let runs = trial::scenario(&path).era("2.8").rule(name, value).run().expect("the rule exists");
+            let option = read_override(&format!("{name}={value}"));
+            (outcome(&text), option, plan::hash(&drawn.scenario), runs[0].result.hash)
+        };
+        assert_eq!(with_name(plain), with_name(rule.name), "{plain}");
+    }
+}
+
+#[test]
+fn an_error_marks_the_right_text_when_a_plain_word_is_used() {
+    // Each row has the text to replace, its replacement, the text that is marked, and a part of the message.
+    for (valid, invalid, marked, message) in [
+        (r#""story_release": "2.8""#, r#""story_release": "2.7""#, r#""2.7""#, "has no verdict"),
+        ("BecameLeader", "BecameLeeder", r#""BecameLeeder""#, "there is no note"),
+        ("exactly-once-append", "exactly-twice", r#""exactly-twice""#, "there is no property"),
+        (r#""There is no ZooKeeper.""#, r#"" ""#, r#"" ""#, "the reason is empty"),
+        (r#""drawn""#, r#""drwan""#, r#""drwan""#, "did you mean `drawn`?"),
+        ("event_order", "event_ordr", r#""event_ordr""#, "did you mean `event_order`?"),
+        ("repaired", "repared", r#""repared""#, "did you mean `repaired`?"),
+        (r#""assigned""#, r#""asigned""#, r#""asigned""#, "not a value of rule `rejoin-completion`"),
+        (
+            r#""resume_reading": { "by": "consumer-1""#,
+            r#""resume_reading": { "by": "consumer-9""#,
+            r#""consumer-9""#,
+            "consumer-9",
+        ),
+        (
+            r#""call_result": { "by": "producer-1""#,
+            r#""call_result": { "by": "consumer-9""#,
+            r#""consumer-9""#,
+            "consumer-9",
+        ),
+        (r#""seed": 7"#, r#""ties": "drawn""#, r#""event_order""#, "appears twice"),
+        (
+            r#""allow_no_effect": false"#,
+            r#""allow_no_effect": false, "may_miss": false"#,
+            r#""may_miss""#,
+            "appears twice",
+        ),
+        (r#""do": ["#, r#""told": {}, "do": ["#, r#""told""#, "appears twice"),
+        (r#""assigned""#, r#""assigned", "joined-when": "answered""#, r#""answered""#, "is set twice"),
+    ] {
+        let text = all_plain().replacen(valid, invalid, 1);
+        let problem = read_text(Source::of("x.json", &text), None, &[], &[]).expect_err(invalid);
+        let place = problem.place.as_ref().expect("the error has a position");
+        assert_eq!(&text[place.bytes.clone()], marked, "{problem}");
+        assert!(problem.to_string().contains(message), "{problem}");
+    }
+}
+
+#[test]
+fn the_schema_lists_both_names() {
+    let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
+    for (pointer, original, plain) in [
+        ("/properties", "told", "story_release"),
+        ("/properties", "may_miss", "allow_no_effect"),
+        ("/properties", "sees", "expect_notes"),
+        ("/properties", "in_force", "also_check"),
+        ("/properties", "not_since", "impossible_since"),
+        ("/properties", "ties", "event_order"),
+        ("/$defs/Step/oneOf/0", "may_miss", "allow_no_effect"),
+        ("/$defs/Step/oneOf", "read_on", "resume_reading"),
+        ("/$defs/Condition", "told", "call_result"),
+        ("/$defs/RunUntil", "told", "call_result"),
+        ("/$defs/When", "told", "call_result"),
+        ("/$defs/Fault", "mended", "repaired"),
+    ] {
+        let part = schema.pointer(pointer).expect(pointer).to_string();
+        let position = |name: &str| part.find(&format!("\"{name}\"")).expect(name);
+        assert!(position(plain) < position(original), "{pointer}: {plain}");
+    }
+}
+
+#[test]
+fn help_shows_the_plain_name_and_mentions_the_original_once() {
+    let all = verbs("").expect("there are verbs");
+    for (original, plain) in [("read_on", "resume_reading"), ("told", "call_result")] {
+        let entry = verbs(original).expect("a search finds the original name");
+        assert_eq!(Some(&entry), verbs(plain).as_ref());
+        assert!(entry.contains(&format!("\n  {plain} ")), "{entry}");
+        assert_eq!(entry.matches(original).count(), 1, "{entry}");
+    }
+    assert!(all.contains("allow_no_effect") && all.contains("repaired") && !all.contains("mended"), "{all}");
+    let (_, list, _) = trial_in(Path::new("."), &["eras", "--list", "rejoin-completion"]);
+    assert!(list.contains("  joined-when (rejoin-completion): answered"), "{list}");
+}
