@@ -1,10 +1,11 @@
-//! A record batch (message format v2, KIP-98) as the broker sees it: a header it reads and patches, records it does not.
+//! A record batch (message format v2, KIP-98) as the broker sees it: a header that it reads and updates, and opaque
+//! records.
 //!
 //! | bytes  | field                  | notes                                                              |
 //! |--------|------------------------|--------------------------------------------------------------------|
-//! | 0-7    | base offset            | patched by the leader's append; outside the CRC                    |
+//! | 0-7    | base offset            | set by the leader on append; outside the CRC                       |
 //! | 8-11   | batch length           | of everything after this field                                     |
-//! | 12-15  | partition leader epoch | patched by the leader's append; outside the CRC                    |
+//! | 12-15  | partition leader epoch | set by the leader on append; outside the CRC                       |
 //! | 16     | magic                  | 2                                                                  |
 //! | 17-20  | CRC32C                 | of everything after this field                                     |
 //! | 21-22  | attributes             | compression 0-2, timestamp type 3, transactional 4, control 5      |
@@ -16,11 +17,12 @@
 //! | 53-56  | base sequence          | -1 without idempotence                                             |
 //! | 57-60  | records count          |                                                                    |
 //!
-//! The bytes of the records themselves are built and read in [`super::records`].
+//! [`super::records`] encodes and decodes the records themselves.
 //!
-//! Releases before 0.11 write message format v1 ([`super::message_set`]): no batches, but an *entry* for each record, or
-//! one around several compressed ones. All formats have offset, length and magic in the same places, so that an entry is
-//! told here as a batch of one record without epoch and producer, and a log may hold both.
+//! Releases before 0.11 write message format v1 ([`super::message_set`]). It has no batches, but one *entry* for each
+//! record, or one wrapper entry around several compressed records. All formats have the offset, length and magic byte
+//! in the same positions. An entry is therefore represented as a batch of one record without a leader epoch or producer
+//! id, and a log may contain both formats.
 
 use super::compression::CompressionType;
 use super::records::{build, build_at, compressed};
@@ -34,7 +36,7 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// A message format that some release here writes.
+/// A message format that a supported release writes.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MessageFormat {
     /// Magic 1 (KIP-32).
@@ -44,8 +46,8 @@ pub enum MessageFormat {
 }
 
 impl MessageFormat {
-    /// The one that an era writes: v2 from 0.11 on. Leader epochs need it, so it also comes with a rule `truncation` that
-    /// was swapped for one that asks for them.
+    /// Returns the format that `era` writes: v2 from 0.11 on. Leader epochs need v2, so an older release also writes it
+    /// if its `truncation` rule is overridden with a value that uses leader epochs.
     pub fn of(era: &Era) -> MessageFormat {
         if truncation::batches_carry_epochs(era) { MessageFormat::V2 } else { MessageFormat::V1 }
     }
@@ -58,13 +60,13 @@ pub struct BatchHeader {
     pub base_offset: Offset,
     /// Bytes after this field.
     pub batch_length: i32,
-    /// The epoch of the leader that appended it; -1 before an append.
+    /// The epoch of the leader that appended the batch. -1 before the batch is appended.
     pub partition_leader_epoch: LeaderEpoch,
-    /// Message format: 2, or 0 and 1 for an entry of the formats before.
+    /// The message format version: 2 for a batch, 0 or 1 for an entry in an older format.
     pub magic: i8,
     /// CRC32C of everything from `attributes` on; before v2 CRC32 of everything from `magic` on.
     pub crc: u32,
-    /// Compression, timestamp type, transactional, control, delete horizon.
+    /// The attribute bits: compression, timestamp type, transactional, control, delete horizon.
     pub attributes: i16,
     /// Offset of the last record, relative to `base_offset`.
     pub last_offset_delta: i32,
@@ -83,7 +85,7 @@ pub struct BatchHeader {
 }
 
 impl BatchHeader {
-    /// Of one record, from a producer without an id, not appended yet: what a batch says otherwise is set beside it.
+    /// A template for headers: one record, no producer id, not yet appended. Callers override the fields that differ.
     pub const PLAIN: BatchHeader = BatchHeader {
         base_offset: Offset::ZERO,
         batch_length: 0,
@@ -101,7 +103,7 @@ impl BatchHeader {
     };
 }
 
-/// The CRC that is known to fit a batch: remembered work, not a part of its value, so that all are equal.
+/// A cache of the CRC that is known to match a batch. It is not part of the batch's value, so all instances are equal.
 #[derive(Copy, Clone, Default, Debug)]
 pub struct KnownCrc(Option<u32>);
 
@@ -113,7 +115,8 @@ impl PartialEq for KnownCrc {
 
 impl Eq for KnownCrc {}
 
-/// The batch that was converted into this one on its way to an old reader: no part of its value, so that all are equal.
+/// The original of a batch that was down-converted for an old client. It is not part of the batch's value, so all
+/// instances are equal.
 #[derive(Clone, Default, Debug)]
 struct StandsFor(Option<Arc<RecordBatch>>);
 
@@ -130,11 +133,11 @@ impl Eq for StandsFor {}
 pub struct RecordBatch {
     /// The parsed header.
     pub header: BatchHeader,
-    /// The records as they stand on disk (compressed or not).
+    /// The records as they are stored on disk (compressed or not).
     pub records: Bytes,
-    /// The CRC that is known to fit.
+    /// The CRC that is known to match the batch, cached to avoid computing it again.
     fits: KnownCrc,
-    /// What stands in the log in its place.
+    /// The batch in the log that this batch was converted from, if any.
     stands_for: StandsFor,
 }
 
@@ -157,12 +160,12 @@ impl BatchHeader {
         (LOG_OVERHEAD as i64 + i64::from(self.batch_length)).max(0) as u64
     }
 
-    /// How many bytes it has on disk: 61 in format v2, 26 in v1.
+    /// Returns the length of the header on disk: 61 bytes in format v2, 26 in v1.
     pub fn length(&self) -> usize {
         message_set::header_length(self.magic).unwrap_or(HEADER_LENGTH)
     }
 
-    /// The bytes on disk, of which the first [`BatchHeader::length`] count.
+    /// Encodes the header as it is stored on disk. Only the first [`BatchHeader::length`] bytes are valid.
     pub fn encode(&self) -> [u8; HEADER_LENGTH] {
         if self.magic < 2 {
             return message_set::encode_header(self);
@@ -184,7 +187,7 @@ impl BatchHeader {
         bytes
     }
 
-    /// Reads a header as its magic says. Nothing is validated but the number of bytes.
+    /// Decodes a header in the format that its magic byte gives. Only the number of bytes is validated.
     pub fn decode(bytes: &[u8]) -> Option<BatchHeader> {
         if matches!(bytes.get(16), Some(0 | 1)) {
             return message_set::decode_header(bytes);
@@ -212,7 +215,8 @@ impl BatchHeader {
         })
     }
 
-    /// A header of format v1 that fits no CRC, for an entry whose own tells another format than its length allows.
+    /// Returns a v1 header that never passes validation. It represents a corrupt entry that is too short for the format
+    /// that its magic byte gives.
     pub(super) fn damaged(bytes: &[u8]) -> Option<BatchHeader> {
         let mut head: [u8; message_set::V1_HEADER_LENGTH] = bytes.get(..26)?.try_into().ok()?;
         head[16] = 1;
@@ -220,7 +224,7 @@ impl BatchHeader {
         Some(BatchHeader { batch_length: -1, ..header })
     }
 
-    /// The CRC that header and records should carry.
+    /// Computes the CRC of this header and the given records.
     pub fn compute_crc(&self, records: &[u8]) -> u32 {
         if self.magic < 2 {
             return message_set::crc32([&self.encode()[16..self.length()], records]);
@@ -235,38 +239,38 @@ pub fn crc32c(bytes: &[u8]) -> u32 {
 }
 
 impl RecordBatch {
-    /// A batch of which nothing is known.
+    /// Creates a batch whose CRC has not been checked.
     pub fn new(header: BatchHeader, records: Bytes) -> RecordBatch {
         let header = message_set::with_range(header, &records);
         RecordBatch::with_known_range(header, records)
     }
 
-    /// The same, where the header tells its first offset and how many records there are.
+    /// Like `new`, for a header that already has the right base offset and record count.
     pub(super) fn with_known_range(header: BatchHeader, records: Bytes) -> RecordBatch {
         RecordBatch { header, records, fits: KnownCrc::default(), stands_for: StandsFor::default() }
     }
 
-    /// A batch whose header has just been given the CRC of these records.
+    /// Creates a batch that is known to be valid, because the caller has just computed the CRC in `header`.
     pub(super) fn sealed(header: BatchHeader, records: Bytes) -> RecordBatch {
         RecordBatch { fits: KnownCrc(Some(header.crc)), ..RecordBatch::with_known_range(header, records) }
     }
 
-    /// A batch as it was appended to a file: what was known of it then is known still.
+    /// Creates a batch from an extent of a file, and keeps the extent's cached CRC check.
     pub(super) fn of_extent(header: BatchHeader, extent: Extent) -> RecordBatch {
         RecordBatch { fits: extent.fits, ..RecordBatch::new(header, extent.body) }
     }
 
-    /// The same, remembered as what a batch in a log was converted into.
-    pub(super) fn instead_of(self, batch: &RecordBatch) -> RecordBatch {
+    /// Records that this batch is the result of converting `batch`, which is stored in a log.
+    pub(super) fn converted_from(self, batch: &RecordBatch) -> RecordBatch {
         RecordBatch { stands_for: StandsFor(Some(Arc::new(batch.clone()))), ..self }
     }
 
-    /// The batch in the log that was converted into this one for a reader.
+    /// Returns the batch in the log that this batch was converted from for a fetch response.
     pub(super) fn stands_for(&self) -> Option<&RecordBatch> {
         self.stands_for.0.as_deref()
     }
 
-    /// What is appended to a file.
+    /// Returns the batch as an extent that can be appended to a file.
     pub(super) fn to_extent(&self) -> Extent {
         Extent {
             header: self.header.encode(),
@@ -276,8 +280,8 @@ impl RecordBatch {
         }
     }
 
-    /// Whether the batch is as it was written: length, format and CRC agree. Every broker on a batch's way asks; as the
-    /// bytes are shared and never change, the answer of the first is remembered.
+    /// Returns whether the batch is intact: its length, magic byte and CRC are valid. Every broker that handles the
+    /// batch checks this. The bytes are shared and never change, so a CRC that is known to match is not computed again.
     pub fn is_valid(&self) -> bool {
         matches!(self.header.magic, 0..=2)
             && self.header.size() == self.size()
@@ -291,12 +295,12 @@ impl RecordBatch {
     }
 }
 
-/// What one request appends to one partition (`MemoryRecords`).
+/// The records that one request appends to one partition (`MemoryRecords`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RecordSet {
     /// Format v2: one batch.
     Batch(RecordBatch),
-    /// Format v1: an entry for each record, or one around compressed ones.
+    /// Format v1: one entry for each record, or one wrapper entry around compressed records.
     Messages(Vec<RecordBatch>),
 }
 
@@ -307,10 +311,10 @@ impl From<RecordBatch> for RecordSet {
 }
 
 impl RecordSet {
-    /// The records as a producer sends them in this format.
+    /// Encodes records as a producer sends them in the given format.
     ///
     /// # Panics
-    /// Without any record: a producer never sends an empty set.
+    /// Panics if `records` is empty. A producer never sends an empty record set.
     pub fn build(format: MessageFormat, records: &[(Timestamp, ProducerRecord)]) -> RecordSet {
         match format {
             MessageFormat::V1 => RecordSet::Messages(message_set::build(records)),
@@ -318,7 +322,7 @@ impl RecordSet {
         }
     }
 
-    /// The same records, compressed.
+    /// Returns this record set, compressed with `compression`.
     pub fn compressed(self, compression: CompressionType) -> RecordSet {
         match self {
             _ if compression == CompressionType::None => self,
@@ -329,7 +333,8 @@ impl RecordSet {
         }
     }
 
-    /// The same for a broker that knows format v1 alone. What that format cannot hold stays as it is.
+    /// Converts the records for a broker that supports only format v1. A batch that v1 cannot represent stays
+    /// unchanged.
     pub fn converted_down(&self) -> RecordSet {
         match self {
             RecordSet::Messages(_) => self.clone(),
@@ -339,7 +344,7 @@ impl RecordSet {
         }
     }
 
-    /// The same of records that all were created at one time.
+    /// Like [`RecordSet::build`], for records that all have the same timestamp.
     pub fn build_at(format: MessageFormat, timestamp: Timestamp, records: &[ProducerRecord]) -> RecordSet {
         match format {
             MessageFormat::V1 => RecordSet::Messages(message_set::build_at(timestamp, records)),
@@ -347,7 +352,7 @@ impl RecordSet {
         }
     }
 
-    /// Its batches or entries, in order.
+    /// Returns the batches (v2) or entries (v1) of the record set, in order.
     pub fn entries(&self) -> &[RecordBatch] {
         match self {
             RecordSet::Batch(batch) => std::slice::from_ref(batch),
@@ -360,7 +365,7 @@ impl RecordSet {
         self.entries().iter().map(RecordBatch::size).sum()
     }
 
-    /// How many records it has.
+    /// Returns the number of records.
     #[inline]
     pub fn count(&self) -> u64 {
         self.entries().iter().map(|entry| u64::from(entry.header.records_count.unsigned_abs())).sum()

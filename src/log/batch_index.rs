@@ -1,8 +1,9 @@
-//! Every batch of a log, in memory: where it stands and what is known of it.
+//! An in-memory index of every batch in a log: its position in its segment, and its metadata.
 //!
-//! Kafka finds a batch through the sparse offset index and a scan from there. We write that index byte for byte but
-//! find batches here: by binary search, without touching the disk, and checkers read the same list. It is kept
-//! exactly in step with the files. Cloning shares it; the first change after a clone copies it.
+//! Kafka finds a batch by looking it up in the sparse offset index and scanning from there. Trial writes that index
+//! byte for byte, but finds batches by a binary search in this list, without reading the disk. The property checkers
+//! read the same list. It always matches the files. Clones share the list, and the first change after a clone copies
+//! it.
 
 use super::partition_log::BatchInfo;
 use crate::ids::Offset;
@@ -21,27 +22,28 @@ struct Columns {
     positions: Vec<u32>,
 }
 
-/// So many batches are looked at from the end before the others are searched.
-const NEAR_THE_END: usize = 3;
+/// The number of batches at the end of the log that `find` checks before it falls back to a binary search.
+const TAIL_SCAN_LENGTH: usize = 3;
 
 impl BatchIndex {
-    /// What is known of each batch.
+    /// Returns the metadata of each batch, oldest first.
     pub fn infos(&self) -> &[BatchInfo] {
         &self.shared.infos
     }
 
-    /// Where the batch of this number begins in its segment.
+    /// Returns the byte position in its segment of the batch with this index.
     pub fn position(&self, number: usize) -> u32 {
         self.shared.positions[number]
     }
 
-    /// The number of the first batch whose last offset is at or after `offset`: the one that holds it, if any does.
+    /// Returns the index of the first batch whose last offset is at least `offset`. If any batch contains `offset`,
+    /// that one does.
     #[inline]
     pub fn find(&self, offset: Offset) -> usize {
-        // Who reads is nearly always at the end; a search through all would touch memory that nothing else needs.
+        // Nearly all reads are at the end of the log. Checking there first avoids the cache misses of a binary search.
         let infos = self.infos();
         let mut end = infos.len();
-        for _ in 0..NEAR_THE_END {
+        for _ in 0..TAIL_SCAN_LENGTH {
             match infos[..end].last() {
                 Some(last) if last.last_offset >= offset => end -= 1,
                 _ => return end,
@@ -50,12 +52,16 @@ impl BatchIndex {
         infos[..end].partition_point(|info| info.last_offset < offset)
     }
 
-    /// Adds the next batch.
+    /// Adds a batch at the end of the index.
     pub fn push(&mut self, info: BatchInfo, position: u32) {
         let is_next = |last: &BatchInfo| last.last_offset < info.base_offset;
-        debug_assert!(self.infos().last().is_none_or(is_next), "batches stand in the order of their offsets");
+        debug_assert!(
+            self.infos().last().is_none_or(is_next),
+            "batches must be added to the batch index in offset order"
+        );
         let columns = Arc::make_mut(&mut self.shared);
-        // There are many logs, and most of what is remembered of a long run stands here: twice the room would be too much.
+        // Grow by a quarter instead of doubling: there are many logs, and their batch indexes use most of the memory of
+        // a long run.
         if columns.infos.len() == columns.infos.capacity() {
             let more = columns.infos.len() / 4 + 4;
             columns.infos.reserve_exact(more);
@@ -65,7 +71,7 @@ impl BatchIndex {
         columns.positions.push(position);
     }
 
-    /// Forgets the batches below `offset`, where a batch begins.
+    /// Removes the batches below `offset`, which must be the start of a batch.
     pub fn drop_below(&mut self, offset: Offset) {
         let count = self.find(offset);
         if count > 0 {

@@ -2,16 +2,17 @@
 //!
 //! ```text
 //! 0                  the version
-//! 2                  how many lines follow
+//! 2                  the number of entries
 //! orders 0 17        topic, partition, offset; in leader-epoch-checkpoint: epoch, start offset
 //! orders 1 20
 //! ```
 //!
-//! A write never leaves half a file: (1) all lines go to `<name>.tmp`, (2) which is flushed, (3) and renamed over the
-//! old file, (4) and, where the release flushes directories (rule `directory-flush`), the rename is made durable. A
-//! file that is not there, or is empty, or ends after its version, has no entries; any other deviation is malformed.
+//! A write never leaves a partial file: (1) all lines are written to `<name>.tmp`, (2) that file is flushed, (3) it is
+//! renamed over the old file, and (4) if the release flushes directories (rule `directory-flush`), the rename is made
+//! durable. A file that is missing, is empty or ends after the version line has no entries. A file that deviates from
+//! the format in any other way is malformed.
 //!
-//! Left out: Kafka writes offsets in the order of a hash map, we write them sorted.
+//! Left out: Kafka writes the offsets in hash map order, whereas Trial sorts them.
 
 use crate::disk::{Disk, DiskError};
 use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
@@ -24,7 +25,7 @@ use std::fmt::Write;
 /// Why a checkpoint could not be read.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum CheckpointError {
-    /// It is not what Kafka writes.
+    /// The file is not in the format that Kafka writes.
     Malformed,
     /// The disk failed.
     Disk(DiskError),
@@ -36,10 +37,10 @@ impl From<DiskError> for CheckpointError {
     }
 }
 
-/// Reads offsets by partition.
+/// Reads an offset checkpoint file, which maps partitions to offsets.
 ///
 /// # Errors
-/// If the file is malformed or the disk fails; never because there is no such file.
+/// Returns an error if the file is malformed or the disk fails. A missing file is not an error.
 pub fn read_offsets(
     path: &str,
     disk: &mut dyn Disk,
@@ -58,7 +59,7 @@ pub fn read_offsets(
 /// Reads a `leader-epoch-checkpoint`, in the order of its lines.
 ///
 /// # Errors
-/// As [`read_offsets`].
+/// Returns the same errors as [`read_offsets`].
 pub fn read_epochs(path: &str, disk: &mut dyn Disk) -> Result<Vec<EpochEntry>, CheckpointError> {
     let Some(text) = read_text(path, disk)? else { return Ok(Vec::new()) };
     let entries = parse(&text, |fields| match fields {
@@ -70,7 +71,8 @@ pub fn read_epochs(path: &str, disk: &mut dyn Disk) -> Result<Vec<EpochEntry>, C
     entries.ok_or(CheckpointError::Malformed)
 }
 
-/// Offsets as they were written last: a quiet broker writes the same again and again.
+/// A cache of the offsets and text last written to a checkpoint file. An idle broker writes the same content
+/// repeatedly.
 #[derive(Clone, Default, Debug)]
 pub struct Written {
     offsets: Vec<(TopicPartition, Offset)>,
@@ -78,7 +80,7 @@ pub struct Written {
 }
 
 impl Written {
-    /// The text of these offsets.
+    /// Returns the file content for these offsets, reusing the cached text if they are unchanged.
     fn text(&mut self, offsets: impl IntoIterator<Item = (TopicPartition, Offset)>) -> Bytes {
         let (mut same, mut count) = (!self.text.is_empty(), 0);
         for offset in offsets {
@@ -97,10 +99,10 @@ impl Written {
     }
 }
 
-/// Writes offsets by partition. `written`: what was written to this file last.
+/// Writes an offset checkpoint file. `written` caches the content last written to this file.
 ///
 /// # Errors
-/// If the disk fails; the old file then stands.
+/// Returns an error if the disk fails. The old file then remains.
 pub fn write_offsets_again(
     directory: &str,
     name: &str,
@@ -112,10 +114,10 @@ pub fn write_offsets_again(
     replace(directory, name, written.text(offsets), flush, disk)
 }
 
-/// Writes offsets by partition.
+/// Writes an offset checkpoint file.
 ///
 /// # Errors
-/// If the disk fails; the old file then stands.
+/// Returns an error if the disk fails. The old file then remains.
 pub fn write_offsets(
     directory: &str,
     name: &str,
@@ -127,13 +129,13 @@ pub fn write_offsets(
     replace(directory, name, text_of(&mut offsets), flush, disk)
 }
 
-/// A line for each partition, in order.
+/// Formats the content of an offset checkpoint file, with one line per partition, sorted.
 fn text_of(offsets: &mut [(TopicPartition, Offset)]) -> String {
-    // Whoever lists partitions nearly always does so in order.
+    // Callers nearly always pass the partitions already sorted.
     if !offsets.is_sorted_by_key(|(partition, _)| *partition) {
         offsets.sort_by_key(|(partition, _)| *partition);
     }
-    let mut text = String::with_capacity(LINE * (offsets.len() + 1));
+    let mut text = String::with_capacity(TYPICAL_LINE_LENGTH * (offsets.len() + 1));
     let _ = writeln!(text, "0\n{}", offsets.len());
     for (partition, offset) in offsets {
         text.push_str(partition.topic.name());
@@ -146,11 +148,11 @@ fn text_of(offsets: &mut [(TopicPartition, Offset)]) -> String {
     text
 }
 
-/// About as long is a line of offsets.
-const LINE: usize = 32;
+/// The approximate length of a line in an offset checkpoint file, for reserving capacity.
+const TYPICAL_LINE_LENGTH: usize = 32;
 
-/// Adds a number. Most of what an idle broker does is to write these lines again and again: formatting takes three times as
-/// long.
+/// Appends a number in decimal. An idle broker spends most of its time writing checkpoints, and `write!` takes three
+/// times as long as this function.
 fn push_number(text: &mut String, number: i64) {
     let mut digits = [0; 20];
     let mut place = digits.len();
@@ -169,7 +171,7 @@ fn push_number(text: &mut String, number: i64) {
 /// Writes a `leader-epoch-checkpoint`.
 ///
 /// # Errors
-/// If the disk fails; the old file then stands.
+/// Returns an error if the disk fails. The old file then remains.
 pub fn write_epochs(
     directory: &str,
     entries: &[EpochEntry],
@@ -179,7 +181,8 @@ pub fn write_epochs(
     replace(directory, super::leader_epochs::FILE_NAME, text_of_epochs(entries), flush, disk)
 }
 
-/// The same without any flush (rule `trimmed-epochs`): a power failure may leave half a file.
+/// Writes a `leader-epoch-checkpoint` without flushing (rule `trimmed-epochs`). A power failure may leave a partial
+/// file.
 pub(super) fn write_epochs_unflushed(
     directory: &str,
     entries: &[EpochEntry],
@@ -202,7 +205,7 @@ fn text_of_epochs(entries: &[EpochEntry]) -> String {
     text
 }
 
-/// Puts a new content in the place of a file's, whole or not at all.
+/// Atomically replaces the content of a file, by writing a temporary file and renaming it.
 pub(crate) fn replace(
     directory: &str,
     name: &str,
@@ -224,13 +227,13 @@ pub(crate) fn replace(
     Ok(())
 }
 
-/// A whole file as text; `None` if there is none, the empty text if its bytes are none.
+/// Reads a whole file as UTF-8 text. Returns `None` if the file does not exist.
 pub(crate) fn read_text(path: &str, disk: &mut dyn Disk) -> Result<Option<String>, CheckpointError> {
     let Some(bytes) = read(path, disk)? else { return Ok(None) };
     String::from_utf8(bytes.to_vec()).map(Some).map_err(|_| CheckpointError::Malformed)
 }
 
-/// A whole file, a small one; `None` if there is none.
+/// Reads the whole of a small file. Returns `None` if the file does not exist.
 pub(crate) fn read(path: &str, disk: &mut dyn Disk) -> Result<Option<Bytes>, DiskError> {
     let file = match disk.open(path, false) {
         Ok(file) => file,
@@ -264,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_is_written_as_everywhere() {
+    fn push_number_matches_to_string() {
         for number in [0, 7, 10, -1, 90_210, i64::MAX, i64::MIN] {
             let mut text = String::new();
             push_number(&mut text, number);
@@ -273,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_written_before_makes_no_difference() {
+    fn the_cached_text_equals_freshly_formatted_text() {
         let of = |offsets: &[i64]| -> Vec<(TopicPartition, Offset)> {
             let partitions = (0..).map(|number| TopicPartition::new("t", number));
             partitions.zip(offsets.iter().copied().map(Offset)).collect()
@@ -285,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_kafka_writes_is_read() {
+    fn only_kafkas_format_is_accepted() {
         let pairs = |text: &str| parse(text, |fields| Some(fields.join("/")).filter(|_| fields.len() == 2));
         assert_eq!(pairs("0\n2\n1 0\n3 7\n"), Some(vec!["1/0".to_owned(), "3/7".to_owned()]));
         for empty in ["", "0", "0\n", "0\n0\n"] {

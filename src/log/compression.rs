@@ -1,21 +1,22 @@
-//! Compression of records (`compression.type`): a producer packs them, and a consumer unpacks them. A leader unpacks a batch
-//! once, to check it, and keeps it as it came; its followers do not look inside.
+//! Compression of records (`compression.type`). The producer compresses records, and the consumer decompresses them.
+//! The leader decompresses a batch once to validate it, and stores it unchanged. Followers do not decompress it.
 //!
-//! In format v2 the records of a batch are one compressed stream after its header. In format v1 an entry without a key holds
-//! a whole message set, compressed, as its value ([`super::message_set`]).
+//! In format v2, the records of a batch are one compressed stream after the header. In format v1, a wrapper entry
+//! without a key holds a whole compressed message set as its value ([`super::message_set`]).
 //!
 //! | `compression.type` | attributes 0-2 | bytes                                                                   |
 //! |--------------------|----------------|-------------------------------------------------------------------------|
 //! | `gzip`             | 1              | gzip                                                                    |
-//! | `snappy`           | 2              | blocks of 32 KB behind a header (the framing of snappy-java)            |
+//! | `snappy`           | 2              | blocks of 32 KB after a header (the framing of snappy-java)              |
 //! | `lz4`              | 3              | an LZ4 frame of independent blocks, without checksums of its contents   |
 //! | `zstd`             | 4              | a Zstandard frame; from 2.1 on (KIP-110)                                |
 //!
-//! Kafka's clients do it with other libraries, but for zstd: they read what this one writes, and the other way round, but the
-//! bytes are not the same, and a few more or less.
+//! Except for zstd, Kafka's clients use different compression libraries. The formats are compatible in both directions,
+//! but the compressed bytes and their length differ slightly.
 //!
-//! Left out: the time it takes; what the leader finds wrong inside a batch; compression levels (KIP-390); a topic's own
-//! `compression.type`, for which a broker packs anew; LZ4 in format v0, whose frames have a wrong checksum on purpose.
+//! Left out: the time that compression takes; errors that the leader finds inside a batch; compression levels
+//! (KIP-390); the topic setting `compression.type`, which makes a broker recompress; LZ4 in format v0, whose frames
+//! have an intentionally wrong checksum.
 
 use crate::era::Release;
 use std::io::{Read, Write};
@@ -23,32 +24,32 @@ use std::io::{Read, Write};
 /// How records are compressed (`CompressionType`).
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum CompressionType {
-    /// Not at all.
+    /// No compression.
     #[default]
     None,
-    /// DEFLATE: small and slow.
+    /// gzip (DEFLATE): high compression ratio, but slow.
     Gzip,
-    /// Fast, and large.
+    /// Snappy: fast, with a low compression ratio.
     Snappy,
-    /// Fast.
+    /// LZ4: fast compression.
     Lz4,
-    /// Nearly as small as gzip and nearly as fast as LZ4.
+    /// Zstandard: compresses nearly as well as gzip, and is nearly as fast as LZ4.
     Zstd,
 }
 
-/// What snappy-java writes first: its name, its version and the oldest version that can read it.
+/// The stream header of snappy-java: its magic bytes, its version, and the oldest compatible version.
 const SNAPPY_HEADER: &[u8] = b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
 
-/// How many bytes snappy-java puts into a block.
+/// The number of uncompressed bytes that snappy-java puts into one block.
 const SNAPPY_BLOCK: usize = 32 * 1024;
 
-/// No more than this comes out of one batch, whatever damaged bytes say.
-const MOST: u64 = 1 << 30;
+/// The limit on the decompressed size of one batch, so that corrupt data cannot exhaust the memory.
+const MAX_DECOMPRESSED_SIZE: u64 = 1 << 30;
 
-const MEMORY: &str = "writing to memory does not fail";
+const WRITE_TO_MEMORY: &str = "writing to memory does not fail";
 
 impl CompressionType {
-    /// All of them, by their number in a batch's attributes.
+    /// All compression types, indexed by their id in the attributes of a batch.
     pub const ALL: [CompressionType; 5] = [
         CompressionType::None,
         CompressionType::Gzip,
@@ -57,23 +58,23 @@ impl CompressionType {
         CompressionType::Zstd,
     ];
 
-    /// What a batch's attributes say; `None` if no release knows it.
+    /// Returns the compression type in a batch's attributes, or `None` if no release knows its id.
     pub fn of(attributes: i16) -> Option<CompressionType> {
         CompressionType::ALL.get(usize::from(attributes as u16 & 7)).copied()
     }
 
-    /// The one of this name in `compression.type`.
+    /// Returns the compression type that has this name in `compression.type`.
     pub fn named(name: &str) -> Option<CompressionType> {
         CompressionType::ALL.into_iter().find(|compression| compression.name() == name)
     }
 
-    /// Whether a client of this release can unpack it (`CompressionType.forId`).
+    /// Returns whether a client of this release supports the compression type (`CompressionType.forId`).
     pub fn is_known_in(self, release: Release) -> bool {
         const ZSTD: &[(Release, Release)] = &[(Release::new(2, 1, 0), Release::NEXT)];
         self != CompressionType::Zstd || release.is_in(ZSTD)
     }
 
-    /// Its name in `compression.type`.
+    /// Returns the name of this type in `compression.type`.
     pub fn name(self) -> &'static str {
         match self {
             CompressionType::None => "none",
@@ -84,24 +85,26 @@ impl CompressionType {
         }
     }
 
-    /// Its bits in a batch's attributes.
+    /// Returns the bits that represent this type in a batch's attributes.
     pub fn attributes(self) -> i16 {
         self as i16
     }
 
-    /// Packs these bytes.
+    /// Compresses the bytes.
     pub fn compress(self, bytes: &[u8]) -> Vec<u8> {
         match self {
             CompressionType::None => bytes.to_vec(),
             CompressionType::Gzip => {
                 let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
-                encoder.write_all(bytes).expect(MEMORY);
-                encoder.finish().expect(MEMORY)
+                encoder.write_all(bytes).expect(WRITE_TO_MEMORY);
+                encoder.finish().expect(WRITE_TO_MEMORY)
             }
             CompressionType::Snappy => {
                 let mut out = SNAPPY_HEADER.to_vec();
                 for block in bytes.chunks(SNAPPY_BLOCK) {
-                    let block = snap::raw::Encoder::new().compress_vec(block).expect("a block is small");
+                    let block = snap::raw::Encoder::new()
+                        .compress_vec(block)
+                        .expect("a block is within snappy's size limit");
                     out.extend_from_slice(&(block.len() as u32).to_be_bytes());
                     out.extend_from_slice(&block);
                 }
@@ -109,62 +112,62 @@ impl CompressionType {
             }
             CompressionType::Lz4 => {
                 let mut encoder = lz4_flex::frame::FrameEncoder::new(Vec::new());
-                encoder.write_all(bytes).expect(MEMORY);
-                encoder.finish().expect(MEMORY)
+                encoder.write_all(bytes).expect(WRITE_TO_MEMORY);
+                encoder.finish().expect(WRITE_TO_MEMORY)
             }
-            CompressionType::Zstd => zstandard::pack(bytes),
+            CompressionType::Zstd => zstandard::compress(bytes),
         }
     }
 
-    /// Unpacks them. `None` if they were not packed like this.
+    /// Decompresses the bytes. Returns `None` if they are not valid data of this compression type.
     pub fn decompress(self, bytes: &[u8]) -> Option<Vec<u8>> {
         match self {
             CompressionType::None => Some(bytes.to_vec()),
             CompressionType::Gzip => read_all(flate2::read::GzDecoder::new(bytes)),
-            CompressionType::Snappy => blocks_of_snappy(bytes),
+            CompressionType::Snappy => decompress_snappy(bytes),
             CompressionType::Lz4 => read_all(lz4_flex::frame::FrameDecoder::new(bytes)),
-            CompressionType::Zstd => zstandard::unpack(bytes),
+            CompressionType::Zstd => zstandard::decompress(bytes),
         }
     }
 }
 
-/// Zstandard by the library that Kafka's clients use.
+/// Zstandard with the C library that Kafka's clients also use.
 #[cfg(not(target_family = "wasm"))]
 mod zstandard {
-    pub(super) fn pack(bytes: &[u8]) -> Vec<u8> {
-        zstd::stream::encode_all(bytes, zstd::DEFAULT_COMPRESSION_LEVEL).expect(super::MEMORY)
+    pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
+        zstd::stream::encode_all(bytes, zstd::DEFAULT_COMPRESSION_LEVEL).expect(super::WRITE_TO_MEMORY)
     }
 
-    pub(super) fn unpack(bytes: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn decompress(bytes: &[u8]) -> Option<Vec<u8>> {
         super::read_all(zstd::stream::read::Decoder::new(bytes).ok()?)
     }
 }
 
-/// Zstandard where there is no C: what it packs is larger, so a run that packs with it comes to another hash.
+/// Zstandard in pure Rust, for WebAssembly. Its output is larger, so a run that uses zstd has a different hash there.
 #[cfg(target_family = "wasm")]
 mod zstandard {
-    pub(super) fn pack(bytes: &[u8]) -> Vec<u8> {
+    pub(super) fn compress(bytes: &[u8]) -> Vec<u8> {
         ruzstd::encoding::compress_to_vec(bytes, ruzstd::encoding::CompressionLevel::Fastest)
     }
 
-    pub(super) fn unpack(bytes: &[u8]) -> Option<Vec<u8>> {
+    pub(super) fn decompress(bytes: &[u8]) -> Option<Vec<u8>> {
         super::read_all(ruzstd::decoding::StreamingDecoder::new(bytes).ok()?)
     }
 }
 
 fn read_all(decoder: impl Read) -> Option<Vec<u8>> {
     let mut out = Vec::new();
-    decoder.take(MOST).read_to_end(&mut out).ok()?;
+    decoder.take(MAX_DECOMPRESSED_SIZE).read_to_end(&mut out).ok()?;
     Some(out)
 }
 
-/// Blocks, each with its length before it; or bare snappy, as other clients write it.
-fn blocks_of_snappy(bytes: &[u8]) -> Option<Vec<u8>> {
+/// Decompresses snappy-java's length-prefixed blocks, or the unframed snappy that other clients write.
+fn decompress_snappy(bytes: &[u8]) -> Option<Vec<u8>> {
     let block = |bytes: &[u8]| {
-        // The longest copy is of 64 bytes and takes two or more: nothing honest grows more than this.
+        // A snappy copy element produces at most 64 bytes from two or more, so valid data never expands 64-fold.
         let length = snap::raw::decompress_len(bytes).ok()?;
-        let is_honest = length <= bytes.len().saturating_mul(64);
-        is_honest.then(|| snap::raw::Decoder::new().decompress_vec(bytes).ok())?
+        let is_plausible = length <= bytes.len().saturating_mul(64);
+        is_plausible.then(|| snap::raw::Decoder::new().decompress_vec(bytes).ok())?
     };
     if !bytes.starts_with(&SNAPPY_HEADER[..8]) {
         return block(bytes);
@@ -184,7 +187,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_unpacks_the_same() {
+    fn compression_round_trips() {
         let words = b"order 1 paid; order 2 paid; ".repeat(3000);
         for compression in CompressionType::ALL {
             assert_eq!(CompressionType::named(compression.name()), Some(compression));
@@ -200,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn no_bytes_make_it_panic_or_fill_the_memory() {
+    fn corrupt_input_neither_panics_nor_exhausts_memory() {
         for compression in CompressionType::ALL {
             let packed = compression.compress(&b"order 1 paid; ".repeat(20));
             for position in 0..packed.len() {

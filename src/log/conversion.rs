@@ -1,18 +1,18 @@
-//! Conversion between message formats v1 and v2 (KIP-98), for clients on the other side of 0.11 than their brokers.
+//! Conversion between message formats v1 and v2 (KIP-98), for when only one of client and broker is older than 0.11.
 //!
-//! - Up: a leader that writes v2 is sent a message set (Produce up to version 2). All its records become one batch, which
-//!   then gets offset and epoch like any other (`LogValidator.convertAndAssignOffsetsNonCompressed`).
-//! - Down: a consumer asks with a version of Fetch that cannot carry v2 (up to 3). Every record from the fetch offset on
-//!   becomes an entry; headers and leader epochs are lost (`RecordsUtil.downConvert`). A producer of 0.11 or later does
-//!   the same to what it sends to a leader of 0.10.2 (`Sender.sendProduceRequest`).
+//! - Up-conversion: a leader that writes v2 receives a message set (Produce up to version 2). All its records become
+//!   one batch, which gets its offset and epoch like any other (`LogValidator.convertAndAssignOffsetsNonCompressed`).
+//! - Down-conversion: a consumer uses a Fetch version that cannot carry v2 (up to version 3). Every record from the
+//!   fetch offset on becomes an entry. Headers and leader epochs are lost (`RecordsUtil.downConvert`). A producer of
+//!   0.11 or later also down-converts the records that it sends to a 0.10.2 leader (`Sender.sendProduceRequest`).
 //!
-//! What is converted up has passed its CRC before. Nobody checks it on the way down, as in Kafka, and what comes out has
-//! a CRC that fits: an old consumer does not notice a rotten bit.
+//! The CRC is checked before up-conversion. As in Kafka, it is not checked before down-conversion, and the result gets
+//! a new, valid CRC. An old consumer therefore does not detect corruption on the broker's disk.
 //!
-//! What was compressed is so again. Format v1 knows no zstd: an old consumer is told so (KIP-110).
+//! Compressed records stay compressed. Format v1 does not support zstd, so an old consumer gets an error (KIP-110).
 //!
-//! Left out: `message.format.version` and `message.downconversion.enable`; brokers that write different formats (their logs
-//! would differ byte for byte).
+//! Left out: `message.format.version` and `message.downconversion.enable`; clusters whose brokers write different
+//! formats (their logs would not be identical byte for byte).
 
 use super::batch::RecordBatch;
 use super::compression::CompressionType;
@@ -22,10 +22,10 @@ use crate::command::ProducerRecord;
 use crate::ids::Offset;
 use crate::time::Timestamp;
 
-/// The batch of format v2 that a message set becomes.
+/// Up-converts a message set to one batch of format v2.
 ///
 /// # Errors
-/// If its records cannot be decoded, or there is none.
+/// Returns an error if the records cannot be decoded, or if there are none.
 pub fn up(entries: &[RecordBatch]) -> Result<RecordBatch, RecordsError> {
     let given = |record: Record| {
         let Record { timestamp, key, value, headers, .. } = record;
@@ -42,11 +42,11 @@ pub fn up(entries: &[RecordBatch]) -> Result<RecordBatch, RecordsError> {
     })
 }
 
-/// The entries of format v1 that the records of a batch become, from an offset on; of a compressed batch one, with all of
-/// them (`RecordsUtil.convertRecordBatch`).
+/// Down-converts the records of a batch, starting at offset `from`, to entries of format v1. A compressed batch becomes
+/// a single entry with all its records (`RecordsUtil.convertRecordBatch`).
 ///
 /// # Errors
-/// If its records cannot be decoded, or compressed in that format.
+/// Returns an error if the records cannot be decoded, or if format v1 does not support their compression.
 pub fn down(batch: &RecordBatch, from: Offset) -> Result<Vec<RecordBatch>, RecordsError> {
     let attributes = batch.header.attributes & LOG_APPEND_TIME;
     let compression = CompressionType::of(batch.header.attributes).ok_or(RecordsError::Corrupt)?;
@@ -68,10 +68,11 @@ pub fn down(batch: &RecordBatch, from: Offset) -> Result<Vec<RecordBatch>, Recor
     Ok(entries)
 }
 
-/// What a reader at `from` that knows format v1 alone is given of these batches. Entries of that format stay as they are.
+/// Down-converts fetched batches for a client at offset `from` that supports only format v1. Entries that are already
+/// in an old format stay unchanged.
 ///
 /// # Errors
-/// If the records of a batch cannot be decoded, or those of the first not compressed in that format.
+/// Returns an error if a batch cannot be decoded, or if format v1 does not support the first batch's compression.
 pub fn down_for_reader(batches: Vec<RecordBatch>, from: Offset) -> Result<Vec<RecordBatch>, RecordsError> {
     let mut converted = Vec::with_capacity(batches.len());
     for batch in batches {
@@ -80,28 +81,28 @@ pub fn down_for_reader(batches: Vec<RecordBatch>, from: Offset) -> Result<Vec<Re
             continue;
         }
         let entries = match down(&batch, from) {
-            // What stands before it is sent, and the next fetch is refused.
+            // Return the batches before the zstd batch. The next fetch then fails.
             Err(RecordsError::UnsupportedCompression) if !converted.is_empty() => break,
             entries => entries?,
         };
-        converted.extend(entries.into_iter().map(|entry| entry.instead_of(&batch)));
+        converted.extend(entries.into_iter().map(|entry| entry.converted_from(&batch)));
     }
     Ok(converted)
 }
 
-/// What a reader was given, as it stands in the log: for those who watch.
+/// Replaces down-converted entries with the original batches in the log, for observers such as property checkers.
 pub fn as_in_the_log(batches: &mut Vec<RecordBatch>) {
     if batches.iter().all(|batch| batch.stands_for().is_none()) {
         return;
     }
-    let mut standing: Vec<RecordBatch> = Vec::new();
+    let mut originals: Vec<RecordBatch> = Vec::new();
     for batch in batches.drain(..) {
         let batch = batch.stands_for().cloned().unwrap_or(batch);
-        if standing.last().is_none_or(|last| last.header != batch.header) {
-            standing.push(batch);
+        if originals.last().is_none_or(|last| last.header != batch.header) {
+            originals.push(batch);
         }
     }
-    *batches = standing;
+    *batches = originals;
 }
 
 #[cfg(test)]
@@ -125,7 +126,7 @@ mod tests {
         ]
     }
 
-    /// A batch as it stands in a log.
+    /// Builds a batch with an offset and a leader epoch, as it is stored in a log.
     fn in_log(log_append_time: Option<Timestamp>) -> RecordBatch {
         let RecordBatch { mut header, records, .. } = build(&given());
         header.base_offset = Offset(7);
@@ -138,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn up_and_down_again_is_the_same() {
+    fn up_and_down_conversion_round_trips() {
         let set = message_set::build(&given());
         let batch = up(&set).expect("decodable");
         assert_eq!(batch, build(&given()));
@@ -165,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rotten_bit_gets_a_crc_that_fits() {
+    fn down_conversion_gives_corrupt_data_a_valid_crc() {
         let good = in_log(None);
         let mut bytes = good.records.to_vec();
         let last = bytes.len() - 2;
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_read_is_known_by_what_stands_in_the_log() {
+    fn converted_entries_map_back_to_the_batch_in_the_log() {
         let batch = in_log(None);
         let mut read = down_for_reader(vec![batch.clone()], Offset(8)).expect("decodable");
         assert_eq!(read.len(), 2);
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_compressed_is_so_again() {
+    fn conversion_keeps_the_compression() {
         let batch = records::compressed(&in_log(None), CompressionType::Gzip);
         let entries = down(&batch, Offset(9)).expect("decodable");
         assert_eq!((entries.len(), entries[0].header.attributes), (1, CompressionType::Gzip.attributes()));

@@ -5,25 +5,25 @@
 //! | `.index`     | last offset of a batch relative to the segment's base; position of that batch | 4 + 4 |
 //! | `.timeindex` | largest timestamp so far; relative offset of its batch's last record          | 8 + 4 |
 //!
-//! Here they are only written: batches are found through the index in memory ([`super::batch_index`]). What is read
-//! back is the last entry, when a log is opened or cut.
+//! Trial only writes these indexes, and finds batches through an in-memory index ([`super::batch_index`]). Entries are
+//! read back only when a log is opened or truncated.
 //!
-//! Left out: memory mapping and with it preallocation. A running Kafka's index files are `segment.index.bytes` long,
-//! filled with zeros, and are trimmed when the segment is rolled or closed; ours are always as long as their entries.
-//! Up to 3.7 a leader's time index named the very record with the largest timestamp, ours its batch's last record, as
-//! Kafka's followers and all releases since do.
+//! Left out: memory mapping and preallocation. In a running Kafka broker, index files are `segment.index.bytes` long
+//! and padded with zeros, and are trimmed when the segment is rolled or closed. Trial's index files contain only their
+//! entries. Up to 3.7, a leader's time index names the exact record with the largest timestamp. Trial names the last
+//! record of that batch, as Kafka's followers and all later releases do.
 
 use crate::disk::{Disk, DiskError, Extent, FileId};
 use crate::ids::Offset;
 use crate::time::Timestamp;
 use bytes::Bytes;
 
-/// Bytes of an entry of the offset index.
+/// The size of an offset index entry, in bytes.
 pub const OFFSET_ENTRY: u64 = 8;
-/// Bytes of an entry of the time index.
+/// The size of a time index entry, in bytes.
 pub const TIME_ENTRY: u64 = 12;
 
-/// A timestamp and the offset it was seen at.
+/// A timestamp and the offset that it belongs to.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TimestampOffset {
     /// The timestamp.
@@ -32,37 +32,37 @@ pub struct TimestampOffset {
     pub offset: Offset,
 }
 
-/// An offset index as its segment knows it.
+/// The in-memory state of a segment's offset index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct OffsetIndex {
-    /// Its file.
+    /// The `.index` file.
     pub file: FileId,
-    /// How many entries it has.
+    /// The number of entries in the index.
     pub entries: u64,
 }
 
-/// A time index as its segment knows it.
+/// The in-memory state of a segment's time index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TimeIndex {
-    /// Its file.
+    /// The `.timeindex` file.
     pub file: FileId,
-    /// How many entries it has.
+    /// The number of entries in the index.
     pub entries: u64,
-    /// The last one; no timestamp and the segment's base offset if there is none.
+    /// The last entry. For an empty index: no timestamp, and the segment's base offset.
     pub last: TimestampOffset,
 }
 
-/// An index file contradicts itself.
+/// The error for an index file that fails its sanity check.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CorruptIndex;
 
 impl OffsetIndex {
-    /// An empty one.
+    /// Creates the state of an empty offset index.
     pub fn empty(file: FileId) -> OffsetIndex {
         OffsetIndex { file, entries: 0 }
     }
 
-    /// What stands in the file. `Err` within is an index that must be rebuilt.
+    /// Loads the offset index from its file. The inner `Err` means that the index is corrupt and must be rebuilt.
     ///
     /// # Errors
     /// If the disk fails.
@@ -78,7 +78,7 @@ impl OffsetIndex {
         Ok(Ok(OffsetIndex { file, entries }))
     }
 
-    /// Whether it can take no entry more: `segment.index.bytes`, rounded down to whole entries.
+    /// Returns whether the index is full. `bytes` is `segment.index.bytes`, which is rounded down to whole entries.
     pub fn is_full(&self, bytes: u64) -> bool {
         self.entries >= bytes / OFFSET_ENTRY
     }
@@ -113,12 +113,12 @@ impl OffsetIndex {
 }
 
 impl TimeIndex {
-    /// An empty one of the segment that begins at `base`.
+    /// Creates the state of an empty time index, for the segment with base offset `base`.
     pub fn empty(file: FileId, base: Offset) -> TimeIndex {
         TimeIndex { file, entries: 0, last: TimestampOffset { timestamp: Timestamp::NONE, offset: base } }
     }
 
-    /// What stands in the file. `Err` within is an index that must be rebuilt.
+    /// Loads the time index from its file. The inner `Err` means that the index is corrupt and must be rebuilt.
     ///
     /// # Errors
     /// If the disk fails.
@@ -142,12 +142,12 @@ impl TimeIndex {
         Ok(if sound { Ok(index) } else { Err(CorruptIndex) })
     }
 
-    /// Whether it can take no entry more. One place is kept for the entry at the roll.
+    /// Returns whether the index is full. One slot is reserved for the entry that is written when the segment rolls.
     pub fn is_full(&self, bytes: u64) -> bool {
         self.entries + 1 >= bytes / TIME_ENTRY
     }
 
-    /// Adds an entry if it is later than the last one, as Kafka's `maybeAppend`.
+    /// Adds an entry if its timestamp is later than that of the last entry, like Kafka's `maybeAppend`.
     ///
     /// # Errors
     /// If the disk fails.

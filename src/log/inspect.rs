@@ -1,7 +1,7 @@
-//! An offline look: what is in a log directory whose broker is down. Changes nothing.
+//! Read-only inspection of a log directory whose broker is down.
 //!
-//! Batches are listed as long as their headers follow each other; those that fail their CRC are named beside. Recovery
-//! would cut the log at the first of them that it scans.
+//! Batches are listed up to the first one whose header is invalid or that is incomplete. Batches that fail their CRC
+//! check are also listed separately. Log recovery would truncate the log at the first such batch that it scans.
 
 use super::batch::{BatchHeader, RecordBatch};
 use super::checkpoint;
@@ -12,18 +12,18 @@ use crate::disk::{Disk, DiskError, HEADER_LENGTH};
 use crate::ids::{Offset, TopicPartition};
 use std::collections::BTreeMap;
 
-/// What stands in a partition's directory.
+/// The contents of a partition's directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Inspection {
-    /// Its batches, oldest first.
+    /// The batches in the segment files, oldest first.
     pub batches: Vec<BatchInfo>,
     /// Base offsets of the batches that fail their CRC.
     pub damaged: Vec<Offset>,
-    /// The lines of `leader-epoch-checkpoint`; none if there is no such file or it is malformed.
+    /// The entries of `leader-epoch-checkpoint`. Empty if the file is missing or malformed.
     pub epochs: Vec<EpochEntry>,
 }
 
-/// Looks at one partition's directory, such as `/kafka-logs/orders-0`.
+/// Inspects the directory of one partition, such as `/kafka-logs/orders-0`.
 ///
 /// # Errors
 /// If there is no such directory or the disk fails.
@@ -39,7 +39,8 @@ pub fn partition(directory: &str, disk: &mut dyn Disk) -> Result<Inspection, Dis
     Ok(found)
 }
 
-/// Looks at every partition in a log directory, such as `/kafka-logs`. Empty if there is no such directory.
+/// Inspects every partition in a log directory, such as `/kafka-logs`. Returns an empty map if the directory is
+/// missing.
 ///
 /// # Errors
 /// If the disk fails.

@@ -1,31 +1,34 @@
-//! The leader epoch cache (KIP-101): where each leader epoch begins (`LeaderEpochFileCache`).
+//! The leader epoch cache (KIP-101), which stores the start offset of each leader epoch (`LeaderEpochFileCache`).
 //!
-//! It answers one question, on which truncation hangs: where did epoch *e* end? (1) The newest epoch ends at the log
-//! end.
-//! (2) An older one ends where the next one that the cache knows begins; the answer carries the epoch it is about,
-//! the largest not above *e* (KIP-279; up to 1.1 only the offset was sent). (3) Of an epoch above all, or in an empty
-//! cache, nothing is known. (4) Of one below all, rule `epoch-entries` decides.
+//! Log truncation depends on the cache to find the end offset of an epoch *e*:
 //!
-//! Entries follow the batches appended, or are entered by a new leader (rule `epoch-cache`); truncation trims them at
-//! either end. Every change is written to `leader-epoch-checkpoint` at once, by [`super::partition_log::PartitionLog`].
+//! 1. The newest epoch ends at the log end offset.
+//! 2. An older epoch ends where the next epoch in the cache starts. The result includes the epoch that it refers to:
+//!    the largest one not above *e* (KIP-279; up to 1.1 only the offset is sent).
+//! 3. If *e* is newer than every entry, or the cache is empty, the end offset is unknown.
+//! 4. If *e* is older than every entry, the rule `epoch-entries` decides.
+//!
+//! Entries are added when batches are appended, or when a replica becomes leader (rule `epoch-cache`). Truncation
+//! removes entries at either end. [`super::partition_log::PartitionLog`] writes every change to
+//! `leader-epoch-checkpoint` at once.
 
 use crate::ids::{LeaderEpoch, Offset};
 use crate::rules::epoch_entries::EpochEntries;
 use std::sync::Arc;
 
-/// The checkpoint's name in a partition's directory.
+/// The name of the leader epoch checkpoint file in a partition's directory.
 pub const FILE_NAME: &str = "leader-epoch-checkpoint";
 
 /// One line of `leader-epoch-checkpoint`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct EpochEntry {
-    /// The epoch.
+    /// The leader epoch.
     pub epoch: LeaderEpoch,
-    /// The offset of its first record, or the log end when it was entered.
+    /// The offset of the epoch's first record, or the log end offset at the time the entry was added.
     pub start: Offset,
 }
 
-/// The cache. Epochs and offsets both rise from entry to entry.
+/// The leader epoch cache of one log. Its entries are sorted by both epoch and start offset.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaderEpochs {
     entries: Arc<[EpochEntry]>,
@@ -38,7 +41,7 @@ impl LeaderEpochs {
         LeaderEpochs { entries: Arc::default(), rule }
     }
 
-    /// What a checkpoint says. Lines that contradict each other are taken in their order, as if they came one by one.
+    /// Builds the cache from the lines of a checkpoint file. Conflicting lines are resolved by assigning them in order.
     pub fn read(rule: EpochEntries, lines: &[EpochEntry]) -> LeaderEpochs {
         let mut cache = LeaderEpochs::new(rule);
         for line in lines {
@@ -57,9 +60,9 @@ impl LeaderEpochs {
         self.entries.last().map(|entry| entry.epoch)
     }
 
-    /// Enters that `epoch` begins at `start`. Returns whether anything changed. An unknown epoch changes nothing.
+    /// Records that `epoch` starts at offset `start`. Ignores the unknown epoch. Returns whether the cache changed.
     pub fn assign(&mut self, epoch: LeaderEpoch, start: Offset) -> bool {
-        // Asked with every batch: the epoch is nearly always the newest one.
+        // Fast path: this is called for every appended batch, whose epoch is nearly always the newest one.
         if self.entries.last().is_some_and(|last| last.epoch == epoch && last.start <= start) {
             return false;
         }
@@ -72,7 +75,7 @@ impl LeaderEpochs {
         true
     }
 
-    /// Drops the epochs that begin at or after `end`. Returns whether anything changed.
+    /// Removes the epochs that start at or after `end`. Returns whether the cache changed.
     pub fn truncate_from_end(&mut self, end: Offset) -> bool {
         let kept = self.entries.partition_point(|entry| entry.start < end);
         let changes = kept < self.entries.len();
@@ -82,8 +85,8 @@ impl LeaderEpochs {
         changes
     }
 
-    /// Drops the epochs that end at or before `start`; the one it falls into begins there now. Returns whether anything
-    /// changed.
+    /// Removes the epochs that end at or before `start`, and moves the start of the epoch that contains `start` to that
+    /// offset. Returns whether the cache changed.
     pub fn truncate_from_start(&mut self, start: Offset) -> bool {
         let below = self.entries.partition_point(|entry| entry.start <= start);
         let Some(holds) = below.checked_sub(1) else { return false };
@@ -96,13 +99,13 @@ impl LeaderEpochs {
         true
     }
 
-    /// Drops every entry. Returns whether there was one.
+    /// Removes all entries. Returns whether there were any.
     pub fn clear(&mut self) -> bool {
         self.truncate_from_end(Offset(i64::MIN))
     }
 
-    /// The largest epoch known that is not above `asked`, and where it ends; `log_end` ends the newest. `None` where
-    /// Kafka answers (-1, -1).
+    /// Returns the largest known epoch that is not above `asked`, and its end offset. The newest epoch ends at
+    /// `log_end`. Returns `None` in the cases where Kafka returns (-1, -1).
     pub fn end_offset_for(&self, asked: LeaderEpoch, log_end: Offset) -> Option<(LeaderEpoch, Offset)> {
         if asked == LeaderEpoch::NONE {
             return None;
@@ -142,16 +145,16 @@ mod tests {
     }
 
     #[test]
-    fn where_epochs_end() {
+    fn end_offsets_of_epochs() {
         let new = cache(EpochEntries::ReplacesConflicting, &[(1, 3), (2, 5), (4, 9)]);
         let old = cache(EpochEntries::KeepsFirst, &[(1, 3), (2, 5), (4, 9)]);
-        // asked: since KAFKA-7415, before
+        // Columns: the requested epoch, the result since KAFKA-7415, the result before it.
         for (asked, since, before) in [
             (-1, None, None),
-            (0, Some((0, 3)), None), // older than everything known
+            (0, Some((0, 3)), None), // older than every epoch in the cache
             (1, Some((1, 5)), Some((1, 5))),
             (2, Some((2, 9)), Some((2, 9))),
-            (3, Some((2, 9)), Some((2, 9))), // never wrote here
+            (3, Some((2, 9)), Some((2, 9))), // epoch 3 has no records in this log
             (4, Some((4, 12)), Some((4, 12))),
             (5, None, None),
         ] {

@@ -1,31 +1,34 @@
 //! A broker's log directory (`LogManager`, with `BrokerMetadataCheckpoint`).
 //!
-//! | file                               | what                                             | since |
-//! |------------------------------------|--------------------------------------------------|-------|
-//! | `meta.properties`                  | whose directory it is                            |       |
-//! | `.kafka_cleanshutdown`             | the last life ended in order                     |       |
-//! | `recovery-point-offset-checkpoint` | up to where each log was flushed                 |       |
-//! | `replication-offset-checkpoint`    | high watermarks                                  |       |
-//! | `log-start-offset-checkpoint`      | log start offsets above the first segment's      | 0.11  |
-//! | `orders-0/`                        | a partition's log                                |       |
-//! | `orders-0.<32 digits>-delete/`     | one that was deleted, until a minute has passed  |       |
+//! | file                               | content                                               | since |
+//! |------------------------------------|-------------------------------------------------------|-------|
+//! | `meta.properties`                  | the id of the broker that owns the directory          |       |
+//! | `.kafka_cleanshutdown`             | marks that the last shutdown was clean                |       |
+//! | `recovery-point-offset-checkpoint` | the offset up to which each log is flushed            |       |
+//! | `replication-offset-checkpoint`    | high watermarks                                       |       |
+//! | `log-start-offset-checkpoint`      | log start offsets above the first segment's base      | 0.11  |
+//! | `orders-0/`                        | a partition's log                                     |       |
+//! | `orders-0.<32 digits>-delete/`     | a deleted log, which is removed after a minute        |       |
 //!
-//! The broker owns the logs; the manager owns the directory. What a broker does with it:
+//! The broker owns the logs, and the manager owns the directory. A broker uses the manager as follows:
 //!
-//! 1. On start [`LogManager::open`]: every log, recovered if need be, and the high watermarks.
-//! 2. [`LogManager::create`] and [`LogManager::delete`] as the controller says; [`LogManager::delete_due`] when
-//!    [`LogManager::next_deletion`] has come.
-//! 3. Every `replica.high.watermark.checkpoint.interval.ms` [`LogManager::checkpoint_high_watermarks`]; every
-//!    `log.flush.offset.checkpoint.interval.ms` [`LogManager::checkpoint_recovery_points`]; every
-//!    `log.flush.start.offset.checkpoint.interval.ms` [`LogManager::checkpoint_log_start_offsets`]; and the recovery points
-//!    after every truncation, as Kafka does. Every `log.flush.scheduler.interval.ms` flush the logs of which
-//!    [`PartitionLog::flush_is_due`].
-//! 4. At the end of an orderly shutdown: [`PartitionLog::close`] each log, checkpoint all three, then
-//!    [`LogManager::mark_clean_shutdown`].
+//! 1. At startup, [`LogManager::open`] returns every log, recovered if necessary, and the high watermarks.
+//! 2. The broker calls [`LogManager::create`] and [`LogManager::delete`] as the controller requests, and
+//!    [`LogManager::delete_due`] at the time given by [`LogManager::next_deletion`].
+//! 3. Periodically, the broker calls:
+//!    - [`LogManager::checkpoint_high_watermarks`], every `replica.high.watermark.checkpoint.interval.ms`;
+//!    - [`LogManager::checkpoint_recovery_points`], every `log.flush.offset.checkpoint.interval.ms` and, as in Kafka,
+//!      after every truncation;
+//!    - [`LogManager::checkpoint_log_start_offsets`], every `log.flush.start.offset.checkpoint.interval.ms`;
+//!    - [`PartitionLog::flush`] if [`PartitionLog::flush_is_due`], every `log.flush.scheduler.interval.ms`.
+//! 4. At the end of a clean shutdown, the broker calls [`PartitionLog::close`] on each log, writes all three
+//!    checkpoints, and then calls [`LogManager::mark_clean_shutdown`].
 //!
-//! Any error but `InconsistentBrokerId` means that the log directory has failed; a broker with no other halts.
+//! Any error except `InconsistentBrokerId` means that the log directory has failed. A broker without another log
+//! directory halts.
 //!
-//! Left out: several directories, `cleaner-offset-checkpoint`, directories of future replicas. A deleted directory's digits are random in Kafka and counted here.
+//! Left out: multiple log directories, `cleaner-offset-checkpoint`, and directories of future replicas. The digits in
+//! the name of a deleted directory are random in Kafka, and a counter in Trial.
 
 use super::checkpoint::{self, CheckpointError, Written};
 use super::meta_properties;
@@ -43,41 +46,41 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Where a broker keeps its logs on its own disk.
+/// The path of the log directory on a broker's disk.
 pub const LOG_DIRECTORY: &str = "/kafka-logs";
-/// High watermarks.
+/// The name of the checkpoint file for high watermarks.
 pub const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
-/// Recovery points.
+/// The name of the checkpoint file for recovery points.
 pub const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
-/// Log start offsets.
+/// The name of the checkpoint file for log start offsets.
 pub const LOG_START_OFFSETS: &str = "log-start-offset-checkpoint";
-/// The mark of an orderly end.
+/// The name of the marker file that a clean shutdown writes.
 pub const CLEAN_SHUTDOWN: &str = ".kafka_cleanshutdown";
-/// Whose directory it is.
+/// The name of the file that identifies the node that owns a log directory.
 pub const META_PROPERTIES: &str = "meta.properties";
 
-/// The topic of the metadata log, which is none of the broker's replicas.
+/// The topic of the KRaft metadata log. The broker does not manage it as one of its replicas.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
 /// `file.delete.delay.ms`.
 const DELETE_DELAY: Micros = Micros::from_millis(60_000);
 
-/// First release with `log-start-offset-checkpoint`, and with `partition.metadata`.
+/// Whether a release writes `log-start-offset-checkpoint`.
 const LOG_START_CHECKPOINT: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
+/// Whether a release has topic ids, and writes `partition.metadata`.
 const TOPIC_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 8, 0), true)];
 
 /// Why a log directory cannot be opened.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum OpenError {
-    /// `meta.properties` names another broker, or nobody.
+    /// `meta.properties` contains the id of another broker, or no readable id.
     InconsistentBrokerId {
-        /// Whom it names.
+        /// The broker id in the file, if one could be read.
         found: Option<BrokerId>,
     },
-    /// A file is not what Kafka writes: the checkpoint of high watermarks, a deleted directory, or something in this
-    /// partition.
+    /// The high watermark checkpoint, the directory of a deleted log, or a file of a partition is malformed.
     Malformed {
-        /// Where.
+        /// The partition with the malformed file, if the file belongs to one.
         partition: Option<TopicPartition>,
     },
     /// The disk failed.
@@ -90,16 +93,16 @@ impl From<DiskError> for OpenError {
     }
 }
 
-/// A log directory that was opened, and what was in it.
+/// The result of opening a log directory.
 #[derive(Clone, Debug)]
 pub struct Opened {
-    /// The directory.
+    /// The manager of the log directory.
     pub manager: LogManager,
-    /// Whether the last life ended in order. A new directory counts as clean.
+    /// Whether the broker's last shutdown was clean. A new directory counts as clean.
     pub clean: bool,
-    /// The logs, by partition, each with what opening it did.
+    /// The logs, sorted by partition, each with the report of its recovery.
     pub logs: Vec<(TopicPartition, PartitionLog, Recovery)>,
-    /// The high watermarks of the last checkpoint, of partitions that exist or not.
+    /// The high watermarks from the checkpoint file. They may include partitions that have no log.
     pub high_watermarks: BTreeMap<TopicPartition, Offset>,
 }
 
@@ -112,13 +115,13 @@ pub struct LogManager {
     topic_ids: bool,
     long_topic_name: LongTopicName,
     deleted_directory: DeletedDirectory,
-    /// Directories to delete, and when.
+    /// The directories of deleted logs, each with the time at which it will be removed.
     deletions: Vec<(Time, String)>,
 }
 
 impl LogManager {
-    /// Opens a log directory, making it if it does not exist, and every log in it with the settings `defaults`; the
-    /// broker gives each its topic's own with [`PartitionLog::set_config`].
+    /// Opens a log directory, creating it if necessary, and opens every log in it with the settings `defaults`. The
+    /// broker applies each topic's own settings afterwards with [`PartitionLog::set_config`].
     ///
     /// # Errors
     /// See [`OpenError`].
@@ -160,7 +163,7 @@ impl LogManager {
             disk.delete(&marker)?;
         }
         let high_watermarks = checkpoint::read_offsets(&manager.path(HIGH_WATERMARKS), disk)
-            .map_err(|error| refuse(error, None))?;
+            .map_err(|error| to_open_error(error, None))?;
         Ok(Opened { manager, clean, logs, high_watermarks })
     }
 
@@ -168,7 +171,7 @@ impl LogManager {
         format!("{}/{name}", self.directory)
     }
 
-    /// Whether the directory had to be made.
+    /// Creates the log directory if it does not exist. Returns whether it was created.
     fn make_directory(&self, disk: &mut dyn Disk) -> Result<bool, DiskError> {
         if disk.exists(&self.directory) {
             return Ok(false);
@@ -181,23 +184,24 @@ impl LogManager {
         Ok(true)
     }
 
-    /// `knows_quorums`: whether this release runs in clusters without ZooKeeper, too.
+    /// Checks the broker id in `meta.properties`, or writes the file if it is missing. `supports_kraft` is whether the
+    /// release also supports KRaft.
     fn check_owner(
         &self,
         broker: BrokerId,
-        knows_quorums: bool,
+        supports_kraft: bool,
         disk: &mut dyn Disk,
     ) -> Result<(), OpenError> {
         let text = match checkpoint::read_text(&self.path(META_PROPERTIES), disk) {
             Err(CheckpointError::Malformed) => return Err(OpenError::InconsistentBrokerId { found: None }),
-            text => text.map_err(|error| refuse(error, None))?,
+            text => text.map_err(|error| to_open_error(error, None))?,
         };
         let Some(text) = text else {
             let text = meta_properties::of_broker(broker);
             let flush = self.rules.directory_flush;
             return Ok(checkpoint::replace(&self.directory, META_PROPERTIES, text, flush, disk)?);
         };
-        match meta_properties::owner(&text, knows_quorums) {
+        match meta_properties::owner(&text, supports_kraft) {
             Some(found) if found == broker => Ok(()),
             found => Err(OpenError::InconsistentBrokerId { found }),
         }
@@ -226,7 +230,7 @@ impl LogManager {
                 continue;
             }
             let Some(partition) = TopicPartition::parse(&name) else { continue };
-            // Of the broker's part in the quorum.
+            // The metadata log belongs to the broker's Raft client, not to the log manager.
             if partition.topic.name() == METADATA_TOPIC {
                 continue;
             }
@@ -248,7 +252,8 @@ impl LogManager {
         Ok(logs)
     }
 
-    /// A checkpoint that Kafka can do without: a malformed one counts as empty, and recovery takes longer.
+    /// Reads an optional checkpoint file. As in Kafka, a malformed file counts as empty, which makes recovery take
+    /// longer.
     fn read_or_reset(
         &self,
         name: &str,
@@ -256,7 +261,7 @@ impl LogManager {
     ) -> Result<BTreeMap<TopicPartition, Offset>, OpenError> {
         match checkpoint::read_offsets(&self.path(name), disk) {
             Err(CheckpointError::Malformed) => Ok(BTreeMap::new()),
-            offsets => offsets.map_err(|error| refuse(error, None)),
+            offsets => offsets.map_err(|error| to_open_error(error, None)),
         }
     }
 
@@ -265,7 +270,7 @@ impl LogManager {
         self.log_start_checkpoint
     }
 
-    /// Whether the release has topic ids, and so [`PartitionLog::assign_topic_id`].
+    /// Returns whether the release has topic ids, so that [`PartitionLog::assign_topic_id`] may be called.
     pub fn has_topic_ids(&self) -> bool {
         self.topic_ids
     }
@@ -284,8 +289,8 @@ impl LogManager {
         PartitionLog::create_with(&self.directory, partition, config, self.rules, now, disk)
     }
 
-    /// Deletes a partition's log: its directory gets another name now and is removed a minute later. The log of it that
-    /// the broker holds must be dropped.
+    /// Deletes a partition's log: renames its directory at once, and schedules its removal for a minute later. The
+    /// caller must drop its [`PartitionLog`] for the partition.
     ///
     /// # Errors
     /// If the disk fails.
@@ -297,7 +302,7 @@ impl LogManager {
     ) -> Result<(), LogError> {
         let name = |number: u64| self.path(&format!("{partition}.{number:032x}-delete"));
         let free = (0..).map(name).find(|name| !disk.exists(name));
-        let renamed = free.expect("there are more numbers than directories");
+        let renamed = free.expect("an unused name exists for the deleted log directory");
         let letters = renamed.len() - self.path("").len();
         if !self.long_topic_name.fits(letters) {
             return Err(DiskError::Io.into());
@@ -310,12 +315,12 @@ impl LogManager {
         Ok(())
     }
 
-    /// When the next deleted directory is to be removed.
+    /// Returns when the next directory of a deleted log is due for removal.
     pub fn next_deletion(&self) -> Option<Time> {
         self.deletions.iter().map(|(at, _)| *at).min()
     }
 
-    /// Removes the deleted directories whose time has come.
+    /// Removes the directories of deleted logs whose deletion delay has expired.
     ///
     /// # Errors
     /// If the disk fails.
@@ -342,7 +347,7 @@ impl LogManager {
         self.checkpoint_high_watermarks_again(offsets, &mut Written::default(), disk)
     }
 
-    /// The same for who remembers what was written last.
+    /// Like [`LogManager::checkpoint_high_watermarks`], but reuses the text in `written` if the offsets are unchanged.
     ///
     /// # Errors
     /// If the disk fails.
@@ -370,7 +375,8 @@ impl LogManager {
         self.write(RECOVERY_POINTS, points, disk)
     }
 
-    /// Writes the start offsets of the logs that do not start with their first segment. Before 0.11 it does nothing.
+    /// Writes the log start offsets that are above the base offset of their log's first segment. Does nothing before
+    /// 0.11.
     ///
     /// # Errors
     /// If the disk fails.
@@ -398,7 +404,7 @@ impl LogManager {
         Ok(checkpoint::write_offsets(&self.directory, name, offsets, flush, disk)?)
     }
 
-    /// Marks that this life ended in order: the very last thing a broker writes.
+    /// Writes the clean shutdown marker. It is the last file that a broker writes before it exits.
     ///
     /// # Errors
     /// If the disk fails.
@@ -409,7 +415,7 @@ impl LogManager {
     }
 }
 
-fn refuse(error: CheckpointError, partition: Option<TopicPartition>) -> OpenError {
+fn to_open_error(error: CheckpointError, partition: Option<TopicPartition>) -> OpenError {
     match error {
         CheckpointError::Malformed => OpenError::Malformed { partition },
         CheckpointError::Disk(error) => OpenError::Disk(error),

@@ -10,14 +10,14 @@
 //! | 18-25 | timestamp  | magic 1 only                                                                 |
 //! | then  | key, value | each with a length of four bytes, -1 for none                                |
 //!
-//! There are no batches, leader epochs, producers or headers: every record is an *entry* of its own, and a message set is
-//! just one entry after the other. Releases before 0.11 write magic 1; magic 0 is what they find in older directories.
-//! Kafka's classes: `Record` and `LogEntry` up to 0.10.2, `LegacyRecord` and `AbstractLegacyRecordBatch` since.
+//! These formats have no batches, leader epochs, producer ids or headers. Every record is a separate *entry*, and a
+//! message set is a sequence of entries. Releases before 0.11 write magic 1, and may find magic 0 in older logs.
+//! Kafka's classes: `Record` and `LogEntry` up to 0.10.2, `LegacyRecord` and `AbstractLegacyRecordBatch` after that.
 //!
-//! In memory an entry is a [`RecordBatch`] with one record. The leader's append gives each its offset in place, which
-//! the CRC does not cover. A compressed entry is one with as many records as the message set has that is its value; their
-//! offsets there are counted from the first (magic 1, KIP-31) or are the log's own (magic 0). How many they are does not
-//! stand before them: whoever reads such an entry from a disk has to open it (`with_range`).
+//! In memory, an entry is a [`RecordBatch`] with one record. The leader sets the offset of each entry in place, because
+//! the CRC does not cover it. A compressed entry has as many records as the inner message set in its value. The inner
+//! offsets are relative to the first record (magic 1, KIP-31) or are absolute (magic 0). The header does not store the
+//! number of inner records, so reading a compressed entry from disk requires decompressing it (`with_range`).
 //!
 //! Left out: writing magic 0. Conversion to and from v2 is in [`super::conversion`].
 
@@ -30,10 +30,10 @@ use crate::ids::Offset;
 use crate::time::Timestamp;
 use bytes::Bytes;
 
-/// Bytes before key and value in magic 1.
+/// The length of an entry's header (the bytes before the key and value) with magic 1.
 pub const V1_HEADER_LENGTH: usize = 26;
 
-/// Bytes before key and value; `None` for what is not one of these formats.
+/// Returns the length of an entry's header with magic 0 or 1, and `None` for any other magic.
 pub(super) const fn header_length(magic: i8) -> Option<usize> {
     match magic {
         0 => Some(18),
@@ -42,22 +42,22 @@ pub(super) const fn header_length(magic: i8) -> Option<usize> {
     }
 }
 
-/// A record's bytes as an entry of magic 1 (`Records.LOG_OVERHEAD + Record.recordSize`).
+/// Returns the size of a record as an entry with magic 1 (`Records.LOG_OVERHEAD + Record.recordSize`).
 pub fn entry_size(record: &ProducerRecord) -> u64 {
     let field = |bytes: &Option<Bytes>| 4 + bytes.as_ref().map_or(0, |bytes| bytes.len() as u64);
     V1_HEADER_LENGTH as u64 + field(&record.key) + field(&record.value)
 }
 
-/// A message set as a producer builds it: uncompressed, `CreateTime`, offsets from 0. Headers have no place in it: an
-/// application of these releases cannot give any (KIP-82).
+/// Builds a message set as a producer does: uncompressed, `CreateTime`, offsets from 0. The format has no record
+/// headers, and applications of these releases cannot set any (KIP-82).
 ///
 /// # Panics
-/// Without any record: a producer never sends an empty set.
+/// Panics if `records` is empty. A producer never sends an empty message set.
 pub fn build(records: &[(Timestamp, ProducerRecord)]) -> Vec<RecordBatch> {
     build_from(records.iter().map(|(timestamp, record)| (*timestamp, record)))
 }
 
-/// The same of records that all were created at one time.
+/// Like [`build`], for records that all have the same timestamp.
 pub fn build_at(timestamp: Timestamp, records: &[ProducerRecord]) -> Vec<RecordBatch> {
     build_from(records.iter().map(|record| (timestamp, record)))
 }
@@ -65,14 +65,14 @@ pub fn build_at(timestamp: Timestamp, records: &[ProducerRecord]) -> Vec<RecordB
 fn build_from<'a>(
     records: impl ExactSizeIterator<Item = (Timestamp, &'a ProducerRecord)>,
 ) -> Vec<RecordBatch> {
-    assert!(records.len() > 0, "a producer sends no empty message set");
+    assert!(records.len() > 0, "a message set must contain at least one record");
     let entry = |(offset, (timestamp, record)): (i64, (Timestamp, &ProducerRecord))| {
         entry(Offset(offset), 0, timestamp, record.key.as_deref(), record.value.as_deref())
     };
     (0..).zip(records).map(entry).collect()
 }
 
-/// One uncompressed entry of magic 1.
+/// Builds one uncompressed entry with magic 1.
 pub(super) fn entry(
     offset: Offset,
     attributes: i16,
@@ -90,7 +90,7 @@ pub(super) fn entry(
     seal(header(offset, 0, 0, 1, attributes, timestamp), bytes.into())
 }
 
-/// One entry that holds all of these, compressed.
+/// Builds a wrapper entry that contains all the given entries, compressed.
 pub(super) fn compressed(entries: &[RecordBatch], compression: CompressionType) -> RecordBatch {
     let first = entries.first().map_or(Offset::ZERO, |entry| entry.header.base_offset);
     let mut bytes = Vec::new();
@@ -110,7 +110,7 @@ pub(super) fn compressed(entries: &[RecordBatch], compression: CompressionType) 
     wrapper
 }
 
-/// The records of a compressed entry. `None` if its bytes contradict themselves.
+/// Decompresses and decodes the records of a compressed entry. Returns `None` if the entry is malformed.
 pub(super) fn open(entry: &RecordBatch) -> Option<Vec<Record>> {
     let header = &entry.header;
     let (_, bytes) = unpacked(entry)?;
@@ -129,8 +129,8 @@ pub(super) fn open(entry: &RecordBatch) -> Option<Vec<Record>> {
     inner.iter().map(record).collect::<Option<Vec<Record>>>().filter(|_| is_whole)
 }
 
-/// The header of an entry that was read from a disk: a compressed one tells only its last offset. Others, and what cannot be
-/// opened, stay as they are.
+/// Fills in the base offset and record count of a compressed entry read from disk, whose header stores only the last
+/// offset. Returns the header unchanged for other entries, and for entries that cannot be decompressed.
 pub(super) fn with_range(header: BatchHeader, records: &Bytes) -> BatchHeader {
     if header.magic > 1 || header.attributes & COMPRESSION == 0 || header.last_offset_delta > 0 {
         return header;
@@ -144,7 +144,7 @@ pub(super) fn with_range(header: BatchHeader, records: &Bytes) -> BatchHeader {
     BatchHeader { base_offset: first, last_offset_delta, records_count: count as i32, ..header }
 }
 
-/// Reads a whole message set: every valid entry from the front, up to the first that is not whole or not valid.
+/// Decodes the entries of a message set, up to the first entry that is incomplete or invalid.
 pub fn read_all(bytes: &Bytes) -> Vec<RecordBatch> {
     let mut entries = Vec::new();
     let mut rest = bytes.clone();
@@ -183,7 +183,7 @@ fn header(
     }
 }
 
-/// An entry's bytes before key and value, and zeros.
+/// Encodes the header of an entry (the bytes before the key and value), padded with zeros.
 pub(super) fn encode_header(header: &BatchHeader) -> [u8; HEADER_LENGTH] {
     let mut bytes = [0; HEADER_LENGTH];
     bytes[0..8].copy_from_slice(&header.last_offset().0.to_be_bytes());
@@ -197,7 +197,7 @@ pub(super) fn encode_header(header: &BatchHeader) -> [u8; HEADER_LENGTH] {
     bytes
 }
 
-/// Reads an entry's bytes before key and value. `None` if they are too few or of another format.
+/// Decodes the header of an entry. Returns `None` if there are too few bytes, or if the magic is not 0 or 1.
 pub(super) fn decode_header(bytes: &[u8]) -> Option<BatchHeader> {
     let magic = *bytes.get(16)? as i8;
     let length = header_length(magic)?;
@@ -208,7 +208,7 @@ pub(super) fn decode_header(bytes: &[u8]) -> Option<BatchHeader> {
     (bytes.len() >= length).then_some(header)
 }
 
-/// The record of an entry that is not compressed. `None` if its bytes contradict themselves.
+/// Decodes the record of an uncompressed entry. Returns `None` if the entry is malformed.
 pub(super) fn decode_record(entry: &RecordBatch) -> Option<Record> {
     let bytes = &entry.records;
     let mut at = 0;
@@ -242,7 +242,7 @@ fn long(bytes: &[u8], at: usize) -> Option<i64> {
     Some(i64::from_be_bytes(bytes.get(at..at.checked_add(8)?)?.try_into().ok()?))
 }
 
-/// The CRC of zip and Ethernet, byte by byte with a table made at compile time.
+/// Computes CRC-32 (as in zip and Ethernet) byte by byte, with a table built at compile time.
 pub(super) fn crc32(pieces: [&[u8]; 2]) -> u32 {
     const TABLE: [u32; 256] = {
         let mut table = [0; 256];
@@ -283,12 +283,12 @@ mod tests {
     }
 
     #[test]
-    fn crc32_is_the_one_of_zip() {
+    fn crc32_matches_the_standard_check_value() {
         assert_eq!(crc32([b"1234", b"56789"]), 0xcbf4_3926);
     }
 
     #[test]
-    fn what_is_built_reads_the_same() {
+    fn a_message_set_round_trips() {
         let set = set();
         assert!(set.iter().all(RecordBatch::is_valid));
         assert_eq!(set[0].size(), 38);
@@ -300,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_no_message() {
+    fn corrupt_bytes_are_not_decoded_as_entries() {
         for nonsense in [&[0; 40][..], &[0xff; 40], &[]] {
             assert_eq!(read_all(&Bytes::copy_from_slice(nonsense)), []);
         }

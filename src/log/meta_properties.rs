@@ -1,13 +1,13 @@
-//! `meta.properties`: whose directory it is (`MetaProperties`).
+//! `meta.properties`, which identifies the node that owns a log directory (`MetaProperties`).
 //!
-//! | cluster        | version | what                                                                                      |
+//! | cluster        | version | content                                                                                    |
 //! |----------------|---------|-------------------------------------------------------------------------------------------|
 //! | with ZooKeeper | 0       | `broker.id`, written by the broker's first start                                          |
 //! | with a quorum  | 1       | `node.id`, `cluster.id`, from 3.7 on `directory.id`, written by `kafka-storage.sh format` |
 //!
-//! Formatting is taken for granted here: a node without the file has been formatted before it starts.
+//! Formatting is implicit in Trial: a KRaft node that lacks the file is formatted just before it starts.
 //!
-//! Left out: the date that Java writes above the properties, and cluster ids with ZooKeeper.
+//! Left out: the date comment that Java writes above the properties, and cluster ids in ZooKeeper mode.
 
 use super::checkpoint;
 use super::log_manager::META_PROPERTIES;
@@ -16,37 +16,38 @@ use crate::era::{Era, Release};
 use crate::ids::{BrokerId, DirectoryId};
 use crate::time::Time;
 
-/// The id of every cluster without ZooKeeper: `kafka-storage.sh random-uuid` would draw it.
+/// The id of every simulated KRaft cluster. In a real cluster, `kafka-storage.sh random-uuid` generates it.
 pub const CLUSTER_ID: &str = "VHJpYWwtQ2x1c3Rlci0wMQ";
 
 const DIRECTORY_ID: &str = "directory.id=";
 
-/// Whether a directory has an id.
+/// Whether a release writes `directory.id` to `meta.properties`.
 const DIRECTORY_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
 
-/// The only log directory of a node, formatted at this moment.
+/// Returns the id for a node's only log directory, if the directory is formatted at time `now`.
 fn directory_of(node: BrokerId, now: Time) -> DirectoryId {
-    // Formatting draws it; here it follows from the node and the moment, above the ids that Kafka keeps for itself.
+    // Kafka generates a random id. This id is derived from the node and the time, and is above Kafka's reserved ids.
     DirectoryId((u128::from(now.0) << 64) | (0xD1_0000_0000 + node.0 as u128))
 }
 
-/// What a broker with ZooKeeper writes.
+/// Returns the content of `meta.properties` for a broker in ZooKeeper mode.
 pub(super) fn of_broker(broker: BrokerId) -> String {
     format!("#\nbroker.id={broker}\nversion=0\n")
 }
 
-/// Whom a file names, if it is one of Kafka's; only releases that know quorums of controllers read the second version.
-pub(super) fn owner(text: &str, knows_quorums: bool) -> Option<BrokerId> {
+/// Returns the node id in a `meta.properties` file, if it is valid. Only releases that support KRaft read version 1.
+pub(super) fn owner(text: &str, supports_kraft: bool) -> Option<BrokerId> {
     let value = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
     let id = match value("version")?.trim() {
         "0" => value("broker.id")?,
-        "1" if knows_quorums => value("node.id")?,
+        "1" if supports_kraft => value("node.id")?,
         _ => return None,
     };
     id.trim().parse().ok().map(BrokerId)
 }
 
-/// The directory is that of a node of a cluster without ZooKeeper. Returns its id; 0 where it has none.
+/// Formats the log directory of a KRaft node, unless it is already formatted. Returns the directory id, or 0 if the
+/// directory has none.
 ///
 /// # Errors
 /// If the disk fails.
@@ -66,13 +67,13 @@ pub fn format(
     Ok(id.unwrap_or_default())
 }
 
-/// What formatting writes for a node of a cluster without ZooKeeper.
+/// Returns the content of `meta.properties` for a KRaft node.
 pub(crate) fn of_node(node: BrokerId, directory: Option<DirectoryId>) -> String {
     let id = directory.map_or(String::new(), |id| format!("{DIRECTORY_ID}{}\n", id.text()));
     format!("#\nnode.id={node}\n{id}version=1\ncluster.id={CLUSTER_ID}\n")
 }
 
-/// The id of the directory, if a file has one.
+/// Returns the directory id in the text of a `meta.properties` file, if it has one.
 pub(crate) fn directory_id(text: &str) -> Option<DirectoryId> {
     text.lines().find_map(|line| DirectoryId::parse(line.strip_prefix(DIRECTORY_ID)?))
 }

@@ -1,12 +1,22 @@
-//! The log: a partition's record batches on disk, byte for byte as Kafka keeps them, and the directory they live in.
+//! The log: a partition's record batches on disk, byte for byte as Kafka stores them, and the log directory.
 //!
-//! In reading order: [`batch`] is what a log is made of, as a broker sees it; [`partition_log`] one partition's log,
-//! [`read`] how it is read, [`truncate`] how it is cut; [`leader_epochs`] what truncation asks; [`segment`] and
-//! [`index`] its files; [`batch_index`] how batches are found; [`recovery`] what happens after a crash;
-//! [`producer_state`] what is known of idempotent producers, `open_transactions` and [`transaction_index`] of their transactions; [`checkpoint`], [`partition_metadata`] and
-//! [`meta_properties`] small files beside; [`log_manager`] a broker's log directory; [`records`], [`varint`] and [`compression`] what is inside a
-//! batch; [`message_set`] the formats before v2, [`conversion`] from one to the other; [`inspect`] a look from outside.
+//! The modules, in reading order:
+//!
+//! - [`batch`]: the record batch, as a broker sees it.
+//! - [`partition_log`]: the log of one partition. The private module `append` appends to it, [`read`] reads it and
+//!   [`truncate`] truncates it. The private module `log_rules` has the rules that differ between releases.
+//! - [`leader_epochs`]: the leader epoch cache, on which truncation depends.
+//! - [`segment`] and [`index`]: the files of a log. [`batch_index`]: the in-memory index of its batches.
+//! - [`recovery`]: loading a log, and recovering it after a crash.
+//! - [`producer_state`]: the state of idempotent producers. `open_transactions` and [`transaction_index`]: their open
+//!   and aborted transactions.
+//! - [`checkpoint`], [`partition_metadata`] and [`meta_properties`]: the small metadata files.
+//! - [`log_manager`]: a broker's log directory.
+//! - [`records`], [`varint`] and [`compression`]: the encoding of the records inside a batch.
+//! - [`message_set`]: the formats before v2. [`conversion`]: conversion between formats.
+//! - [`inspect`]: read-only inspection of a log directory.
 
+mod append;
 pub mod batch;
 pub mod batch_index;
 pub mod checkpoint;
@@ -16,6 +26,7 @@ pub mod index;
 pub mod inspect;
 pub mod leader_epochs;
 pub mod log_manager;
+mod log_rules;
 pub mod message_set;
 pub mod meta_properties;
 mod open_transactions;

@@ -1,43 +1,44 @@
-//! Which transactions of a partition are open, and what holds committed readers back (`ProducerStateManager`'s ongoing and
-//! unreplicated transactions).
+//! The open transactions of a partition, which limit what `read_committed` consumers may read (the ongoing and
+//! unreplicated transactions of `ProducerStateManager`).
 //!
-//! 1. A transaction begins with its producer's first transactional batch, and ends with a marker.
-//! 2. Its end counts when the marker is below the high watermark: until then another leader may come that does not have it.
-//! 3. The first offset of what is open, or whose end does not count yet, is the *first unstable offset*. The last stable
-//!    offset, up to which committed readers are served, is that or the high watermark, whichever is smaller.
+//! 1. A transaction starts with its producer's first transactional batch, and ends with a marker.
+//! 2. The end is only final once the marker is below the high watermark. Until then, a new leader may lack the marker.
+//! 3. The *first unstable offset* is the lowest first offset of any transaction that is open or whose end is not final.
+//!    The last stable offset, up to which `read_committed` consumers read, is the minimum of that offset and the high
+//!    watermark.
 
 use super::producer_state::ProducerEntry;
 use crate::ids::Offset;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The transactions of a log that are open, and those that ended lately. Most logs never have one.
+/// The open and recently ended transactions of a log. Allocated on first use, because most logs have no transactions.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct OpenTransactions(Option<Arc<Transactions>>);
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Transactions {
-    /// Those that are open: their first offsets, with their producers.
+    /// The open transactions, as a map from first offset to producer id.
     open: BTreeMap<Offset, i64>,
-    /// Those that ended, and may hold readers back still: marker and first offset, in the order of the log.
+    /// The ended transactions whose marker may not be replicated yet, as (marker offset, first offset), in log order.
     ended: Vec<(Offset, Offset)>,
 }
 
 /// A transaction that a marker has ended.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct Ended {
-    /// Whose.
+    /// The id of the producer that ran the transaction.
     pub producer_id: i64,
-    /// Its first offset.
+    /// The first offset of the transaction.
     pub first: Offset,
     /// The offset of the marker.
     pub marker: Offset,
-    /// Whether the marker says so.
+    /// Whether the marker is an abort marker.
     pub is_aborted: bool,
 }
 
 impl OpenTransactions {
-    /// Those that producers have open.
+    /// Collects the open transactions from the state of the producers.
     pub fn of(producers: &BTreeMap<i64, ProducerEntry>) -> OpenTransactions {
         let open = producers.iter().filter_map(|(id, entry)| Some((entry.transaction?, *id)));
         let open: BTreeMap<Offset, i64> = open.collect();
@@ -49,62 +50,64 @@ impl OpenTransactions {
         Arc::make_mut(self.0.get_or_insert_default())
     }
 
-    /// A producer has begun one.
+    /// Records that a producer has started a transaction at offset `first`.
     pub fn begin(&mut self, first: Offset, producer_id: i64) {
         self.change().open.insert(first, producer_id);
     }
 
-    /// A marker has ended one.
+    /// Records that a marker has ended a transaction.
     pub fn end(&mut self, ended: &Ended) {
         let transactions = self.change();
         transactions.open.remove(&ended.first);
         transactions.ended.push((ended.marker, ended.first));
     }
 
-    /// Whether there never was any.
+    /// Returns whether no transaction has ever been recorded.
     pub fn is_blank(&self) -> bool {
         self.0.is_none()
     }
 
-    /// The one that began there is forgotten: its producer is.
+    /// Removes the open transaction that started at `first`, because its producer's state was removed.
     pub fn forget_open(&mut self, first: Offset) {
         self.change().open.remove(&first);
     }
 
-    /// The first offset of the one that began first.
+    /// Returns the first offset of the oldest open transaction.
     pub fn first_open(&self) -> Option<Offset> {
         let transactions = self.0.as_ref()?;
         transactions.open.keys().next().copied()
     }
 
-    /// The first offset that committed readers have to wait for, whatever else is below the high watermark.
+    /// Returns the first unstable offset: the start of the oldest transaction that is open or has an unreplicated
+    /// marker.
     #[inline]
     pub fn first_unstable(&self, high_watermark: Offset) -> Option<Offset> {
         let transactions = self.0.as_ref()?;
-        let uncertain = &transactions.ended[transactions.certain(high_watermark)..];
-        let first_ended = uncertain.iter().map(|(_, first)| *first).min();
+        let unreplicated = &transactions.ended[transactions.replicated_count(high_watermark)..];
+        let first_ended = unreplicated.iter().map(|(_, first)| *first).min();
         self.first_open().into_iter().chain(first_ended).min()
     }
 
-    /// Whether there are any whose end counts, so that [`OpenTransactions::forget_ended`] has something to do.
+    /// Returns whether any marker is below the high watermark, so that [`OpenTransactions::forget_ended`] would remove
+    /// it.
     #[inline]
     pub fn has_ended(&self, high_watermark: Offset) -> bool {
-        self.0.as_ref().is_some_and(|transactions| transactions.certain(high_watermark) > 0)
+        self.0.as_ref().is_some_and(|transactions| transactions.replicated_count(high_watermark) > 0)
     }
 
-    /// Forgets those whose end counts.
+    /// Removes the ended transactions whose marker is below the high watermark.
     pub fn forget_ended(&mut self, high_watermark: Offset) {
         if self.has_ended(high_watermark) {
             let transactions = self.change();
-            let certain = transactions.certain(high_watermark);
-            transactions.ended.drain(..certain);
+            let replicated_count = transactions.replicated_count(high_watermark);
+            transactions.ended.drain(..replicated_count);
         }
     }
 }
 
 impl Transactions {
-    /// How many of those that ended have their marker below the high watermark.
-    fn certain(&self, high_watermark: Offset) -> usize {
+    /// Returns the number of ended transactions whose marker is below the high watermark.
+    fn replicated_count(&self, high_watermark: Offset) -> usize {
         self.ended.partition_point(|(marker, _)| *marker < high_watermark)
     }
 }
@@ -118,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_counts_when_its_marker_is_committed() {
+    fn a_transaction_is_unstable_until_its_marker_is_replicated() {
         let mut transactions = OpenTransactions::default();
         assert_eq!(transactions.first_unstable(Offset(9)), None);
         transactions.begin(Offset(2), 7);

@@ -1,12 +1,12 @@
-//! `partition.metadata` (KIP-516, from 2.8): the topic's id, so that a partition of a topic that was deleted and made
-//! anew is not taken for the old one.
+//! `partition.metadata` (KIP-516, from 2.8 on) stores the topic id, so that the log of a deleted topic is not mistaken
+//! for the log of a new topic with the same name.
 //!
 //! ```text
 //! version: 0
 //! topic_id: w4Rv4KV2QqG2B7s7VHdLcQ
 //! ```
 //!
-//! The id is sixteen bytes in the URL alphabet of base64 without padding; there is no line feed at the end.
+//! The id is 16 bytes in URL-safe base64 without padding. The file does not end with a line feed.
 
 use super::checkpoint::{self, CheckpointError};
 use super::partition_log::{LogError, PartitionLog};
@@ -17,10 +17,10 @@ pub use crate::ids::TopicId;
 /// The file's name in a partition's directory.
 pub const FILE_NAME: &str = "partition.metadata";
 
-/// Reads the id in a partition's directory; `None` if there is no such file.
+/// Reads the topic id from a partition's directory. Returns `None` if there is no `partition.metadata` file.
 ///
 /// # Errors
-/// If it is not what Kafka writes, or the disk fails.
+/// Returns an error if the file is malformed or the disk fails.
 pub fn read(directory: &str, disk: &mut dyn Disk) -> Result<Option<TopicId>, CheckpointError> {
     let Some(text) = checkpoint::read_text(&format!("{directory}/{FILE_NAME}"), disk)? else {
         return Ok(None);
@@ -40,7 +40,8 @@ impl PartitionLog {
         self.topic_id
     }
 
-    /// Tells the log its topic's id, once and for all. Only for releases that have topic ids.
+    /// Sets the log's topic id and writes it to `partition.metadata`. The id can never change afterwards. Only for
+    /// releases that have topic ids.
     ///
     /// # Errors
     /// If the disk fails.
@@ -48,7 +49,7 @@ impl PartitionLog {
         if self.topic_id == Some(id) {
             return Ok(());
         }
-        assert!(self.topic_id.is_none(), "a log never changes its topic");
+        assert!(self.topic_id.is_none(), "the topic id of a log must never change");
         let text = format!("version: 0\ntopic_id: {}", id.text());
         checkpoint::replace(&self.directory, FILE_NAME, text, self.rules.directory_flush, disk)?;
         self.topic_id = Some(id);

@@ -1,26 +1,30 @@
-//! What a log knows of idempotent producers (`ProducerStateManager`, KIP-98): who wrote last, in which epoch, and with
-//! which sequence numbers.
+//! The state of the idempotent producers of a log (`ProducerStateManager`, KIP-98): each producer's epoch and the
+//! sequence numbers of its last batches.
 //!
-//! 1. Every batch of such a producer carries its id, its epoch, and the sequence number of its first record; the next one
-//!    goes on where it ends, partition by partition.
-//! 2. A leader compares before it appends (`ProducerStates::check`): a batch that it remembers is *the same once more*,
-//!    and is answered with the offsets that it has; one that is next is appended; any other is refused. How much it
-//!    remembers is rule `remembered-batches`, what it makes of a producer that it does not know `first-sequence`.
-//! 3. A follower only learns: its leader has compared (but see rule `follower-sequences`).
-//! 4. When a log is cut, opened, or its start moves up, this follows: from the newest snapshot that still is within the log, and
-//!    the batches after it. Rule `producer-memory` says whether a producer outlives its records.
-//! 5. A snapshot is written when a segment is rolled, when the log is closed and when it was recovered, named by the
-//!    offset it stands for: `00000000000000000038.snapshot`. It has one batch of each producer, so that a broker that was shut down in order
-//!    remembers less than one that was killed.
-//! 6. A transaction begins with its producer's first transactional batch; what is open stands in `open_transactions.rs`,
-//!    too. A marker ends whatever its producer has open, and fences older epochs of producer and coordinator. It may be all
-//!    that is known of a producer (rule `marker-memory`).
-//! 7. A producer that has been silent for `producer.id.expiration.ms` (a day; up to 3.3 `transactional.id.expiration.ms`, a
-//!    week) is forgotten, unless it has a transaction open.
+//! 1. Every batch of an idempotent producer carries the producer id, the producer epoch and the sequence number of its
+//!    first record. In each partition, the next batch continues the sequence.
+//! 2. The leader validates a batch before it appends it (`ProducerStates::check`). A batch that matches a retained one
+//!    is a duplicate, and the response has the original offsets. The next batch in sequence is appended. Any other is
+//!    rejected. Rule `remembered-batches` sets how many batches are retained, and rule `first-sequence` decides how an
+//!    unknown producer is handled.
+//! 3. A follower only updates its state, because the leader has validated the batch (but see rule
+//!    `follower-sequences`).
+//! 4. When a log is truncated or opened, the state is rebuilt from the newest snapshot within the log and the batches
+//!    after it. When the log start offset advances, rule `producer-memory` decides whether a producer's state outlives
+//!    its records.
+//! 5. A snapshot is written when a segment is rolled, when the log is closed, and after recovery. It is named after the
+//!    offset at which it was taken: `00000000000000000038.snapshot`. It stores only the last batch of each producer, so
+//!    a broker retains fewer batches after a clean shutdown than after a crash.
+//! 6. A transaction starts with its producer's first transactional batch. `open_transactions.rs` also tracks the open
+//!    transactions. A marker ends the producer's open transaction, and fences older producer and coordinator epochs.
+//!    A marker may be the only state of a producer (rule `marker-memory`).
+//! 7. A producer expires if it has no open transaction and has not written for `producer.id.expiration.ms` (one day; up
+//!    to 3.3 `transactional.id.expiration.ms`, one week).
 //!
-//! Left out: what a snapshot says of producers that were silent for too long counts until somebody looks for them. Kafka writes snapshots
-//! also where no producer has an id, ten bytes long; here there is none. A torn one fails its CRC, and an older one, or the log,
-//! takes its place (rule `producer-snapshot`).
+//! A torn snapshot fails its CRC check, and an older snapshot or the log is used instead (rule `producer-snapshot`).
+//!
+//! Left out: expired producers in a snapshot are loaded, and stay until the next expiration check. Kafka also writes a
+//! ten-byte snapshot for a log without idempotent producers, but Trial does not.
 
 use super::batch::{BatchHeader, RecordBatch, crc32c};
 use super::open_transactions::{Ended, OpenTransactions};
@@ -36,19 +40,19 @@ use bytes::Bytes;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-/// The end of a snapshot's name.
+/// The file name suffix of a producer snapshot.
 pub const SUFFIX: &str = ".snapshot";
 
-/// A batch that is remembered.
+/// The metadata of one of a producer's recent batches, which is retained to detect duplicates.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Remembered {
-    /// The sequence number of its last record.
+    /// The sequence number of the last record in the batch.
     pub last_sequence: i32,
-    /// The offset of its last record.
+    /// The offset of the last record in the batch.
     pub last_offset: Offset,
-    /// How far that is from its first.
+    /// The difference between the offsets of the last and the first record.
     pub offset_delta: i32,
-    /// Its largest timestamp.
+    /// The largest timestamp in the batch.
     pub timestamp: Timestamp,
 }
 
@@ -63,18 +67,18 @@ impl Remembered {
     }
 }
 
-/// One producer, as a log knows it.
+/// The state of one producer in one log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ProducerEntry {
-    /// Its epoch.
+    /// The producer's current epoch.
     pub epoch: i16,
-    /// Its last batches, oldest first; none if only a marker is known of this epoch.
+    /// The producer's most recent batches, oldest first. Empty if the current epoch has only a marker.
     pub batches: VecDeque<Remembered>,
-    /// The coordinator's epoch in its last marker, or -1.
+    /// The coordinator epoch in the producer's last transaction marker, or -1.
     pub coordinator_epoch: i32,
-    /// The first offset of the transaction that it has open.
+    /// The first offset of the producer's open transaction, if it has one.
     pub transaction: Option<Offset>,
-    /// When it was last heard of: the largest timestamp of its last batch, or that of a marker.
+    /// The time of the producer's last activity: the largest timestamp of its last batch, or the timestamp of a marker.
     pub last_timestamp: Timestamp,
 }
 
@@ -89,8 +93,8 @@ impl ProducerEntry {
         }
     }
 
-    /// Whether it may be forgotten: nothing was heard of it since then, and it has no transaction open.
-    fn is_silent(&self, since: Timestamp) -> bool {
+    /// Returns whether the producer may expire: it has not written after `since`, and has no open transaction.
+    fn is_expired(&self, since: Timestamp) -> bool {
         self.transaction.is_none() && self.last_timestamp <= since
     }
 
@@ -101,7 +105,7 @@ impl ProducerEntry {
         }
     }
 
-    /// What a marker leaves behind. Returns the first offset of the transaction that it ends.
+    /// Applies a transaction marker to the producer's state. Returns the first offset of the transaction that it ends.
     fn take_marker(
         &mut self,
         header: &BatchHeader,
@@ -126,43 +130,43 @@ impl ProducerEntry {
     }
 }
 
-/// The producers that a log knows.
+/// The state of all idempotent producers of one log.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ProducerStates {
     producers: Arc<BTreeMap<i64, ProducerEntry>>,
-    /// Their ids, in the order in which they became known.
+    /// The producer ids, in the order in which they were added.
     arrivals: Arc<Vec<i64>>,
     transactions: OpenTransactions,
-    /// The snapshots in its directory, oldest first.
+    /// The offsets of the snapshot files in the log's directory, oldest first.
     snapshots: Vec<Offset>,
 }
 
-/// The sequence number so many after another: after the largest comes 0.
+/// Returns the sequence number that is `count` after `sequence`. Sequence numbers wrap from `i32::MAX` to 0.
 pub fn sequence_after(sequence: i32, count: i32) -> i32 {
     if sequence > i32::MAX - count { count - (i32::MAX - sequence) - 1 } else { sequence + count }
 }
 
 impl ProducerStates {
-    /// Nobody yet, and these snapshots.
+    /// Creates a state without producers, for a directory that has snapshot files at these offsets.
     pub(super) fn with_snapshots(snapshots: Vec<Offset>) -> ProducerStates {
         ProducerStates { snapshots, ..ProducerStates::default() }
     }
 
-    /// Those it knows, by id.
+    /// Returns the state of each producer, by producer id.
     pub fn known(&self) -> &BTreeMap<i64, ProducerEntry> {
         &self.producers
     }
 
-    /// Whether there never was a producer with an id, as far as anybody here knows.
+    /// Returns whether the log shows no trace of an idempotent producer: no state, no snapshot and no transaction.
     pub(super) fn is_blank(&self) -> bool {
         self.producers.is_empty() && self.snapshots.is_empty() && self.transactions.is_blank()
     }
 
-    /// Whether a leader may append this batch. What a group's coordinator writes for a producer (`of_coordinator`) has no
-    /// sequence of its own.
+    /// Checks whether a leader may append this batch. Sequence numbers are not checked for a batch that the group
+    /// coordinator writes on behalf of a producer (`of_coordinator`).
     ///
     /// # Errors
-    /// `Duplicate` if it did already; `Sequence` if the batch does not follow the last one, or is out of date.
+    /// `Duplicate` if the batch is already in the log. `Sequence` if it is out of order or has a stale epoch.
     pub(super) fn check(
         &self,
         batch: &RecordBatch,
@@ -215,7 +219,8 @@ impl ProducerStates {
         Ok(())
     }
 
-    /// A batch is in the log. Returns the transaction that it ends.
+    /// Updates the producer state for a batch in the log. If the batch is a marker, returns the transaction that it
+    /// ends.
     pub(super) fn learn(&mut self, batch: &RecordBatch, rules: &LogRules) -> Option<Ended> {
         let header = &batch.header;
         if header.producer_id < 0 {
@@ -238,7 +243,7 @@ impl ProducerStates {
         None
     }
 
-    /// The producer of a batch, who is known from now on.
+    /// Returns the state of the batch's producer, and creates it if the producer is new.
     fn entry(&mut self, header: &BatchHeader) -> &mut ProducerEntry {
         Arc::make_mut(&mut self.producers).entry(header.producer_id).or_insert_with(|| {
             Arc::make_mut(&mut self.arrivals).push(header.producer_id);
@@ -246,8 +251,8 @@ impl ProducerStates {
         })
     }
 
-    fn forget_producers(&mut self, goes: impl Fn(&ProducerEntry) -> bool) {
-        Arc::make_mut(&mut self.producers).retain(|_, entry| !goes(entry));
+    fn forget_producers(&mut self, should_remove: impl Fn(&ProducerEntry) -> bool) {
+        Arc::make_mut(&mut self.producers).retain(|_, entry| !should_remove(entry));
         Arc::make_mut(&mut self.arrivals).retain(|id| self.producers.contains_key(id));
     }
 
@@ -263,35 +268,38 @@ impl ProducerStates {
         Some(ended)
     }
 
-    /// The first offset that committed readers have to wait for, whatever else is below the high watermark.
+    /// Returns the first unstable offset: the start of the oldest transaction that is open or has an unreplicated
+    /// marker.
     #[inline]
     pub(super) fn first_unstable(&self, high_watermark: Offset) -> Option<Offset> {
         self.transactions.first_unstable(high_watermark)
     }
 
-    /// The first offset of the transaction that began first and is open.
+    /// Returns the first offset of the oldest open transaction.
     pub(super) fn first_open(&self) -> Option<Offset> {
         self.transactions.first_open()
     }
 
-    /// Whether [`ProducerStates::forget`] has something to do.
+    /// Returns whether [`ProducerStates::forget`] would remove anything.
     #[inline]
     pub(super) fn has_forgettable(&self, high_watermark: Offset, silent_since: Option<Timestamp>) -> bool {
         self.transactions.has_ended(high_watermark)
-            || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.is_silent(since)))
+            || silent_since.is_some_and(|since| self.producers.values().any(|entry| entry.is_expired(since)))
     }
 
-    /// Forgets which transactions ended below the high watermark, and who has been silent since then.
+    /// Removes the transactions whose marker is below the high watermark, and expires the producers that have not
+    /// written after `silent_since`.
     pub(super) fn forget(&mut self, high_watermark: Offset, silent_since: Option<Timestamp>) {
         self.transactions.forget_ended(high_watermark);
         if let Some(since) = silent_since
-            && self.producers.values().any(|entry| entry.is_silent(since))
+            && self.producers.values().any(|entry| entry.is_expired(since))
         {
-            self.forget_producers(|entry| entry.is_silent(since));
+            self.forget_producers(|entry| entry.is_expired(since));
         }
     }
 
-    /// The log starts at `start` now.
+    /// Handles a new log start offset: removes producers whose records are all deleted, if rule `producer-memory` says
+    /// so.
     pub(super) fn log_starts_at(&mut self, start: Offset, rules: &LogRules) {
         let is_deleted =
             |entry: &ProducerEntry| entry.batches.back().is_none_or(|last| last.last_offset < start);
@@ -304,8 +312,8 @@ impl ProducerStates {
         }
     }
 
-    /// Forgets everybody and goes back to the newest snapshot between the start and the end of the log, deleting those that are
-    /// not. Returns from where on the log has to be read again.
+    /// Resets the state to the newest snapshot between the log's start and end offsets, and deletes the snapshots
+    /// outside that range. Returns the offset from which the log must be replayed.
     pub(super) fn reload(
         &mut self,
         directory: &str,
@@ -338,7 +346,7 @@ impl ProducerStates {
         Ok(start)
     }
 
-    /// Writes down what is known at the end of the log, unless nobody is, or that was done.
+    /// Writes a producer snapshot at offset `end`, unless there are no producers or that snapshot already exists.
     pub(super) fn take_snapshot(
         &mut self,
         directory: &str,
@@ -361,7 +369,8 @@ impl ProducerStates {
         Ok(())
     }
 
-    /// The same before `next` begins a new segment (rule `rolled-producers`).
+    /// Writes a producer snapshot when the batch `next` rolls a new segment. Rule `rolled-producers` decides whether
+    /// the snapshot already includes `next`.
     pub(super) fn take_snapshot_before(
         &mut self,
         next: &RecordBatch,
@@ -380,7 +389,7 @@ impl ProducerStates {
         taken
     }
 
-    /// Deletes snapshots.
+    /// Deletes the snapshot files whose offset satisfies `which`.
     pub(super) fn delete_snapshots(
         &mut self,
         directory: &str,
@@ -397,7 +406,7 @@ impl ProducerStates {
         Ok(())
     }
 
-    /// Forgets everybody, and deletes all snapshots: the log is emptied.
+    /// Removes all producer state and deletes all snapshots, for a log that is fully truncated.
     pub(super) fn clear(&mut self, directory: &str, disk: &mut dyn Disk) -> Result<(), DiskError> {
         self.delete_snapshots(directory, |_| true, disk)?;
         (self.producers, self.arrivals) = Default::default();
@@ -406,7 +415,8 @@ impl ProducerStates {
     }
 }
 
-/// Whether a marker is of the present (`checkProducerEpoch`, `checkCoordinatorEpoch`).
+/// Checks that a marker's producer and coordinator epochs are not stale (`checkProducerEpoch`,
+/// `checkCoordinatorEpoch`).
 fn check_marker(batch: &RecordBatch, known: &ProducerEntry) -> Result<(), KafkaError> {
     if batch.header.producer_epoch < known.epoch {
         return Err(KafkaError::InvalidProducerEpoch);
@@ -419,7 +429,8 @@ fn check_marker(batch: &RecordBatch, known: &ProducerEntry) -> Result<(), KafkaE
     }
 }
 
-/// Whether a control batch aborts, and its coordinator's epoch. `None` if it does not end a transaction.
+/// Returns whether a control batch is an abort marker, and its coordinator epoch. `None` if it is not a transaction
+/// marker.
 fn marker(batch: &RecordBatch) -> Option<(bool, i32)> {
     match ControlRecord::of(batch)? {
         ControlRecord::Abort { coordinator_epoch } => Some((true, coordinator_epoch)),
@@ -428,19 +439,19 @@ fn marker(batch: &RecordBatch) -> Option<(bool, i32)> {
     }
 }
 
-/// Bytes before the entries: version, CRC, count.
+/// The size of a snapshot file's header: version, CRC and entry count.
 const HEAD: usize = 10;
-/// Bytes of an entry.
+/// The size of one producer's entry in a snapshot file.
 const ENTRY: usize = 46;
 
-/// Whether a snapshot ends before its last entry does.
+/// Returns whether a snapshot file is too short for the number of entries in its header.
 fn is_short(bytes: &[u8]) -> bool {
     let Some(([.., a, b, c, d], entries)) = bytes.split_first_chunk::<HEAD>() else { return true };
     entries.len() / ENTRY < u32::from_be_bytes([*a, *b, *c, *d]) as usize
 }
 
-/// A snapshot as Kafka writes it: version 1, the CRC32C of what follows it, and of each producer id, epoch, last
-/// sequence, last offset, offset delta, timestamp, the coordinator's epoch and the first offset of what is open.
+/// Encodes a producer snapshot as Kafka does: version 1, the CRC32C of the rest, and for each producer its id, epoch,
+/// last sequence, last offset, offset delta, timestamp, coordinator epoch and the first offset of its open transaction.
 pub fn encode(producers: &BTreeMap<i64, ProducerEntry>) -> Bytes {
     encode_in_order(producers.iter())
 }
@@ -469,7 +480,7 @@ fn encode_in_order<'a>(producers: impl ExactSizeIterator<Item = (&'a i64, &'a Pr
     Bytes::from([head, entries].concat())
 }
 
-/// Reads a snapshot; `None` if it is not whole.
+/// Decodes a producer snapshot. Returns `None` if it is incomplete or corrupt.
 pub fn decode(bytes: &[u8]) -> Option<BTreeMap<i64, ProducerEntry>> {
     decode_in_order(bytes).map(BTreeMap::from_iter)
 }

@@ -1,9 +1,10 @@
 //! Reading a log: by offset, by timestamp, batch by batch (`LogSegment.read`, `Log.fetchOffsetsByTimestamp`).
 //!
-//! A batch is found in the index in memory and comes from the disk as the very bytes that were appended, shared, not
-//! copied. Nothing is checked on the way.
+//! A read finds batches in the in-memory index, and gets from the disk the same shared bytes that were appended,
+//! without copying or validating them.
 //!
-//! Left out: Kafka fills a fetch to its last byte, with a part of a batch if need be, which a consumer throws away.
+//! Left out: Kafka fills a fetch response up to the size limit, if necessary with a partial batch, which the consumer
+//! discards.
 
 use super::batch::{BatchHeader, RecordBatch};
 use super::partition_log::{LogError, PartitionLog};
@@ -14,14 +15,14 @@ use crate::ids::Offset;
 use crate::time::Timestamp;
 
 impl PartitionLog {
-    /// Whole batches from the one that holds `from` on, none of which reaches to or beyond `limit`, up to about
-    /// `max_bytes`; the first batch comes whole in any case if `at_least_one`. As in Kafka, one read never leaves a
-    /// segment: what follows in the next one is left for the next read.
+    /// Reads whole batches, starting with the one that contains `from`, and stopping before any batch that reaches
+    /// `limit` or exceeds `max_bytes`. With `at_least_one`, the first batch may exceed `max_bytes`. As in Kafka, one
+    /// read never crosses a segment boundary.
     ///
-    /// A batch comes as it stands on disk, damaged or not: a broker does not check what it sends.
+    /// Batches are returned as they are stored on disk, even if corrupt: a broker does not validate what it sends.
     ///
     /// # Errors
-    /// `OutOfRange` if `from` is below the start or above the end. `Disk`.
+    /// `OutOfRange` if `from` is below the log start offset or above the log end offset. `Disk` if the disk fails.
     pub fn read(
         &self,
         from: Offset,
@@ -57,8 +58,8 @@ impl PartitionLog {
         Ok(batches)
     }
 
-    /// How many bytes of the batch at `next` a read takes along that has so many `left`: none if the batch is beyond
-    /// `limit` or in another segment.
+    /// Returns how many bytes of the batch at offset `next` Kafka would add to a read that has `left` bytes of room.
+    /// Returns 0 if that batch reaches `limit` or starts a new segment.
     pub fn begins_within(&self, next: Offset, limit: Offset, left: u64) -> u64 {
         let first = self.batches.find(next);
         let Some(info) = self.batches.infos().get(first) else { return 0 };
@@ -66,7 +67,7 @@ impl PartitionLog {
         if info.last_offset >= limit || opens_a_segment { 0 } else { left.min(u64::from(info.size)) }
     }
 
-    /// The segment that holds the batch at `base_offset`, and where the next one begins.
+    /// Returns the segment that contains the batch at `base_offset`, and the base offset of the next segment.
     pub(super) fn segment_of(&self, base_offset: Offset) -> (&Segment, Option<Offset>) {
         if base_offset >= self.active.base || self.closed.is_empty() {
             return (&self.active, None);
@@ -76,12 +77,12 @@ impl PartitionLog {
         (&self.closed[after - 1], Some(next))
     }
 
-    /// Whether a segment begins after `from` and before `to`.
+    /// Returns whether a segment starts after `from` and before `to`.
     pub(crate) fn has_segment_between(&self, from: Offset, to: Offset) -> bool {
         self.segment_of(from).1.is_some_and(|next| next < to)
     }
 
-    /// Reads the batch of this number in the index.
+    /// Reads the batch at position `number` of the batch index.
     pub(super) fn read_batch(
         &self,
         segment: &Segment,
@@ -98,14 +99,15 @@ impl PartitionLog {
             return Ok(RecordBatch::of_extent(header, extent));
         }
         let bytes = disk.read(segment.log, position, size)?;
-        // A short entry whose magic is damaged has no header that could be read: whoever gets it finds its CRC wrong.
+        // A short entry with a corrupt magic byte has no readable header. Give it one that fails the receiver's
+        // validation.
         let header = BatchHeader::decode(&bytes)
             .or_else(|| BatchHeader::damaged(&bytes))
             .ok_or(LogError::Disk(DiskError::Io))?;
         Ok(RecordBatch::new(header, bytes.slice(header.length()..)))
     }
 
-    /// The numbers of the batches in the segment that begins at `base`.
+    /// Returns the positions in the batch index of the batches in `segment`.
     pub(super) fn batches_in(&self, segment: &Segment) -> std::ops::Range<usize> {
         let next = self.segments().map(|other| other.base).find(|base| *base > segment.base);
         batches_of(&self.batches, segment.base, next)
@@ -114,7 +116,7 @@ impl PartitionLog {
     /// The first offset whose timestamp is at or after `timestamp`, with that record's timestamp.
     ///
     /// # Errors
-    /// `Corrupt` if the batch it must be in cannot be decoded. `Disk`.
+    /// `Corrupt` if the batch that contains the record cannot be decoded. `Disk` if the disk fails.
     pub fn offset_for_timestamp(
         &self,
         timestamp: Timestamp,

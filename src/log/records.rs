@@ -1,9 +1,9 @@
-//! The records inside a batch (message format v2): the one module that builds and decodes them.
+//! Encodes and decodes the records inside a batch (message format v2).
 //!
-//! A broker does not look in here, but for a few named uses: look-up by timestamp, control records, compaction, and what
-//! coordinators load. Producers build, consumers and the auditor decode.
+//! A broker decodes records only for lookups by timestamp, control records, compaction, and when a coordinator loads
+//! its state. Producers encode records, and consumers and the auditor decode them.
 //!
-//! One record is, each number a signed varint unless said otherwise:
+//! The layout of one record. Each number is a signed varint unless noted:
 //!
 //! | field           | notes                                                                                       |
 //! |-----------------|---------------------------------------------------------------------------------------------|
@@ -13,14 +13,13 @@
 //! | offset delta    | to the batch's base offset                                                                  |
 //! | key             | length, -1 for none; bytes                                                                  |
 //! | value           | length, -1 for none (a tombstone); bytes                                                    |
-//! | headers         | how many; of each: length and bytes of its name, length and bytes of its value, -1 for none |
+//! | headers         | count; for each: length and bytes of the name, length and bytes of the value (-1 for none)  |
 //!
-//! With `LogAppendTime` every record reads as the batch's max timestamp, whatever its delta says. With a delete horizon
-//! (KIP-534, attribute bit 6) the base timestamp field holds the horizon and the deltas are relative to that.
+//! With `LogAppendTime`, every record has the batch's max timestamp, regardless of its delta. With a delete horizon
+//! (KIP-534, attribute bit 6), the base timestamp field holds the horizon, and the deltas are relative to it.
 //!
-//! An entry of the formats before v2 has one record, or several compressed ones, which [`super::message_set`] builds and
-//! decodes.
-//! A compressed batch has the same records behind the same header, packed ([`super::compression`]).
+//! [`super::message_set`] encodes and decodes the entries of the formats before v2. A compressed batch has the same
+//! header, followed by the records in compressed form ([`super::compression`]).
 
 use super::batch::{BatchHeader, RecordBatch};
 use super::compression::CompressionType;
@@ -31,7 +30,7 @@ use crate::ids::{Offset, ProducerIdAndEpoch};
 use crate::time::Timestamp;
 use bytes::Bytes;
 
-/// The three low bits of the attributes: which compression, 0 for none.
+/// The mask for the three low attribute bits, which hold the compression type (0 for none).
 pub const COMPRESSION: i16 = 0x07;
 /// The attribute bit of `LogAppendTime`.
 pub const LOG_APPEND_TIME: i16 = 0x08;
@@ -45,11 +44,11 @@ pub const DELETE_HORIZON: i16 = 0x40;
 /// One record, decoded. Key, value and header values share the batch's bytes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Record {
-    /// Its offset.
+    /// The offset of the record.
     pub offset: Offset,
-    /// Its timestamp, as a reader sees it.
+    /// The timestamp of the record, as a consumer sees it.
     pub timestamp: Timestamp,
-    /// Its sequence number, -1 without idempotence.
+    /// The sequence number of the record, or -1 if the producer is not idempotent.
     pub sequence: i32,
     /// Key, if any.
     pub key: Option<Bytes>,
@@ -62,21 +61,21 @@ pub struct Record {
 /// Why records cannot be decoded.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum RecordsError {
-    /// They contradict themselves or the batch's header, or are compressed as nobody does it.
+    /// The records are malformed, do not match the batch header, or have an unknown compression type.
     Corrupt,
-    /// They are to be in a format that does not know their compression: v1 has no zstd (KIP-110).
+    /// The target format of a conversion does not support the compression type: v1 has no zstd (KIP-110).
     UnsupportedCompression,
 }
 
-/// A batch as a producer builds it: uncompressed, `CreateTime`, offsets from 0, no epoch and no producer id yet.
+/// Builds a batch as a producer does: uncompressed, `CreateTime`, offsets from 0, without leader epoch or producer id.
 ///
 /// # Panics
-/// Without any record: a producer never sends an empty batch.
+/// Panics if `records` is empty. A producer never sends an empty batch.
 pub fn build(records: &[(Timestamp, ProducerRecord)]) -> RecordBatch {
     build_from(records.iter().map(|(timestamp, record)| (*timestamp, record)))
 }
 
-/// The same of records that all were created at one time.
+/// Like [`build`], for records that all have the same timestamp.
 pub fn build_at(timestamp: Timestamp, records: &[ProducerRecord]) -> RecordBatch {
     build_from(records.iter().map(|record| (timestamp, record)))
 }
@@ -85,9 +84,9 @@ fn build_from<'a>(
     records: impl ExactSizeIterator<Item = (Timestamp, &'a ProducerRecord)> + Clone,
 ) -> RecordBatch {
     let count = records.len();
-    let base_timestamp = records.clone().next().expect("a producer sends no empty batch").0;
+    let base_timestamp = records.clone().next().expect("a batch must contain at least one record").0;
     let max_timestamp = records.clone().map(|(timestamp, _)| timestamp).max().unwrap_or(base_timestamp);
-    let mut bytes = Vec::with_capacity(records.clone().map(|(_, record)| roughly(record)).sum());
+    let mut bytes = Vec::with_capacity(records.clone().map(|(_, record)| estimated_size(record)).sum());
     for (index, (timestamp, record)) in records.enumerate() {
         let delta = timestamp.0.wrapping_sub(base_timestamp.0);
         encode(
@@ -109,21 +108,21 @@ fn build_from<'a>(
     seal(header, bytes.into())
 }
 
-/// Completes a batch or entry: sets the header's length and CRC to fit `records`.
+/// Completes a batch or entry: sets the length and CRC in the header to match `records`.
 pub fn seal(mut header: BatchHeader, records: Bytes) -> RecordBatch {
     header.batch_length = (header.length() - super::batch::LOG_OVERHEAD + records.len()) as i32;
     header.crc = header.compute_crc(&records);
     RecordBatch::sealed(header, records)
 }
 
-/// The same batch, its records compressed.
+/// Returns a copy of the batch with its records compressed.
 pub fn compressed(batch: &RecordBatch, compression: CompressionType) -> RecordBatch {
     let attributes = batch.header.attributes | compression.attributes();
     seal(BatchHeader { attributes, ..batch.header }, compression.compress(&batch.records).into())
 }
 
-/// What a compressed batch holds: its bytes as they are packed, and unpacked. `None` if it is not compressed, or cannot be
-/// opened.
+/// Returns the compressed and the decompressed bytes of a batch's records. Returns `None` if the batch is not
+/// compressed or cannot be decompressed.
 pub fn unpacked(batch: &RecordBatch) -> Option<(Bytes, Bytes)> {
     let compression = CompressionType::of(batch.header.attributes)?;
     let packed = match batch.header.magic {
@@ -135,7 +134,7 @@ pub fn unpacked(batch: &RecordBatch) -> Option<(Bytes, Bytes)> {
     Some((packed, before.into()))
 }
 
-/// The same records in the same order, under a producer's id and epoch and from this sequence number on.
+/// Returns a copy of the batch with the given producer id, producer epoch and base sequence number.
 pub fn numbered(
     batch: &RecordBatch,
     (producer_id, producer_epoch): (i64, i16),
@@ -144,14 +143,14 @@ pub fn numbered(
     seal(BatchHeader { producer_id, producer_epoch, base_sequence, ..batch.header }, batch.records.clone())
 }
 
-/// The same records as a part of a producer's transaction, as coordinators write them: always from sequence number 0 on.
+/// Returns a copy of the batch as part of a producer's transaction. As in coordinator writes, the base sequence is 0.
 pub fn transactional(batch: &RecordBatch, (producer_id, producer_epoch): ProducerIdAndEpoch) -> RecordBatch {
     let attributes = batch.header.attributes | TRANSACTIONAL;
     let header = BatchHeader { attributes, producer_id, producer_epoch, base_sequence: 0, ..batch.header };
     seal(header, batch.records.clone())
 }
 
-/// Appends one record's bytes.
+/// Encodes one record and appends it to `out`.
 pub fn encode(
     out: &mut Vec<u8>,
     timestamp_delta: i64,
@@ -186,7 +185,7 @@ pub fn encode(
     }
 }
 
-/// Bytes after their length, which is -1 for "no bytes".
+/// Writes a length-prefixed byte string. `None` is written as length -1.
 #[inline(always)]
 fn write_sized(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
     match bytes {
@@ -199,14 +198,14 @@ fn write_sized(out: &mut Vec<u8>, bytes: Option<&[u8]>) {
 }
 
 #[inline]
-fn roughly(record: &ProducerRecord) -> usize {
+fn estimated_size(record: &ProducerRecord) -> usize {
     let of = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
     let headers: usize = record.headers.iter().map(|(name, value)| name.len() + of(value) + 4).sum();
     16 + of(&record.key) + of(&record.value) + headers
 }
 
 impl RecordBatch {
-    /// Its records, one after the other, decoded as they are asked for. After an error there is nothing more.
+    /// Returns an iterator that decodes the batch's records lazily. The iterator ends after the first error.
     pub fn records(&self) -> Records<'_> {
         let left = self.header.records_count;
         Records { batch: self, opened: Opened::No, position: 0, left, failed: false }
@@ -223,14 +222,14 @@ pub struct Records<'a> {
     failed: bool,
 }
 
-/// What came out of a compressed batch.
+/// The decompressed content of a batch, cached while its records are decoded.
 #[derive(Clone, Debug)]
 enum Opened {
-    /// It is not compressed, or not opened yet.
+    /// The batch is not compressed, or has not been decompressed yet.
     No,
-    /// Its records' bytes, in format v2.
+    /// The decompressed record bytes of a v2 batch.
     Bytes(Bytes),
-    /// The records left of an entry of the formats before.
+    /// The remaining records of a compressed entry in a format before v2.
     Messages(std::vec::IntoIter<Record>),
 }
 
@@ -280,7 +279,7 @@ impl Records<'_> {
     }
 }
 
-/// Opens a compressed batch.
+/// Decompresses a batch.
 fn open(batch: &RecordBatch) -> Option<Opened> {
     Some(match batch.header.magic {
         ..2 => Opened::Messages(message_set::open(batch)?.into_iter()),
@@ -315,7 +314,7 @@ fn decode(header: &BatchHeader, body: &Bytes) -> Option<Record> {
     })
 }
 
-/// Bytes with their length before them; the outer `None` is a contradiction, the inner one "no bytes".
+/// Reads a length-prefixed byte string. The outer `None` means malformed input, and the inner `None` means null.
 fn read_sized(body: &Bytes, input: &mut &[u8]) -> Option<Option<Bytes>> {
     let length = varint::read(input)?;
     if length == -1 {
@@ -328,7 +327,7 @@ fn read_sized(body: &Bytes, input: &mut &[u8]) -> Option<Option<Bytes>> {
     Some(Some(body.slice(start..start + length)))
 }
 
-/// Sequence numbers go from 2147483647 on to 0, never to a negative one.
+/// Returns the sequence number of a record. Sequence numbers wrap from 2147483647 to 0.
 fn sequence(base: i32, delta: i32) -> i32 {
     if base < 0 {
         return -1;
@@ -336,25 +335,25 @@ fn sequence(base: i32, delta: i32) -> i32 {
     ((i64::from(base) + i64::from(delta)) & i64::from(i32::MAX)) as i32
 }
 
-/// What a control batch says.
+/// The record in a control batch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ControlRecord {
     /// A transaction was aborted.
     Abort {
-        /// The coordinator's epoch.
+        /// The epoch of the transaction coordinator that wrote the marker.
         coordinator_epoch: i32,
     },
     /// A transaction was committed.
     Commit {
-        /// The coordinator's epoch.
+        /// The epoch of the transaction coordinator that wrote the marker.
         coordinator_epoch: i32,
     },
-    /// Of the KRaft quorum (leader change, snapshot header and footer, versions, voters): its type, not opened further.
+    /// A KRaft control record (leader change, snapshot header or footer, versions, voters). Only its type is decoded.
     Other(i16),
 }
 
 impl ControlRecord {
-    /// Reads the only record of a control batch. `None` if this is not one.
+    /// Decodes the single record of a control batch. Returns `None` if the batch is not a valid control batch.
     pub fn of(batch: &RecordBatch) -> Option<ControlRecord> {
         if batch.header.attributes & CONTROL == 0 {
             return None;
@@ -372,7 +371,7 @@ impl ControlRecord {
         })
     }
 
-    /// The batch a transaction coordinator has written at the end of a transaction. `None` for [`ControlRecord::Other`].
+    /// Builds the marker batch that ends a transaction. Returns `None` for [`ControlRecord::Other`].
     pub fn build(self, producer_id: i64, producer_epoch: i16, timestamp: Timestamp) -> Option<RecordBatch> {
         let (kind, coordinator_epoch) = match self {
             ControlRecord::Abort { coordinator_epoch } => (0u8, coordinator_epoch),
@@ -404,7 +403,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_built_reads_the_same() {
+    fn a_batch_round_trips() {
         let batch = build(&[(Timestamp(1000), record("a", "one")), (Timestamp(990), record("b", "two"))]);
         assert!(batch.is_valid());
         assert_eq!(
@@ -419,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn compressed_records_read_the_same() {
+    fn compressed_records_round_trip() {
         let batch = build(&[(Timestamp(1000), record("a", "one")), (Timestamp(990), record("b", "two"))]);
         for compression in CompressionType::ALL {
             let packed = compressed(&batch, compression);
@@ -430,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn no_bytes_make_the_decoder_panic() {
+    fn corrupt_records_do_not_panic_the_decoder() {
         let batch = build(&[(Timestamp(1000), record("a", "one")), (Timestamp(990), record("b", "two"))]);
         for position in 0..batch.records.len() {
             for flip in [0x01, 0x80, 0xff] {

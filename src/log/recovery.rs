@@ -1,27 +1,26 @@
-//! Opening a log that an earlier life left, and mending it if that life did not end in order (`LogLoader`).
+//! Opens an existing log, and recovers it if the broker's last shutdown was not clean (`LogLoader`).
 //!
-//! 1. Leftovers go: `.deleted`, `.cleaned`, `.swap`, `.tmp` files, indexes without their `.log`.
-//! 2. Every `.log` is a segment. One whose index is missing or contradicts itself is recovered, whatever else holds.
-//! 3. Unless the last life ended in order, every segment from the one that holds the recovery point on is recovered:
-//!    batch by batch from its start, length, format, CRC and order of offsets are checked; the file is cut at the first
-//!    batch that fails, both indexes are built anew, epochs above the newest known are entered into the cache
-//!    (rule `recovered-epochs`).
-//!    Where a segment was cut, all later ones are deleted; but not where it only goes on with offsets that the next
-//!    one holds, which is what a cut leaves that a power failure has undone. (Kafka leaves those bytes, and reads past
-//!    them: it looks for an offset in the last segment that begins at or below it.)
-//! 4. A log that then ends below its start offset is emptied. One without any segment gets one.
-//! 5. The epoch cache is trimmed to what is there; rule `recovered-point` says up to where the log counts as flushed.
-//! 6. What is known of idempotent producers comes from the newest snapshot and the batches after it
-//!    ([`super::producer_state`]), and so does what is known of their transactions. The index of aborted ones is emptied in
-//!    segments that are recovered, and written again.
+//! 1. Leftover files are deleted: `.deleted`, `.cleaned`, `.swap` and `.tmp` files, and indexes without a `.log` file.
+//! 2. Every `.log` file is a segment. A segment with a missing or corrupt index is always recovered.
+//! 3. After an unclean shutdown, the segment that contains the recovery point and all later ones are recovered. The
+//!    length, format, CRC and offset order of each batch are checked, and the file is truncated at the first invalid
+//!    batch. Both indexes are rebuilt, and newer epochs are added to the leader epoch cache (rule `recovered-epochs`).
+//!    If a segment was truncated, all later segments are deleted. The exception is a segment that only continues with
+//!    offsets of the next segment, which happens if a power failure undid a truncation. (Kafka leaves those bytes in
+//!    place and never reads them, because it looks for an offset in the last segment that starts at or below it.)
+//! 4. A log that then ends below its start offset is emptied. A log without segments gets a new one.
+//! 5. The leader epoch cache is truncated to the log's range. Rule `recovered-point` decides the new recovery point.
+//! 6. The state of idempotent producers and their transactions is rebuilt from the newest snapshot and the batches
+//!    after it ([`super::producer_state`]). The transaction index of each recovered segment is rebuilt.
 //!
-//! In segments that are not recovered, headers alone are read, to build the index in memory; Kafka does not even do that.
-//! If the chain of headers breaks there, we recover the segment, where Kafka would fail when it reads that far.
+//! For segments that are not recovered, only the batch headers are read, to build the in-memory index. Kafka does not
+//! read those segments at all. If a header is invalid, Trial recovers the segment, whereas Kafka would fail when a read
+//! reaches it.
 //!
-//! Entries of message formats before v2 are checked like batches, each for itself; where one is compressed, an index that
-//! is built anew by the first offset of rule `index-entry` names its last.
+//! Each entry in a format before v2 is checked like a batch. For a compressed entry, a rebuilt index stores the last
+//! offset, even if rule `index-entry` asks for the first.
 //!
-//! Left out: swap files of compaction and splitting.
+//! Left out: the swap files of compaction and segment splitting.
 
 use super::batch::{BatchHeader, RecordBatch};
 use super::batch_index::BatchIndex;
@@ -44,40 +43,41 @@ use crate::time::{Time, Timestamp};
 use std::ops::Range;
 use std::sync::Arc;
 
-/// What is known of a log from the log directory's checkpoints before it is opened.
+/// The state of a log according to the log directory's checkpoint files, read before the log is opened.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Known {
-    /// Whether the last life ended in order.
+    /// Whether the broker's last shutdown was clean.
     pub clean: bool,
-    /// From `recovery-point-offset-checkpoint`.
+    /// The recovery point from `recovery-point-offset-checkpoint`.
     pub recovery_point: Offset,
-    /// From `log-start-offset-checkpoint`.
+    /// The log start offset from `log-start-offset-checkpoint`.
     pub start_offset: Offset,
 }
 
-/// What opening a log did.
+/// A report of the recovery work that was done when a log was opened.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovery {
-    /// From which offset on batches were checked; `None` if nothing was recovered.
+    /// The base offset of the first recovered segment, or `None` if no segment was recovered.
     pub from: Option<Offset>,
-    /// How many segments were recovered.
+    /// The number of segments that were recovered.
     pub segments: usize,
-    /// Bytes that were cut off, deleted segments with them.
+    /// The number of bytes that were truncated, including deleted segments.
     pub cut_bytes: u64,
-    /// Segments that were deleted because one before them was cut.
+    /// The number of segments that were deleted because an earlier segment was truncated.
     pub deleted_segments: usize,
-    /// The log end offset found.
+    /// The log end offset after recovery.
     pub end: Offset,
 }
 
-/// What a scan of a segment found.
+/// The result of scanning a segment.
 struct Scan {
     batches: Vec<(BatchInfo, u32)>,
-    /// Bytes up to the end of the last good batch.
+    /// The number of bytes up to the end of the last valid batch.
     valid: u64,
-    /// Whether one of them is of an idempotent producer.
+    /// Whether any of the batches is from an idempotent producer.
     has_producers: bool,
-    /// Whether what follows is a good batch whose offsets the next segment holds: a cut that a power failure undid.
+    /// Whether the scan stopped at a valid batch whose offsets belong to the next segment. That happens if a power
+    /// failure undid a truncation.
     overlaps: bool,
 }
 
@@ -85,7 +85,7 @@ impl PartitionLog {
     /// Opens the log in `directory/topic-n`.
     ///
     /// # Errors
-    /// `Corrupt` if its epoch checkpoint is malformed. `Disk`.
+    /// `Corrupt` if the leader epoch checkpoint or another metadata file is malformed. `Disk` if the disk fails.
     pub fn open(
         directory: &str,
         partition: TopicPartition,
@@ -103,8 +103,8 @@ impl PartitionLog {
             }
             false => Ok(Vec::new()),
         };
-        let lines = lines.map_err(refuse)?;
-        let topic_id = partition_metadata::read(&directory, disk).map_err(refuse)?;
+        let lines = lines.map_err(to_log_error)?;
+        let topic_id = partition_metadata::read(&directory, disk).map_err(to_log_error)?;
         let epochs = LeaderEpochs::read(rules.epoch_entries, &lines);
         let mut opening = Opening {
             directory: &directory,
@@ -138,7 +138,7 @@ impl PartitionLog {
         log.topic_id = topic_id;
         log.producers = ProducerStates::with_snapshots(snapshots);
         if has_producers {
-            // What was recovered is read again, and written down at once.
+            // Rebuild the producer state from the recovered segments, and write a new snapshot at once.
             let recovered = report.from;
             if let Some(from) = recovered {
                 log.producers.delete_snapshots(&directory, |offset| offset > from, disk)?;
@@ -155,24 +155,24 @@ impl PartitionLog {
     }
 }
 
-fn refuse(error: CheckpointError) -> LogError {
+fn to_log_error(error: CheckpointError) -> LogError {
     match error {
         CheckpointError::Malformed => LogError::Corrupt,
         CheckpointError::Disk(error) => LogError::Disk(error),
     }
 }
 
-/// The files of a log by the offsets in their names, ascending.
+/// The files of a log, identified by the offsets in their names, in ascending order.
 struct Files {
-    /// The segments.
+    /// The base offsets of the segments.
     bases: Vec<Offset>,
-    /// The snapshots of producers.
+    /// The offsets of the producer snapshots.
     snapshots: Vec<Offset>,
-    /// The segments that have an index of aborted transactions.
+    /// The base offsets of the segments that have a transaction index.
     aborts: Vec<Offset>,
 }
 
-/// Removes what a crash may have left, and finds the others.
+/// Deletes the temporary and orphaned files that a crash may have left, and lists the remaining files.
 fn clear_leftovers(directory: &str, disk: &mut dyn Disk) -> Result<Files, DiskError> {
     let names = disk.list(directory)?;
     let with = |suffix| names.iter().filter_map(move |name| segment::base_offset(name, suffix));
@@ -189,7 +189,7 @@ fn clear_leftovers(directory: &str, disk: &mut dyn Disk) -> Result<Files, DiskEr
     Ok(Files { bases, snapshots, aborts })
 }
 
-/// What says nothing without its `.log`.
+/// The suffixes of the index files, which are deleted if their `.log` file is missing.
 const INDEXES: [&str; 3] = [".index", ".timeindex", transaction_index::SUFFIX];
 
 /// A log while it is being opened.
@@ -202,17 +202,17 @@ struct Opening<'a> {
     epochs: LeaderEpochs,
     segments: Vec<Segment>,
     batches: BatchIndex,
-    /// The segments that have an index of aborted transactions, and what it says.
+    /// The base offsets of the segments that have a transaction index file.
     indexed_aborts: Vec<Offset>,
     aborts: TransactionIndex,
-    /// Whether an idempotent producer has written into it, as far as was seen.
+    /// Whether a snapshot or a scanned batch shows that an idempotent producer has written to the log.
     has_producers: bool,
     report: Recovery,
 }
 
 impl Opening<'_> {
-    /// Opens one segment, of which the first and the next one's base offset are given; returns how many bytes were cut
-    /// off, and whether only because the next one holds their offsets.
+    /// Opens one segment. `offsets` runs from its base offset to that of the next segment. Returns the number of bytes
+    /// truncated, and whether the only reason was that their offsets belong to the next segment.
     fn load(
         &mut self,
         offsets: Range<Offset>,
@@ -262,7 +262,7 @@ impl Opening<'_> {
                 scan.valid = u64::from(position);
             }
             if has_aborts {
-                // They are entered again when it is read who wrote what.
+                // The aborted transactions are added again when the producer state is rebuilt.
                 self.aborts.reset(self.directory, base, disk)?;
             }
             self.recover(&mut segment, &scan, disk)?;
@@ -277,7 +277,7 @@ impl Opening<'_> {
         Ok((size - segment.size, overlaps))
     }
 
-    /// Cuts a segment to what the scan found good and builds its indexes anew.
+    /// Truncates a segment to the valid batches that the scan found, and rebuilds its indexes.
     fn recover(&mut self, segment: &mut Segment, scan: &Scan, disk: &mut dyn Disk) -> Result<(), LogError> {
         self.report.segments += 1;
         self.report.from.get_or_insert(segment.base);
@@ -306,7 +306,7 @@ impl Opening<'_> {
         Ok(segment.finish_time_index(disk)?)
     }
 
-    /// Deletes a segment that follows one that was cut.
+    /// Deletes a segment that comes after a truncated segment.
     fn delete(&mut self, base: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
         let log = disk.open(&segment::path(self.directory, base, ".log"), false)?;
         self.report.cut_bytes += disk.length(log);
@@ -350,6 +350,7 @@ impl Opening<'_> {
             Some(active) => active,
             None => Segment::create(self.directory, end, now, disk)?,
         };
+        assert!(active.base <= end, "the active segment of {partition} starts past the log end offset {end}");
         let first_base = self.segments.first().map_or(active.base, |first| first.base);
         let start = known.start_offset.max(first_base);
         self.epochs.truncate_from_end(end);
@@ -379,8 +380,8 @@ impl Opening<'_> {
     }
 }
 
-/// Walks a segment from its start, up to the first batch that is not whole, does not follow the one before it or, with
-/// `check`, fails its CRC. Its offsets must lie in `allowed`.
+/// Scans a segment from its start, up to the first batch that is incomplete, is out of order, has offsets outside
+/// `allowed`, or (with `check`) fails its CRC check.
 fn scan(
     segment: &Segment,
     allowed: Range<Offset>,
@@ -409,7 +410,7 @@ fn scan(
     Ok(scan)
 }
 
-/// The batch at `position`, if a whole one stands there. Its records are read only if they will be checked.
+/// Reads the batch at `position`, if a complete one is stored there. Its records are read only if they are needed.
 fn batch_at(
     segment: &Segment,
     position: u64,
@@ -420,7 +421,8 @@ fn batch_at(
         && extent.header_length > 0
     {
         let header = BatchHeader::decode(&extent.header).filter(|header| is_whole(header, segment, position));
-        // A header that tells another length than was appended together is damaged, but only a CRC can prove it.
+        // If the length in the header differs from the appended length, the batch is corrupt. Read it from the file
+        // instead, so that the CRC check detects that.
         let as_appended = |header: &BatchHeader| {
             header.length() == usize::from(extent.header_length) && header.size() == extent.length()
         };
@@ -431,7 +433,7 @@ fn batch_at(
     let bytes = disk.read(segment.log, position, HEADER_LENGTH)?;
     let header = BatchHeader::decode(&bytes).filter(|header| is_whole(header, segment, position));
     let Some(header) = header else { return Ok(None) };
-    // How many records a compressed entry of the formats before v2 has does not stand in its header.
+    // The header of a compressed entry in a format before v2 lacks the record count, so its records must be read.
     let must_open = header.magic < 2 && header.attributes & COMPRESSION != 0;
     let records = match with_records || must_open {
         true => disk.read(

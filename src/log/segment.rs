@@ -1,23 +1,24 @@
 //! One segment of a log: `.log`, `.index` and `.timeindex`, named by base offset (`LogSegment`).
 //!
-//! An append (1) writes a batch, or all entries of a message set, (2) remembers the largest timestamp so far, (3) if more
-//! than `index.interval.bytes` were written since the last entry, adds one to each index: an offset (rule `index-entry`)
-//! and the position where the append began, and the largest timestamp if it has grown. A segment is rolled when the next
-//! append
+//! An append (1) writes a batch, or all entries of a message set, and (2) updates the largest timestamp. (3) If more
+//! than `index.interval.bytes` were written since the last index entry, it adds an entry to each index: an offset (rule
+//! `index-entry`) with the position of the append, and the largest timestamp if that has increased.
 //!
-//! - would make it larger than `segment.bytes`, or
-//! - is more than `segment.ms` later, by its largest timestamp, than the segment's first batch (in a segment whose
-//!   first batch has no timestamp the clock since its creation counts instead), or
-//! - an index is full (`segment.index.bytes`), or
-//! - its last offset does not fit the 32 bits of an index entry.
+//! A segment is rolled before an append if any of the following is true:
 //!
-//! When it is rolled or closed, the largest timestamp gets its entry whatever the interval.
+//! - The append would make the segment larger than `segment.bytes`.
+//! - The largest timestamp of the append is more than `segment.ms` after that of the segment's first batch. If the
+//!   first batch has no timestamp, the time since the segment was created is used instead.
+//! - An index is full (`segment.index.bytes`).
+//! - The last offset of the append does not fit into the 32 bits of an index entry.
 //!
-//! Of its other files [`super::transaction_index`] and [`super::producer_state`] tell.
+//! When a segment is rolled or closed, its largest timestamp is added to the time index regardless of the interval.
 //!
-//! Left out: `segment.jitter.ms`, preallocation. Kafka takes the batches of
-//! one fetch in one go, with at most one index entry (up to 4.0) and one decision to roll; here each batch, or entry of a
-//! message set, is its own append on followers.
+//! [`super::transaction_index`] and [`super::producer_state`] describe the other files of a segment.
+//!
+//! Left out: `segment.jitter.ms` and preallocation. A Kafka follower appends all batches of a fetch response at once,
+//! with at most one index entry (up to 4.0) and one decision to roll. In Trial, a follower appends each batch, or each
+//! entry of a message set, separately.
 
 use super::batch::RecordBatch;
 use super::batch_index::BatchIndex;
@@ -32,42 +33,42 @@ use crate::time::{Time, Timestamp};
 /// A segment of a log.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Segment {
-    /// The offset it is named by; no record in it is below.
+    /// The base offset, after which the files are named. No record in the segment has a lower offset.
     pub base: Offset,
     /// The `.log` file.
     pub log: FileId,
-    /// Its length in bytes.
+    /// The length of the `.log` file in bytes.
     pub size: u64,
     /// The `.index` file.
     pub offset_index: OffsetIndex,
     /// The `.timeindex` file.
     pub time_index: TimeIndex,
-    /// The largest timestamp so far and where.
+    /// The largest timestamp in the segment, and its offset.
     pub largest_timestamp: TimestampOffset,
     /// Bytes appended since the last index entry.
     pub bytes_since_entry: u64,
     /// The largest timestamp of the first batch.
     pub first_timestamp: Option<Timestamp>,
-    /// When it was created or, if it is older than this life, opened.
+    /// When the segment was created or, if it existed before the broker started, when it was opened.
     pub created: Time,
 }
 
-/// What one append adds, in sum.
+/// A summary of the batches in one append.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Added {
-    /// The first offset.
+    /// The offset of the first appended record.
     pub first_offset: Offset,
-    /// The last offset.
+    /// The offset of the last appended record.
     pub last_offset: Offset,
-    /// Bytes.
+    /// The total size of the appended batches, in bytes.
     pub size: u64,
-    /// The largest timestamp, and the batch or entry that has it first.
+    /// The largest timestamp, and the last offset of the first batch or entry that has it.
     pub largest_timestamp: TimestampOffset,
 }
 
 impl Added {
-    /// Of these batches or entries, the first of which may begin before what its own header says (see
-    /// [`super::message_set`]).
+    /// Summarizes these batches or entries. `first_offset` is separate because the first entry may start before the
+    /// offset in its header (see [`super::message_set`]).
     pub fn of(first_offset: Offset, entries: &[RecordBatch]) -> Added {
         let time = |entry: &RecordBatch| TimestampOffset {
             timestamp: entry.header.max_timestamp,
@@ -90,12 +91,12 @@ impl Added {
     }
 }
 
-/// The path of one of a segment's files; `suffix` such as `.log`.
+/// Returns the path of the segment file with the given suffix, such as `.log`.
 pub fn path(directory: &str, base: Offset, suffix: &str) -> String {
     format!("{directory}/{:020}{suffix}", base.0)
 }
 
-/// The base offset in a file's name, if it is one of a segment's files with this suffix.
+/// Parses the base offset from a file name, if the name is that of a segment file with this suffix.
 pub fn base_offset(name: &str, suffix: &str) -> Option<Offset> {
     let digits = name.strip_suffix(suffix)?;
     let all_digits = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -106,7 +107,7 @@ pub fn base_offset(name: &str, suffix: &str) -> Option<Offset> {
 pub const SUFFIXES: [&str; 3] = [".log", ".index", ".timeindex"];
 
 impl Segment {
-    /// Creates an empty segment; files of that name that exist already go first.
+    /// Creates an empty segment. Existing files with the same names are emptied.
     ///
     /// # Errors
     /// If the disk fails.
@@ -138,15 +139,15 @@ impl Segment {
 
     /// Whether an append must go into a new segment.
     pub fn must_roll(&self, added: &Added, config: &TopicConfig, now: Time) -> bool {
-        // Kafka's test, `size > segment.bytes - messages`, is of signed numbers.
+        // Kafka tests `size > segment.bytes - messages` with signed numbers. This form avoids an unsigned underflow.
         self.size + added.size > config.segment_bytes
-            || (self.size > 0 && self.has_waited(added.largest_timestamp.timestamp, now, config))
+            || (self.size > 0 && self.exceeds_segment_ms(added.largest_timestamp.timestamp, now, config))
             || self.offset_index.is_full(config.segment_index_bytes)
             || self.time_index.is_full(config.segment_index_bytes)
             || !self.fits(added.last_offset)
     }
 
-    fn has_waited(&self, max_timestamp: Timestamp, now: Time, config: &TopicConfig) -> bool {
+    fn exceeds_segment_ms(&self, max_timestamp: Timestamp, now: Time, config: &TopicConfig) -> bool {
         let limit = config.segment_ms.millis();
         match self.first_timestamp {
             Some(first) if first.0 >= 0 => {
@@ -156,15 +157,15 @@ impl Segment {
         }
     }
 
-    /// Whether an offset can be told by the 32 bits of an index entry.
+    /// Returns whether an offset, relative to the base offset, fits into the 32 bits of an index entry.
     pub fn fits(&self, offset: Offset) -> bool {
         (0..=i64::from(i32::MAX)).contains(&(offset.0.wrapping_sub(self.base.0)))
     }
 
-    /// Appends batches or entries in one go. The position of the first is the segment's size before.
+    /// Writes batches or entries to the end of the segment, as one append.
     ///
     /// # Errors
-    /// If the disk fails: then the segment must not be used again.
+    /// Returns an error if the disk fails. The segment must then not be used again.
     pub fn append(
         &mut self,
         entries: &[RecordBatch],
@@ -173,7 +174,10 @@ impl Segment {
         rule: IndexEntry,
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
-        assert!(self.fits(added.last_offset), "a batch whose offset does not fit is rolled before");
+        assert!(
+            self.fits(added.last_offset),
+            "a segment must be rolled before an offset overflows its index entries"
+        );
         for entry in entries {
             disk.append(self.log, entry.to_extent())?;
         }
@@ -192,14 +196,14 @@ impl Segment {
         Ok(())
     }
 
-    /// Remembers a timestamp if it is the largest.
+    /// Updates the segment's largest timestamp if `timestamp` is larger.
     pub fn see(&mut self, timestamp: Timestamp, offset: Offset) {
         if timestamp > self.largest_timestamp.timestamp {
             self.largest_timestamp = TimestampOffset { timestamp, offset };
         }
     }
 
-    /// Adds an entry to each index.
+    /// Adds an entry to the offset index, and one to the time index if the largest timestamp has increased.
     ///
     /// # Errors
     /// If the disk fails.
@@ -213,7 +217,7 @@ impl Segment {
         self.time_index.append_if_later(self.largest_timestamp, self.base, disk)
     }
 
-    /// Gives the largest timestamp its entry: at a roll, at a clean close, at the end of recovery.
+    /// Adds the largest timestamp to the time index. Called when the segment is rolled, closed cleanly or recovered.
     ///
     /// # Errors
     /// If the disk fails.
@@ -221,7 +225,8 @@ impl Segment {
         self.time_index.append_if_later(self.largest_timestamp, self.base, disk)
     }
 
-    /// Cuts the segment at `position`, where the batch that holds `offset` begins; `left` are the batches before it.
+    /// Truncates the segment at byte `position`, the start of the batch that contains `offset`. `left` lists the
+    /// batches that remain.
     ///
     /// # Errors
     /// If the disk fails.
@@ -249,7 +254,7 @@ impl Segment {
         Ok(())
     }
 
-    /// Flushes all its files.
+    /// Flushes the segment's log and index files.
     ///
     /// # Errors
     /// If the disk fails.
@@ -259,7 +264,7 @@ impl Segment {
         disk.flush(self.time_index.file)
     }
 
-    /// Deletes all its files.
+    /// Deletes the segment's log and index files.
     ///
     /// # Errors
     /// If the disk fails.
@@ -277,7 +282,7 @@ impl Segment {
     }
 }
 
-/// The numbers of a segment's batches, given where the next segment begins.
+/// Returns the positions in the batch index of a segment's batches, given its base offset and that of the next segment.
 pub fn batches_of(batches: &BatchIndex, base: Offset, next: Option<Offset>) -> std::ops::Range<usize> {
     let infos = batches.infos();
     let start = infos.partition_point(|info| info.base_offset < base);

@@ -1,17 +1,17 @@
-//! Which transactions of a partition were aborted, and what committed readers are told of them (`TransactionIndex`).
+//! The index of a partition's aborted transactions, which are sent to `read_committed` consumers (`TransactionIndex`).
 //!
-//! A segment that has an abort's marker has a `.txnindex` beside it, made with the first. An entry is 34 bytes:
+//! A segment gets a `.txnindex` file when its first abort marker is appended. Each entry is 34 bytes:
 //!
 //! | bytes | field                                                                                              |
 //! |-------|----------------------------------------------------------------------------------------------------|
 //! | 0-1   | version 0                                                                                          |
 //! | 2-9   | producer id                                                                                        |
 //! | 10-17 | first offset of the transaction                                                                    |
-//! | 18-25 | offset of its marker                                                                               |
-//! | 26-33 | last stable offset to come: where the earliest transaction begins that is still open, or behind the marker |
+//! | 18-25 | offset of the abort marker                                                                          |
+//! | 26-33 | last stable offset: the start of the oldest open transaction, or else the offset after the marker  |
 //!
-//! The entries of all segments are in memory as well. Kafka looks through the files, from the reader's segment on until an
-//! entry's last stable offset is beyond what is read, and finds the same.
+//! The entries of all segments are also kept in memory. Kafka instead scans the files, from the segment being read
+//! until an entry's last stable offset is past the fetched range, with the same result.
 
 use super::open_transactions::Ended;
 use super::partition_log::{LogError, PartitionLog};
@@ -22,27 +22,27 @@ use crate::messages::fetch::AbortedTransaction;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// The end of such a file's name.
+/// The file name suffix of a transaction index.
 pub const SUFFIX: &str = ".txnindex";
 
-/// Bytes of an entry.
+/// The size of a transaction index entry, in bytes.
 const ENTRY: usize = 34;
 
-/// A transaction that was aborted.
+/// An aborted transaction, as stored in the transaction index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct IndexedAbort {
-    /// Whose.
+    /// The id of the producer that ran the transaction.
     pub producer_id: i64,
-    /// Its first offset.
+    /// The first offset of the transaction.
     pub first: Offset,
-    /// The offset of its marker.
+    /// The offset of the abort marker.
     pub marker: Offset,
     /// The last stable offset once the marker is committed.
     pub last_stable: Offset,
 }
 
 impl IndexedAbort {
-    /// As it stands in the file.
+    /// Encodes the entry as it is stored in a `.txnindex` file.
     pub fn encode(&self) -> [u8; ENTRY] {
         let mut bytes = [0; ENTRY];
         let numbers = [self.producer_id, self.first.0, self.marker.0, self.last_stable.0];
@@ -64,7 +64,7 @@ impl IndexedAbort {
     }
 }
 
-/// What a file of a segment says that begins at `base`; `None` if that cannot be.
+/// Decodes the `.txnindex` file of the segment with base offset `base`. Returns `None` if the file is corrupt.
 pub fn decode(bytes: &[u8], base: Offset) -> Option<Vec<IndexedAbort>> {
     let entries: Vec<IndexedAbort> = bytes.chunks(ENTRY).map(IndexedAbort::decode).collect::<Option<_>>()?;
     let ascends = entries.is_sorted_by(|one, next| one.marker < next.marker);
@@ -72,15 +72,15 @@ pub fn decode(bytes: &[u8], base: Offset) -> Option<Vec<IndexedAbort>> {
     (ascends && is_here).then_some(entries)
 }
 
-/// The aborted transactions of a log. Most logs never have one.
+/// The aborted transactions of a log. Allocated on first use, because most logs have none.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub(super) struct TransactionIndex(Option<Arc<Aborts>>);
 
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Aborts {
-    /// In the order of their markers.
+    /// The aborted transactions, sorted by marker offset.
     entries: Vec<IndexedAbort>,
-    /// The base offsets of the segments that have a file, empty or not, ascending.
+    /// The base offsets of the segments that have a `.txnindex` file, even an empty one, in ascending order.
     files: Vec<Offset>,
 }
 
@@ -93,7 +93,8 @@ impl TransactionIndex {
         Arc::make_mut(self.0.get_or_insert_default())
     }
 
-    /// Takes in the file of the segment that begins at `base`, behind all that are known. Says whether it can be right.
+    /// Loads the `.txnindex` file of the segment at `base`, which must follow all segments loaded so far. Returns
+    /// whether the file is valid.
     pub fn load(&mut self, directory: &str, base: Offset, disk: &mut dyn Disk) -> Result<bool, DiskError> {
         let file = disk.open(&segment::path(directory, base, SUFFIX), false)?;
         let length = disk.length(file) as usize;
@@ -107,7 +108,7 @@ impl TransactionIndex {
         Ok(is_sound)
     }
 
-    /// Empties the file of the last segment that was loaded, which begins at `base`.
+    /// Empties the `.txnindex` file of the most recently loaded segment, whose base offset is `base`.
     pub fn reset(&mut self, directory: &str, base: Offset, disk: &mut dyn Disk) -> Result<(), DiskError> {
         self.change().entries.retain(|entry| entry.marker < base);
         let file = disk.open(&segment::path(directory, base, SUFFIX), false)?;
@@ -116,7 +117,7 @@ impl TransactionIndex {
         Ok(())
     }
 
-    /// Enters an abort into the segment that begins at `base`, unless it is known.
+    /// Adds an aborted transaction to the index of the segment at `base`, unless it is already there.
     fn add(
         &mut self,
         directory: &str,
@@ -139,7 +140,7 @@ impl TransactionIndex {
         Ok(())
     }
 
-    /// Forgets the aborts with a marker at or above `offset`, which lies in the last segment that is left.
+    /// Removes the aborted transactions whose marker is at or above `offset`, an offset in the last remaining segment.
     pub fn truncate(
         &mut self,
         directory: &str,
@@ -163,7 +164,7 @@ impl TransactionIndex {
         Ok(())
     }
 
-    /// Deletes the files of segments, with what they say.
+    /// Deletes the `.txnindex` files and entries of the segments whose base offset satisfies `which`.
     pub fn delete_files(
         &mut self,
         directory: &str,
@@ -185,7 +186,7 @@ impl TransactionIndex {
         Ok(())
     }
 
-    /// Flushes the file of the segment that begins at `base`, if it has one.
+    /// Flushes the `.txnindex` file of the segment at `base`, if it has one.
     pub fn flush(&self, directory: &str, base: Offset, disk: &mut dyn Disk) -> Result<(), DiskError> {
         if self.0.as_ref().is_some_and(|aborts| aborts.files.binary_search(&base).is_ok()) {
             let file = disk.open(&segment::path(directory, base, SUFFIX), false)?;
@@ -197,46 +198,47 @@ impl TransactionIndex {
 }
 
 impl PartitionLog {
-    /// Up to where committed readers are served: nothing below can be aborted any more.
+    /// Returns the last stable offset, up to which `read_committed` consumers read. Every transaction below it is
+    /// decided.
     #[inline]
     pub fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         match self.producers.first_unstable(high_watermark) {
-            // What was deleted from the front holds nobody back.
+            // The last stable offset is never below the log start offset, even if an open transaction started there.
             Some(first) => first.max(self.start).min(high_watermark),
             None => high_watermark,
         }
     }
 
-    /// The aborted transactions that have a record at or above `from` and begin below `to`, in the order of their markers.
+    /// Returns the aborted transactions that end at or above `from` and start below `to`, sorted by marker offset.
     pub fn aborted_transactions(&self, from: Offset, to: Offset) -> Vec<AbortedTransaction> {
         let entries = self.aborts.entries();
         let ended_before = entries.partition_point(|entry| entry.marker < from);
         let overlap = entries[ended_before..].iter().filter(|entry| entry.first < to);
-        let told = |entry: &IndexedAbort| AbortedTransaction {
+        let to_aborted = |entry: &IndexedAbort| AbortedTransaction {
             first_offset: entry.first,
             producer_id: entry.producer_id,
         };
-        overlap.map(told).collect()
+        overlap.map(to_aborted).collect()
     }
 
-    /// Where the transaction began that a producer has open.
+    /// Returns the first offset of a producer's open transaction.
     pub fn open_transaction(&self, producer_id: i64) -> Option<Offset> {
         self.producers.known().get(&producer_id)?.transaction
     }
 
-    /// The epoch of the transaction that a producer has open.
+    /// Returns a producer's epoch, if the producer has an open transaction.
     pub fn open_epoch(&self, producer_id: i64) -> Option<i16> {
         let entry = self.producers.known().get(&producer_id)?;
         entry.transaction.map(|_| entry.epoch)
     }
 
-    /// The transactions that are open: producer id, epoch, first offset.
+    /// Returns the open transactions, as (producer id, producer epoch, first offset).
     pub fn open_transactions(&self) -> impl Iterator<Item = (i64, i16, Offset)> {
         let producers = self.producers.known().iter();
         producers.filter_map(|(id, entry)| Some((*id, entry.epoch, entry.transaction?)))
     }
 
-    /// A marker in the log has ended a transaction.
+    /// Handles the end of a transaction: if it was aborted, adds it to the transaction index.
     pub(super) fn end_transaction(&mut self, ended: Ended, disk: &mut dyn Disk) -> Result<(), LogError> {
         if ended.is_aborted {
             let Ended { producer_id, first, marker, .. } = ended;
@@ -254,7 +256,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_bytes_make_the_decoder_panic() {
+    fn malformed_index_files_are_rejected() {
         let abort = |marker| IndexedAbort {
             producer_id: 7,
             first: Offset(marker - 2),

@@ -1,16 +1,17 @@
-//! Cutting a log: at its end, altogether, at its start (`Log.truncateTo`, `truncateFullyAndStartAt`,
+//! Log truncation: at the end, completely, or at the start (`Log.truncateTo`, `truncateFullyAndStartAt`,
 //! `maybeIncrementLogStartOffset`).
 //!
-//! The start (KIP-107) is an offset: what is below it is not read any more, and stays in its files until a segment ends at
-//! or below it. Then the segment goes, when the broker next looks (`log.retention.check.interval.ms`). The epoch cache is
-//! cut with it at once; the start itself is written to a checkpoint a minute later at the latest.
+//! Records below the log start offset (KIP-107) cannot be read, but stay on disk until their whole segment is below it.
+//! The broker deletes such segments at its next retention check (`log.retention.check.interval.ms`). The leader epoch
+//! cache is truncated at once, and the start offset is written to a checkpoint file within a minute.
 //!
-//! A cut at the end: (1) whole segments above go, (2) the segment that holds the offset is cut before the batch that
-//! holds it, its indexes with it, (3) recovery point, start offset, epoch cache and what is known of producers and their transactions follow.
-//! Nothing is flushed: after a power failure the log may be as long as before.
+//! Truncation at the end (1) deletes the segments above the offset, (2) truncates the segment that contains the offset,
+//! and its indexes, before the batch that contains the offset, and (3) updates the recovery point, the start offset,
+//! the leader epoch cache, and the state of producers and transactions. The segments are not flushed, so a power
+//! failure may undo the truncation.
 //!
-//! Left out: Kafka keeps the log end at the offset asked for even where a batch that held it went whole, and so do we,
-//! but no rule of a release ever cuts inside a batch.
+//! If the offset is inside a batch, the whole batch is removed but the log end offset is set to the requested offset,
+//! as in Kafka. No rule of any release truncates inside a batch.
 
 use super::batch::RecordBatch;
 use super::checkpoint;
@@ -21,9 +22,9 @@ use crate::ids::Offset;
 use std::sync::Arc;
 
 impl PartitionLog {
-    /// Cuts the log so that it ends at `offset` (a batch that reaches beyond goes whole). `trim_epochs_at_end`: whether
-    /// a cut at or beyond the log end trims the epoch cache all the same (rule `truncate-at-log-end`).
-    /// Returns what went, oldest first.
+    /// Truncates the log so that it ends at `offset`. A batch that extends past `offset` is removed completely. With
+    /// `trim_epochs_at_end`, the leader epoch cache is truncated even if `offset` is at or past the log end offset
+    /// (rule `truncate-at-log-end`). Returns the removed batches, oldest first.
     ///
     /// # Errors
     /// If the disk fails.
@@ -33,7 +34,7 @@ impl PartitionLog {
         trim_epochs_at_end: bool,
         disk: &mut dyn Disk,
     ) -> Result<Vec<RecordBatch>, LogError> {
-        assert!(offset >= Offset::ZERO, "a log cannot be cut to a negative offset");
+        assert!(offset >= Offset::ZERO, "a log cannot be truncated to a negative offset");
         if offset >= self.end {
             let trims = trim_epochs_at_end && !self.rules.planted.leaves_epochs();
             if trims && self.epochs.truncate_from_end(self.end) {
@@ -51,7 +52,7 @@ impl PartitionLog {
         while self.active.base > offset {
             self.active.delete(&self.directory, disk)?;
             let before = Arc::make_mut(&mut self.closed).pop();
-            self.active = before.expect("the oldest segment does not begin above the offset");
+            self.active = before.expect("the oldest segment starts at or below the truncation offset");
         }
         let numbers = self.batches_in(&self.active);
         let position = match first < numbers.end {
@@ -70,8 +71,27 @@ impl PartitionLog {
         }
         self.aborts.truncate(&self.directory, offset, disk)?;
         self.reload_producers(disk)?;
-        assert!(self.start <= self.end, "a log does not begin behind its end");
+        self.assert_nothing_is_past_the_end();
         Ok(dropped)
+    }
+
+    /// Asserts that a truncation left nothing past the log end offset. These invariants do not hold at all times: after
+    /// recovery, the start offset and the recovery point come from checkpoint files, and may be past the end.
+    fn assert_nothing_is_past_the_end(&self) {
+        let (partition, end) = (self.partition, self.end);
+        assert!(self.start <= end, "the log start offset of {partition} is past the log end offset {end}");
+        assert!(
+            self.recovery_point <= end,
+            "the recovery point of {partition} is past the log end offset {end}"
+        );
+        assert!(
+            self.active.base <= end,
+            "the active segment of {partition} starts past the log end offset {end}"
+        );
+        assert!(
+            self.batches.infos().last().is_none_or(|last| last.last_offset < end),
+            "the last batch of {partition} extends past the log end offset {end}"
+        );
     }
 
     fn write_trimmed_epochs(&self, disk: &mut dyn Disk) -> Result<(), LogError> {
@@ -81,12 +101,12 @@ impl PartitionLog {
         }
     }
 
-    /// Learns anew who has written what is in the log.
+    /// Rebuilds the producer state from snapshots and the log, unless the log has no idempotent producers.
     pub(super) fn reload_producers(&mut self, disk: &mut dyn Disk) -> Result<(), LogError> {
         if self.producers.is_blank() { Ok(()) } else { self.learn_producers(disk) }
     }
 
-    /// The same, though nobody is known yet.
+    /// Rebuilds the producer state from the newest snapshot and the batches after it.
     pub(super) fn learn_producers(&mut self, disk: &mut dyn Disk) -> Result<(), LogError> {
         let range = (self.start, self.end);
         let from = self.producers.reload(&self.directory, range, &self.rules, disk)?;
@@ -98,7 +118,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Every batch from number `first` on.
+    /// Reads all batches from position `first` of the batch index to the end of the log.
     fn read_from(&self, first: usize, disk: &mut dyn Disk) -> Result<Vec<RecordBatch>, LogError> {
         let mut batches = Vec::with_capacity(self.batches.infos().len() - first);
         for segment in self.segments() {
@@ -128,6 +148,7 @@ impl PartitionLog {
         self.end = offset;
         self.start = offset;
         self.recovery_point = self.recovery_point.min(offset);
+        self.assert_nothing_is_past_the_end();
         if self.rules.epoch_cache {
             self.epochs.clear();
             self.write_epochs(disk)?;
@@ -148,8 +169,8 @@ impl PartitionLog {
         (old + early).min(self.closed.len())
     }
 
-    /// Deletes the segments that end at or below the log start offset, but never the last one
-    /// (`deleteLogStartOffsetBreachedSegments`). Returns how many.
+    /// Deletes the segments that end at or below the log start offset, except the active segment
+    /// (`deleteLogStartOffsetBreachedSegments`). Returns the number of deleted segments.
     ///
     /// # Errors
     /// If the disk fails.
@@ -166,10 +187,11 @@ impl PartitionLog {
         Ok(count)
     }
 
-    /// Moves the log start offset up (DeleteRecords, a follower told its leader's). Never down. The files stay.
+    /// Increases the log start offset, for DeleteRecords or on a follower that learns its leader's start offset. Never
+    /// decreases the offset, and deletes no files.
     ///
     /// # Errors
-    /// `OutOfRange` above the log end. `Disk`.
+    /// `OutOfRange` if `offset` is above the log end offset. `Disk` if the disk fails.
     pub fn advance_start_offset(&mut self, offset: Offset, disk: &mut dyn Disk) -> Result<(), LogError> {
         if offset > self.end {
             return Err(LogError::OutOfRange);

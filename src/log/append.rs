@@ -1,0 +1,261 @@
+//! Appending to a partition's log, as the leader or as a follower (`Log.append`, `Log.roll`).
+//!
+//! An append has these steps:
+//!
+//! 1. Reject a batch that is too large or corrupt. This is the only CRC check during an append.
+//! 2. On the leader, set the base offset and the leader epoch, which the CRC does not cover. With `LogAppendTime`, also
+//!    set the timestamp, which the CRC covers. In a message set of a format before v2, each entry is updated
+//!    separately, but the whole set is one append.
+//! 3. Add the leader epoch to the leader epoch cache.
+//! 4. Roll the segment if it is full, and flush the old segment. Kafka's scheduler does that flush a moment later.
+//! 5. Write the batch.
+//! 6. Flush the log if `flush.messages` requires it.
+
+use super::batch::{BatchHeader, MessageFormat, RecordBatch, RecordSet};
+use super::conversion;
+use super::partition_log::{BatchInfo, LogError, PartitionLog};
+use super::records::{LOG_APPEND_TIME, RecordsError, TRANSACTIONAL, seal};
+use super::segment::{Added, Segment};
+use crate::common::OFFSETS_TOPIC;
+use crate::disk::Disk;
+use crate::ids::{LeaderEpoch, Offset};
+use crate::time::{Time, Timestamp};
+use std::sync::Arc;
+
+impl PartitionLog {
+    /// Appends a producer's records as the leader. A message set is up-converted first if the release writes format v2.
+    /// Returns the records as they were stored.
+    ///
+    /// # Errors
+    /// Returns the same errors as [`PartitionLog::append_as_leader`].
+    pub fn append_set_as_leader(
+        &mut self,
+        set: RecordSet,
+        epoch: LeaderEpoch,
+        now: Time,
+        wall: Timestamp,
+        disk: &mut dyn Disk,
+    ) -> Result<RecordSet, LogError> {
+        Ok(match set {
+            RecordSet::Batch(batch) => {
+                RecordSet::Batch(self.append_as_leader(batch, epoch, now, wall, disk)?)
+            }
+            RecordSet::Messages(entries) => {
+                self.check_messages(&entries)?;
+                match self.rules.format {
+                    MessageFormat::V1 => {
+                        RecordSet::Messages(self.append_messages_as_leader(entries, now, wall, disk)?)
+                    }
+                    MessageFormat::V2 => {
+                        let batch = conversion::up(&entries).map_err(|_: RecordsError| LogError::Corrupt)?;
+                        RecordSet::Batch(self.append_as_leader(batch, epoch, now, wall, disk)?)
+                    }
+                }
+            }
+        })
+    }
+
+    /// Validates a producer's message set before it is appended (`Log.analyzeAndValidateRecords`).
+    fn check_messages(&self, entries: &[RecordBatch]) -> Result<(), LogError> {
+        for entry in entries {
+            if entry.size() > self.config.max_message_bytes {
+                return Err(LogError::TooLarge);
+            }
+            let BatchHeader { magic, attributes, last_offset_delta, .. } = entry.header;
+            let create_time = attributes & LOG_APPEND_TIME == 0;
+            if magic != 1 || last_offset_delta < 0 || !create_time || !entry.is_valid() {
+                return Err(LogError::Corrupt);
+            }
+        }
+        if entries.is_empty() { Err(LogError::Corrupt) } else { Ok(()) }
+    }
+
+    /// Appends a message set of format v1 as the leader. Assigns each entry its offset in place, and rolls and indexes
+    /// once for the whole set (`LogValidator.assignOffsetsNonCompressed`).
+    fn append_messages_as_leader(
+        &mut self,
+        mut entries: Vec<RecordBatch>,
+        now: Time,
+        wall: Timestamp,
+        disk: &mut dyn Disk,
+    ) -> Result<Vec<RecordBatch>, LogError> {
+        if entries.iter().map(RecordBatch::size).sum::<u64>() > self.config.segment_bytes {
+            return Err(LogError::LargerThanSegment);
+        }
+        let mut next = self.end;
+        for entry in &mut entries {
+            entry.header.base_offset = next;
+            if self.config.log_append_time {
+                entry.header.attributes |= LOG_APPEND_TIME;
+                entry.header.base_timestamp = wall;
+                entry.header.max_timestamp = wall;
+                *entry = seal(entry.header, entry.records.clone());
+            }
+            next = entry.header.next_offset();
+        }
+        self.append(&entries, self.end, now, disk)?;
+        Ok(entries)
+    }
+
+    /// Appends a producer's batch of format v2 as the leader, and assigns its base offset and leader epoch. Returns the
+    /// batch as it was stored.
+    ///
+    /// # Errors
+    /// `TooLarge`, `Corrupt`, `InvalidTimestamp`, `LargerThanSegment`, `Duplicate` or `Sequence` if the batch is
+    /// rejected: the log is then unchanged. `Disk` if the disk fails.
+    pub fn append_as_leader(
+        &mut self,
+        mut batch: RecordBatch,
+        epoch: LeaderEpoch,
+        now: Time,
+        wall: Timestamp,
+        disk: &mut dyn Disk,
+    ) -> Result<RecordBatch, LogError> {
+        if batch.size() > self.config.max_message_bytes {
+            return Err(LogError::TooLarge);
+        }
+        let header = &mut batch.header;
+        let counts = header.records_count > 0
+            && i64::from(header.last_offset_delta) == i64::from(header.records_count) - 1;
+        let create_time = header.attributes & LOG_APPEND_TIME == 0;
+        if !counts || !create_time || !batch.is_valid() {
+            return Err(LogError::Corrupt);
+        }
+        if self.config.is_too_far_ahead(batch.header.max_timestamp, wall) {
+            return Err(LogError::InvalidTimestamp);
+        }
+        if batch.size() > self.config.segment_bytes {
+            return Err(LogError::LargerThanSegment);
+        }
+        self.producers.check(&batch, self.is_of_coordinator(&batch.header), &self.rules)?;
+        let header = &mut batch.header;
+        header.base_offset = self.end;
+        header.partition_leader_epoch = if self.rules.epoch_cache { epoch } else { LeaderEpoch::NONE };
+        if self.config.log_append_time {
+            header.attributes |= LOG_APPEND_TIME;
+            header.max_timestamp = wall;
+            batch = seal(batch.header, batch.records);
+        }
+        self.append(std::slice::from_ref(&batch), batch.header.base_offset, now, disk)?;
+        Ok(batch)
+    }
+
+    /// Appends a batch from the leader, unchanged. An offset gap before the batch is allowed, because the leader's log
+    /// may be compacted.
+    ///
+    /// # Errors
+    /// `Corrupt`, `NotNext`, `LargerThanSegment` or `Sequence` (rule `follower-sequences`) if the batch is rejected:
+    /// the log is then unchanged. `Disk` if the disk fails.
+    pub fn append_as_follower(
+        &mut self,
+        batch: &RecordBatch,
+        now: Time,
+        disk: &mut dyn Disk,
+    ) -> Result<(), LogError> {
+        let delta = i64::from(batch.header.last_offset_delta);
+        let ordered = delta >= 0 && batch.header.base_offset.0.checked_add(delta + 1).is_some();
+        if !ordered || !batch.is_valid() {
+            return Err(LogError::Corrupt);
+        }
+        if batch.header.base_offset < self.end {
+            return Err(LogError::NotNext);
+        }
+        if batch.size() > self.config.segment_bytes {
+            return Err(LogError::LargerThanSegment);
+        }
+        if self.rules.follower_sequences.refuses()
+            && let Err(refused @ LogError::Sequence(_)) =
+                self.producers.check(batch, self.is_of_coordinator(&batch.header), &self.rules)
+        {
+            return Err(refused);
+        }
+        self.append(std::slice::from_ref(batch), batch.header.base_offset, now, disk)
+    }
+
+    /// Returns whether the batch is a transactional write to `__consumer_offsets`, which the group coordinator makes on
+    /// behalf of a producer.
+    fn is_of_coordinator(&self, header: &BatchHeader) -> bool {
+        header.attributes & TRANSACTIONAL != 0 && self.partition.topic.name() == OFFSETS_TOPIC
+    }
+
+    /// Appends one batch, or all entries of a message set. Their offsets must already be assigned.
+    fn append(
+        &mut self,
+        entries: &[RecordBatch],
+        first_offset: Offset,
+        now: Time,
+        disk: &mut dyn Disk,
+    ) -> Result<(), LogError> {
+        let added = Added::of(first_offset, entries);
+        assert!(
+            added.first_offset >= self.end && added.last_offset >= added.first_offset,
+            "offsets {} to {} cannot be appended to the log of {}, which ends at offset {}",
+            added.first_offset,
+            added.last_offset,
+            self.partition,
+            self.end
+        );
+        self.enter_epoch(entries[0].header.partition_leader_epoch, first_offset, disk)?;
+        if self.active.must_roll(&added, &self.config, now) {
+            // In the old formats the first offset of a compressed entry is unknown, so the new segment starts at the
+            // log end offset, which is a lower bound.
+            let base = if entries[0].header.magic < 2 { self.end } else { first_offset };
+            self.roll(base, &entries[0], now, disk)?;
+        }
+        let mut position = self.active.size as u32;
+        let interval = self.config.index_interval_bytes;
+        self.active.append(entries, &added, interval, self.rules.index_entry, disk)?;
+        for entry in entries {
+            let info = BatchInfo::of(&entry.header);
+            self.batches.push(info, position);
+            position += info.size;
+            if let Some(ended) = self.producers.learn(entry, &self.rules) {
+                self.end_transaction(ended, disk)?;
+            }
+        }
+        self.end = added.last_offset + 1;
+        assert!(
+            self.active.base < self.end,
+            "the active segment of {} must start below the log end offset after an append",
+            self.partition
+        );
+        assert!(
+            position == self.active.size as u32,
+            "the batch index of {} must end at the same byte position as the active segment",
+            self.partition
+        );
+        let unflushed = u64::try_from(self.end - self.recovery_point).unwrap_or(0);
+        if unflushed >= self.config.flush_messages {
+            self.flush(now, disk)?;
+        }
+        Ok(())
+    }
+
+    /// Starts a new active segment at offset `base`, for an append that begins with the batch `first`.
+    fn roll(
+        &mut self,
+        base: Offset,
+        first: &RecordBatch,
+        now: Time,
+        disk: &mut dyn Disk,
+    ) -> Result<(), LogError> {
+        assert!(
+            base >= self.end,
+            "a new segment of {} must not start below the log end offset",
+            self.partition
+        );
+        if self.active.size == 0 && self.active.base == base {
+            if self.rules.empty_segment.fails() {
+                return Err(LogError::SegmentExists);
+            }
+            self.active = Segment::create(&self.directory, base, now, disk)?;
+            return Ok(());
+        }
+        self.active.finish_time_index(disk)?;
+        let next = Segment::create(&self.directory, base, now, disk)?;
+        Arc::make_mut(&mut self.closed).push(self.active);
+        self.active = next;
+        self.producers.take_snapshot_before(first, &self.directory, base, &self.rules, disk)?;
+        self.flush_up_to(base, now, disk)
+    }
+}
