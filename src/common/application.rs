@@ -6,40 +6,42 @@ use crate::time::Micros;
 /// What an application does with the records that `poll` returns.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct Processing {
-    /// How long it works on each.
+    /// The processing time for each record.
     pub per_record: Micros,
-    /// When it commits.
+    /// When the application commits offsets.
     pub commits: Commits,
-    /// How many threads of its own work while it polls on; with none, the thread that polls works.
+    /// The number of worker threads that process records while polling continues. With 0, the polling thread processes
+    /// them.
     pub threads: u32,
-    /// It pauses the partitions of which its threads have records, so that `poll` gives it no more of them.
+    /// Whether the application pauses partitions whose records its worker threads hold, so that `poll` returns no more.
     pub pauses: bool,
-    /// It keeps the keys of what it has done in a table, and what it does counts only if the key is new there.
+    /// Whether the application deduplicates: it stores processed keys in a table, and a record takes effect only if its
+    /// key is new.
     pub once_per_key: bool,
 }
 
-/// When an application commits by itself.
+/// When a consumer's application commits offsets explicitly.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum Commits {
-    /// Never: it leaves that to `enable.auto.commit`.
+    /// The application never commits; it relies on `enable.auto.commit`.
     #[default]
     Never,
-    /// `commitSync` before it works on the records: what it dies with is never worked on.
+    /// `commitSync` before processing the records. Records that are unprocessed at a crash are never processed.
     BeforeWork,
-    /// `commitSync` when it has worked on them: what it dies with is worked on again. With threads of its own: whenever `poll`
-    /// has returned and more is done.
+    /// `commitSync` after processing the records. Records that are uncommitted at a crash are processed again. With
+    /// worker threads, the application commits after each `poll` if more records have been processed.
     AfterWork,
-    /// `commitAsync` when it has worked on them.
+    /// `commitAsync` after processing the records.
     AfterWorkAsync,
 }
 
-/// Records of a partition, one after the other.
+/// A range of consecutive records in one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Portion {
-    /// Which partition.
+    /// The partition that holds the records.
     pub partition: TopicPartition,
-    /// The first.
+    /// The offset of the first record.
     pub from: Offset,
-    /// Behind the last.
+    /// The offset after the last record.
     pub to: Offset,
 }

@@ -4,7 +4,7 @@ use crate::ids::TopicPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// An assignor, by what it does.
+/// A partition assignor (`partition.assignment.strategy`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Assignor {
     /// `RangeAssignor`.
@@ -15,25 +15,26 @@ pub enum Assignor {
     Sticky,
     /// `CooperativeStickyAssignor` (from 2.4 on, KIP-429).
     CooperativeSticky,
-    /// One of the application's own.
+    /// An assignor that the application supplies.
     Custom(CustomAssignor),
 }
 
-/// An assignor that a scenario gives as data.
+/// A custom assignor that a scenario defines as data.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CustomAssignor {
-    /// Its name in the group's protocol.
+    /// The assignor's protocol name in JoinGroup.
     pub name: Arc<str>,
-    /// Whom it gives what.
+    /// How the assignor assigns partitions to members.
     pub deals: Deals,
 }
 
-/// How a [`CustomAssignor`] deals partitions out.
+/// How a [`CustomAssignor`] assigns partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Deals {
-    /// All partitions of its topics to every member: a broadcast inside one group.
+    /// Every member gets all partitions of its topics: a broadcast inside one group.
     EverythingToEveryone,
-    /// What stands here. A member goes by its `group.instance.id` where it has one, else by its client id, which its
-    /// member id begins with; who is not named gets nothing.
+    /// A fixed map from members to partitions. A member is identified by its `group.instance.id` if it has one, and
+    /// otherwise by its client id, which is the prefix of its member id. A member that is not listed gets no
+    /// partitions.
     Fixed(BTreeMap<Arc<str>, Vec<TopicPartition>>),
 }

@@ -23,7 +23,7 @@ pub(crate) enum Component {
 }
 
 impl Component {
-    /// The component that made a call.
+    /// Returns the component that sent a request.
     #[inline]
     pub fn of(call: CallId) -> Component {
         match call.part() {

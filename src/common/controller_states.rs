@@ -7,22 +7,22 @@ use ReplicaState::{
 };
 use std::fmt;
 
-/// A partition's state, in Kafka's words.
+/// The state of a partition in the controller's `PartitionStateMachine`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[allow(clippy::enum_variant_names, reason = "Kafka's names")]
 pub enum PartitionState {
-    /// Never created, or deleted.
+    /// The partition was never created, or is deleted.
     NonExistentPartition,
-    /// Assigned, without a leader yet.
+    /// The partition has assigned replicas, but no leader yet.
     NewPartition,
-    /// It has a leader.
+    /// The partition has a leader.
     OnlinePartition,
-    /// Its leader has gone.
+    /// The partition's leader is offline.
     OfflinePartition,
 }
 
 impl PartitionState {
-    /// The name.
+    /// Returns Kafka's name for the partition state.
     pub fn name(self) -> &'static str {
         match self {
             NonExistentPartition => "NonExistentPartition",
@@ -32,7 +32,7 @@ impl PartitionState {
         }
     }
 
-    /// Whether a partition may come to this state from `previous` (`validPreviousStates`).
+    /// Returns whether a partition may enter this state from `previous` (`validPreviousStates`).
     pub fn may_follow(self, previous: PartitionState) -> bool {
         match self {
             NewPartition => previous == NonExistentPartition,
@@ -48,27 +48,27 @@ impl fmt::Display for PartitionState {
     }
 }
 
-/// A replica's state, in Kafka's words.
+/// The state of a replica in the controller's `ReplicaStateMachine`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum ReplicaState {
-    /// Not assigned, or deleted.
+    /// The replica is not assigned, or is deleted.
     NonExistentReplica,
-    /// Assigned just now.
+    /// The replica has just been assigned.
     NewReplica,
-    /// Its broker is up.
+    /// The replica's broker is up.
     OnlineReplica,
-    /// Its broker or its log directory is down, or it is about to be deleted.
+    /// The replica's broker or log directory is down, or the replica is about to be deleted.
     OfflineReplica,
-    /// Its broker has been told to delete it.
+    /// The controller has sent the broker a request to delete the replica.
     ReplicaDeletionStarted,
-    /// It is deleted.
+    /// The broker has deleted the replica.
     ReplicaDeletionSuccessful,
-    /// It cannot be deleted at present.
+    /// The replica cannot be deleted at present.
     ReplicaDeletionIneligible,
 }
 
 impl ReplicaState {
-    /// The name.
+    /// Returns Kafka's name for the replica state.
     pub fn name(self) -> &'static str {
         match self {
             NonExistentReplica => "NonExistentReplica",
@@ -81,7 +81,7 @@ impl ReplicaState {
         }
     }
 
-    /// Whether a replica may come to this state from `previous` (`validPreviousStates`).
+    /// Returns whether a replica may enter this state from `previous` (`validPreviousStates`).
     pub fn may_follow(self, previous: ReplicaState) -> bool {
         match self {
             NewReplica => previous == NonExistentReplica,

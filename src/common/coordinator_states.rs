@@ -1,28 +1,28 @@
 //! The state of a transaction, and the reason for a group's rebalance.
 
-/// How far the transaction of an id is (`TransactionState`).
+/// The state of a transactional id's transaction (`TransactionState`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum TransactionState {
-    /// It has a producer, and no transaction yet.
+    /// The id has a producer, but no transaction yet.
     Empty = 0,
-    /// It has partitions.
+    /// A transaction is open and has partitions.
     Ongoing = 1,
-    /// It is to be committed, and partitions are being told.
+    /// The commit is decided, and the coordinator is sending commit markers.
     PrepareCommit = 2,
-    /// It is to be aborted, and partitions are being told.
+    /// The abort is decided, and the coordinator is sending abort markers.
     PrepareAbort = 3,
-    /// All partitions know that it is committed.
+    /// All partitions of the transaction have their commit marker.
     CompleteCommit = 4,
-    /// All partitions know that it is aborted.
+    /// All partitions of the transaction have their abort marker.
     CompleteAbort = 5,
-    /// The id has expired. Never written.
+    /// The transactional id has expired. This state is never written to the transaction log.
     Dead = 6,
-    /// Its producer is about to be fenced. Never written.
+    /// The producer is about to be fenced. This state is never written to the transaction log.
     PrepareEpochFence = 7,
 }
 
 impl TransactionState {
-    /// Those that stand in the log.
+    /// The states that can be written to the transaction log, indexed by their numeric code.
     pub(crate) const WRITTEN: [TransactionState; 6] = [
         TransactionState::Empty,
         TransactionState::Ongoing,
@@ -32,7 +32,7 @@ impl TransactionState {
         TransactionState::CompleteAbort,
     ];
 
-    /// Kafka's name of it.
+    /// Returns Kafka's name for the transaction state.
     pub fn name(self) -> &'static str {
         match self {
             TransactionState::Empty => "Empty",
@@ -47,25 +47,25 @@ impl TransactionState {
     }
 }
 
-/// Why a rebalance begins.
+/// The reason why a consumer group starts a rebalance.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Reason {
-    /// A new member.
+    /// A new member joined.
     Joined,
-    /// A member joins anew, and subscribes otherwise.
+    /// A member rejoined with a changed subscription.
     Subscribes,
-    /// The leader joins anew: it may have seen topics change.
+    /// The leader rejoined, possibly because it saw topic metadata change.
     LeaderRejoined,
-    /// A static member is back under a new id.
+    /// A static member rejoined with a new member id.
     StaticRejoined,
-    /// A member has left.
+    /// A member left the group.
     Left,
-    /// A member was silent for `session.timeout.ms`; a new one for five minutes.
+    /// A member sent no heartbeat for `session.timeout.ms`, or a new member's five-minute join timeout expired.
     Silent,
-    /// Members have joined and did not ask for their assignment.
+    /// Members joined but did not send SyncGroup in time.
     NeverSynced,
-    /// The assignment could not be written.
+    /// The assignment could not be written to `__consumer_offsets`.
     NotStored,
-    /// The session of a member has ended that was put out before (rule `late-member`).
+    /// The session of a member that was already removed has expired (rule `late-member`).
     PutOut,
 }

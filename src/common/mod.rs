@@ -1,7 +1,7 @@
 //! Types that the base layer (messages, notes, commands, settings, rules) shares with the processes above it.
 //!
-//! They are defined here so that no import runs from the base up into a process. Each public type is re-exported by the
-//! module of the process that it belongs to, and that is its public path.
+//! These types are defined here so that the base layer imports nothing from a process. Each public type is re-exported
+//! by the module of the process that it belongs to, and that is its public path.
 
 mod application;
 mod assignor;

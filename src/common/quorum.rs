@@ -4,34 +4,35 @@ use crate::ids::{BrokerId, DirectoryId, LeaderEpoch, NodeId, Offset};
 use crate::metadata::features::{KRAFT_FEATURE, Levels};
 use crate::time::Micros;
 
-/// Where a log ends: the offset of the next record, and the epoch of the last one. The longer of two logs is the one with the
-/// newer epoch.
+/// The end of a log: the offset of the next record, and the epoch of the last record. Values are ordered by epoch
+/// first, then by offset.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub struct OffsetAndEpoch {
     /// The epoch of the last record; 0 if there is none.
     pub epoch: LeaderEpoch,
-    /// The offset of the next one.
+    /// The offset of the next record.
     pub offset: Offset,
 }
 
-/// A voter (`controller.quorum.voters`).
+/// A voter of the KRaft quorum (`controller.quorum.voters`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Voter {
-    /// Its `node.id`.
+    /// The voter's `node.id`.
     pub id: BrokerId,
-    /// Where it is.
+    /// The voter's address in the simulated network.
     pub node: NodeId,
-    /// Its disk, if the metadata log says who the voters are: another disk is another voter. 0 is any.
+    /// The voter's directory id, if the voter set is stored in the metadata log: a different directory id is a
+    /// different voter. 0 matches any directory id.
     pub directory: DirectoryId,
 }
 
 impl Voter {
-    /// One that the settings name: its disk does not matter.
+    /// Creates a statically configured voter, which matches any directory id.
     pub fn fixed(id: BrokerId, node: NodeId) -> Voter {
         Voter { id, node, directory: DirectoryId::default() }
     }
 
-    /// Whether somebody with this disk has its vote.
+    /// Returns whether the replica with this node id and directory id is this voter.
     pub fn is(&self, id: BrokerId, directory: DirectoryId) -> bool {
         self.id == id && directory.is_meant_by(self.directory)
     }
@@ -41,26 +42,27 @@ impl Voter {
 /// override them ([`crate::config::QuorumTimeouts`]).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumConfig {
-    /// `voters`; with `kraft.version` 1 `bootstrap.servers`, who are asked where the leader is: then the metadata log says who votes.
+    /// `controller.quorum.voters`. With `kraft.version` 1, `controller.quorum.bootstrap.servers`: the nodes that are
+    /// used to discover the leader, while the metadata log defines the voters.
     pub voters: Vec<Voter>,
-    /// `election.timeout.ms`: each time-out is drawn from one to two times that.
+    /// `controller.quorum.election.timeout.ms`. Each timeout is chosen at random between one and two times this value.
     pub election_timeout: Micros,
-    /// `fetch.timeout.ms`.
+    /// `controller.quorum.fetch.timeout.ms`.
     pub fetch_timeout: Micros,
-    /// `election.backoff.max.ms`.
+    /// `controller.quorum.election.backoff.max.ms`.
     pub election_backoff_max: Micros,
-    /// `append.linger.ms`.
+    /// `controller.quorum.append.linger.ms`.
     pub append_linger: Micros,
-    /// `request.timeout.ms`.
+    /// `controller.quorum.request.timeout.ms`.
     pub request_timeout: Micros,
-    /// `retry.backoff.ms`.
+    /// `controller.quorum.retry.backoff.ms`.
     pub retry_backoff: Micros,
-    /// Levels of features with which the cluster was formatted, where somebody chose them.
+    /// The feature levels that were explicitly set when the cluster was formatted.
     pub features: Levels,
 }
 
 impl QuorumConfig {
-    /// The defaults, with these voters.
+    /// Creates the default quorum settings with these voters.
     pub fn new(voters: Vec<Voter>) -> QuorumConfig {
         QuorumConfig {
             voters,
@@ -74,12 +76,12 @@ impl QuorumConfig {
         }
     }
 
-    /// Whether the cluster was formatted with voters that can change (`kraft.version` 1).
+    /// Returns whether the cluster was formatted with a dynamic voter set (`kraft.version` 1).
     pub fn has_dynamic_voters(&self) -> bool {
         self.features.get(KRAFT_FEATURE).is_some_and(|level| *level > 0)
     }
 
-    /// Where a voter is.
+    /// Returns the address of the configured voter with this id.
     pub fn node(&self, id: BrokerId) -> Option<NodeId> {
         self.voters.iter().find(|voter| voter.id == id).map(|voter| voter.node)
     }

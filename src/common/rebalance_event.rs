@@ -1,27 +1,27 @@
-//! What a member's application is told of its group's rebalances: partitions that come and go, and what `poll` throws.
+//! The events that a consumer's application sees during rebalances: assignment changes, and exceptions from `poll`.
 
 use crate::error::KafkaError;
 use crate::ids::TopicPartition;
 
-/// What is told to the application (`ConsumerRebalanceListener`).
+/// A rebalance event that a consumer reports to its application (`ConsumerRebalanceListener`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum RebalanceEvent {
-    /// These are given up.
+    /// These partitions are revoked (`onPartitionsRevoked`).
     Revoked(Vec<TopicPartition>),
-    /// These belong to somebody else already.
+    /// These partitions are lost, and may already belong to another member (`onPartitionsLost`).
     Lost(Vec<TopicPartition>),
-    /// These are new; with those it kept they are all it has now.
+    /// These partitions are newly assigned. With those that the consumer kept, they are its whole assignment.
     Assigned(Vec<TopicPartition>),
-    /// Nobody has told it that these are others' by now (rule `joined-when`).
+    /// The consumer keeps reading these partitions, unaware that other members own them (rule `joined-when`).
     ReadsOn(Vec<TopicPartition>),
-    /// `poll` throws this.
+    /// `poll` throws an exception with this message.
     Threw(String),
-    /// `poll` throws this error of the coordinator.
+    /// `poll` throws this error from the group coordinator.
     Refused(KafkaError),
 }
 
 impl RebalanceEvent {
-    /// The partitions that it is about.
+    /// Returns the partitions that the event concerns.
     pub fn partitions(&self) -> &[TopicPartition] {
         match self {
             RebalanceEvent::Revoked(partitions)

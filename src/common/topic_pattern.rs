@@ -1,15 +1,15 @@
-//! A subscription by pattern: every topic whose whole name matches is read, those among them that come later.
+//! A pattern subscription: the consumer reads every topic whose whole name matches, including topics created later.
 //!
-//! Kafka's own two topics never match (`exclude.internal.topics`, `true` by default).
+//! Kafka's two internal topics never match (`exclude.internal.topics`, `true` by default).
 //!
-//! Left out: `exclude.internal.topics=false`; patterns that brokers match (KIP-848); what only Java's expressions know, as
-//! looking ahead and behind.
+//! Left out: `exclude.internal.topics=false`; patterns that brokers match (KIP-848); regular expression features of
+//! Java such as lookahead and lookbehind.
 
 use super::is_internal;
 use crate::ids::Topic;
 use regex_lite::Regex;
 
-/// A regular expression for names of topics.
+/// A regular expression for topic names.
 #[derive(Clone, Debug)]
 pub struct TopicPattern {
     text: String,
@@ -23,21 +23,21 @@ impl PartialEq for TopicPattern {
 }
 
 impl TopicPattern {
-    /// Reads one.
+    /// Compiles a topic pattern.
     ///
     /// # Errors
-    /// What is wrong with it, in words.
+    /// A description of the syntax error, if the text is not a valid regular expression.
     pub fn new(text: &str) -> Result<TopicPattern, String> {
         let whole = Regex::new(&format!("^(?:{text})$")).map_err(|error| error.to_string())?;
         Ok(TopicPattern { text: text.to_owned(), whole })
     }
 
-    /// As it was written.
+    /// Returns the source text of the pattern.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Whether this topic is read.
+    /// Returns whether the pattern matches the whole topic name. An internal topic never matches.
     pub fn matches(&self, topic: Topic) -> bool {
         !is_internal(topic.name()) && self.whole.is_match(topic.name())
     }
@@ -48,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_whole_name_has_to_match_and_none_of_kafkas_own() {
+    fn a_pattern_matches_whole_names_and_no_internal_topics() {
         let matches = |pattern: &str, topic: &str| {
             TopicPattern::new(pattern).expect("a pattern").matches(Topic::new(topic))
         };

@@ -1,9 +1,9 @@
-//! Kafka's znodes: where each stands and what it holds.
+//! The paths and contents of Kafka's znodes.
 //!
-//! Data is typed inside; [`ZnodeData`]'s `Display` is the JSON that Kafka writes (`kafka.zk.ZkData`), as stories and
-//! comparisons with real clusters show it, in short for the two whose fields differ from release to release.
-//! [`ZnodeData::text_in`] has those in full. The order of keys is a hash map's, which differs between builds of one release;
-//! here it is that of the schemas in Kafka's source.
+//! The contents are typed values. The `Display` of [`ZnodeData`] is the JSON that Kafka writes (`kafka.zk.ZkData`), for
+//! stories and for comparisons with real clusters. It abbreviates the broker and topic znodes, whose fields differ
+//! between releases; [`ZnodeData::text_in`] gives those in full. Kafka orders the keys by a hash map, which differs
+//! between builds of one release. Here they follow the schemas in Kafka's source.
 //!
 //! Left out: the `topic_id` of version 3 (2.8).
 
@@ -15,38 +15,38 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// What a znode holds.
+/// The contents of a znode.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum ZnodeData {
-    /// Nothing: a parent, or `/admin/delete_topics/<topic>`.
+    /// No data: a parent znode, or `/admin/delete_topics/<topic>`.
     #[default]
     Empty,
     /// `/brokers/ids/<id>`, ephemeral.
     Broker {
-        /// Where it listens.
+        /// The broker's address.
         node: NodeId,
         /// `broker.rack`.
         rack: Option<Arc<str>>,
-        /// When it registered.
+        /// When the broker registered.
         timestamp: Timestamp,
     },
     /// `/controller`, ephemeral.
     Controller {
-        /// Who.
+        /// The broker that is the controller.
         broker: BrokerId,
-        /// Since when.
+        /// When the broker became the controller.
         timestamp: Timestamp,
     },
     /// `/controller_epoch`.
     ControllerEpoch(ControllerEpoch),
-    /// `/brokers/topics/<topic>`: replica lists by partition; the lists being added and removed by a reassignment
-    /// (KIP-455) are empty otherwise.
+    /// `/brokers/topics/<topic>`: the replica assignment of each partition. The lists of adding and removing replicas
+    /// (KIP-455) are empty unless a reassignment is in progress.
     Topic(Arc<BTreeMap<i32, ReplicaAssignment>>),
     /// `/brokers/topics/<topic>/partitions/<n>/state`.
     PartitionState(PartitionState),
-    /// `/config/topics/<topic>` and its kin: settings that differ from the broker's.
+    /// `/config/topics/<topic>` and the other config znodes: the overrides of the broker's defaults.
     Config(Arc<BTreeMap<String, String>>),
-    /// `/config/changes/config_change_<n>`: whose configuration changed, such as `topics/orders`.
+    /// `/config/changes/config_change_<n>`: the entity whose configuration changed, such as `topics/orders`.
     ConfigChange(Arc<str>),
     /// `/isr_change_notification/isr_change_<n>`.
     IsrChange(Arc<[TopicPartition]>),
@@ -56,38 +56,38 @@ pub enum ZnodeData {
     PreferredReplicaElection(Arc<[TopicPartition]>),
     /// `/admin/reassign_partitions`.
     ReassignPartitions(Arc<BTreeMap<TopicPartition, Vec<BrokerId>>>),
-    /// `/latest_producer_id_block`: the producer ids that were given out last, to be used by one broker.
+    /// `/latest_producer_id_block`: the block of producer ids that was last allocated to a broker.
     ProducerIdBlock {
-        /// Which broker.
+        /// The broker that owns the block.
         broker: BrokerId,
-        /// The first.
+        /// The first producer id in the block.
         start: i64,
-        /// The last.
+        /// The last producer id in the block.
         end: i64,
     },
 }
 
-/// Who holds a partition.
+/// The replica assignment of a partition.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ReplicaAssignment {
     /// All replicas, preferred leader first; with a reassignment in progress, target replicas first.
     pub replicas: Vec<BrokerId>,
-    /// Being added.
+    /// The replicas that a reassignment is adding.
     pub adding: Vec<BrokerId>,
-    /// Being removed.
+    /// The replicas that a reassignment is removing.
     pub removing: Vec<BrokerId>,
 }
 
-/// A partition's state as ZooKeeper keeps it.
+/// A partition's leader and ISR, as stored in ZooKeeper.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionState {
     /// The leader, or [`BrokerId::NONE`].
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
     /// In-sync replicas, in Kafka's order.
     pub isr: Vec<BrokerId>,
-    /// The epoch of the controller that made the last controller-made change.
+    /// The epoch of the last controller that changed this state.
     pub controller_epoch: ControllerEpoch,
 }
 
@@ -164,7 +164,7 @@ pub fn topic_config_path(topic: Topic) -> Path {
     format!("{TOPIC_CONFIGS}/{topic}").into()
 }
 
-/// The last element of a path.
+/// Returns the last element of a znode path.
 pub fn name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
@@ -184,16 +184,17 @@ fn named(partitions: &[TopicPartition]) -> String {
     format!("[{}]", partitions.join(","))
 }
 
-/// The version of `/brokers/ids/<id>`: `features` came with 2.7 (KIP-584).
+/// The version of `/brokers/ids/<id>` in each release. 2.7 added `features` (KIP-584).
 const BROKER_VERSION: &[(Release, i32)] = &[(Release::FIRST, 4), (Release::new(2, 7, 0), 5)];
-/// The version of `/brokers/topics/<topic>`: what a reassignment adds and removes (KIP-455), then topic ids (KIP-516).
+/// The version of `/brokers/topics/<topic>` in each release. 2.4 added the adding and removing replicas (KIP-455), and
+/// 2.8 added topic ids (KIP-516).
 const TOPIC_VERSION: &[(Release, i32)] =
     &[(Release::FIRST, 1), (Release::new(2, 4, 0), 2), (Release::new(2, 8, 0), 3)];
 
 impl ZnodeData {
-    /// What a broker of this release writes.
+    /// Returns the JSON that a broker of this release writes to the znode.
     pub fn text_in(&self, release: Release) -> String {
-        let version = |table| *release.look_up(table).expect("the first entry is for all");
+        let version = |table| *release.look_up(table).expect("the table covers every release");
         match self {
             ZnodeData::Broker { node, rack, timestamp } => {
                 let rack = rack.as_ref().map_or(String::new(), |rack| format!(",\"rack\":\"{rack}\""));

@@ -23,7 +23,8 @@ use crate::node::ReplyTo;
 use crate::time::Micros;
 use bytes::Bytes;
 
-/// The partition of its topic that a name belongs to (`partitionFor`: `Utils.abs(name.hashCode) % count`).
+/// Returns the partition of the internal topic that a group id or transactional id maps to (`partitionFor`:
+/// `Utils.abs(name.hashCode) % count`).
 pub fn partition_for(name: &str, partitions: i32) -> i32 {
     let hash =
         name.encode_utf16().fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
@@ -31,59 +32,59 @@ pub fn partition_for(name: &str, partitions: i32) -> i32 {
     positive % partitions.max(1)
 }
 
-/// Whether a text fits into a string field of a request or of a coordinator's record.
+/// Returns whether a string fits into a string field of a request or of a coordinator's record.
 pub(crate) fn fits_string_field(text: &str) -> bool {
     i16::try_from(text.len()).is_ok()
 }
 
-/// Whether a text can be a group id or a transactional id.
+/// Returns whether a string is valid as a group id or a transactional id.
 pub(crate) fn is_valid_id(id: &str) -> bool {
     !id.is_empty() && fits_string_field(id)
 }
 
-/// A request that is to be answered, in a version.
+/// The context that a coordinator needs to respond to a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Asker {
-    /// Where the answer goes.
+    /// The destination of the response.
     pub to: ReplyTo,
-    /// The version it was asked in.
+    /// The API version of the request.
     pub version: i16,
 }
 
-/// Records that a coordinator wants in its log.
+/// Records that a coordinator needs appended to a partition of its internal topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Store {
-    /// By it the coordinator is told what became of them.
+    /// The number with which the broker reports the result of the append to the coordinator.
     pub ticket: u64,
-    /// Where.
+    /// The partition to append to.
     pub partition: TopicPartition,
-    /// Key and value of each; without a value it is a tombstone.
+    /// The key and value of each record. A record without a value is a tombstone.
     pub records: Vec<(Bytes, Option<Bytes>)>,
-    /// Whose transaction they are part of, if they are.
+    /// The producer id and epoch, if the records are part of a transaction.
     pub producer: Option<ProducerIdAndEpoch>,
-    /// Who has to have them. With no acks they are written however few are in sync.
+    /// The required acknowledgements. With `acks=0` the records are appended regardless of the size of the ISR.
     pub acks: Acks,
-    /// How long it may take.
+    /// How long the append may wait for replication.
     pub timeout: Micros,
 }
 
-/// A partition of an internal topic, as it was read.
+/// The batches that the broker read from a partition of an internal topic, for a coordinator to load.
 #[derive(Default, Debug)]
 pub struct Reading {
-    /// One after the other, a buffer at a time.
+    /// The batches in log order, with one entry for each fill of the load buffer.
     pub buffers: Vec<Vec<RecordBatch>>,
-    /// Why it was read no further than this.
+    /// Why reading stopped.
     pub end: End,
 }
 
-/// Why a reading has ended.
+/// Why the broker stopped reading a partition that a coordinator is loading.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum End {
-    /// There is nothing more.
+    /// The broker reached the offset up to which it had to read.
     #[default]
     Reached,
-    /// The disk failed.
+    /// A disk error interrupted the read.
     Failed,
-    /// It has not: the next batch is larger than the buffer, and is tried for ever (rule `load-buffer`).
+    /// Loading never ends: the next batch is larger than the buffer, and is retried forever (rule `load-buffer`).
     Never,
 }

@@ -1,14 +1,13 @@
-//! The coordinator of all groups whose partitions this broker leads (`GroupCoordinator`): who may ask, heartbeats,
-//! leaving, and what happens when nobody asks.
+//! The group coordinator of one broker (`GroupCoordinator`): request validation, Heartbeat, LeaveGroup and timers.
 //!
-//! | asks                | group unknown      | member unknown    | old generation     | else, by state                        |
+//! | request             | group unknown      | member unknown    | old generation     | otherwise, by state                   |
 //! |---------------------|--------------------|-------------------|--------------------|---------------------------------------|
 //! | Heartbeat           | UNKNOWN_MEMBER_ID  | UNKNOWN_MEMBER_ID | ILLEGAL_GENERATION | Preparing: REBALANCE_IN_PROGRESS      |
-//! | LeaveGroup          | UNKNOWN_MEMBER_ID  | UNKNOWN_MEMBER_ID |                    | it is out; a rebalance                |
+//! | LeaveGroup          | UNKNOWN_MEMBER_ID  | UNKNOWN_MEMBER_ID |                    | removed; the group rebalances         |
 //!
-//! A member that is fenced (KIP-345) is told so before anything else.
+//! A fenced static member (KIP-345) gets FENCED_INSTANCE_ID before any other check.
 
-use super::join::{NEW_MEMBER_JOIN_TIMEOUT, Rejoined};
+use super::join::{NEW_MEMBER_JOIN_TIMEOUT, StaticRejoin};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
 use super::records::{Key, OffsetAndMetadata};
@@ -33,75 +32,81 @@ use std::sync::Arc;
 
 pub use crate::coordinator::{Asker, Store};
 
-/// What is to be done when records stand in the log.
+/// What the group coordinator does when an append to `__consumer_offsets` completes.
 #[derive(Clone, Debug)]
-pub(super) enum Then {
-    /// The leader's assignment of this generation.
+pub(super) enum OnAppend {
+    /// Sends the leader's assignment for this generation to the members.
     Assign { generation: i32, assignments: BTreeMap<Name, Bytes> },
-    /// Nothing: a group that is empty.
+    /// Does nothing. Used for the record of an empty group, and for tombstones.
     Nothing,
-    /// A static member is back under a new id. If it could not be written, it is back under its old one.
-    Rejoined(Rejoined),
-    /// Offsets, and what the others of the request are told.
+    /// Responds to a static member that rejoined with a new member id. If the append failed, restores the old id.
+    StaticRejoin(StaticRejoin),
+    /// Applies committed offsets and responds. `refused` has the errors of the request's other partitions.
     Commit {
         asker: Asker,
         offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
         refused: Vec<(TopicPartition, KafkaError)>,
     },
-    /// Offsets that are a part of a transaction.
+    /// Records the offsets of a TxnOffsetCommit as appended, and responds.
     TxnCommit(TxnCommit),
 }
 
-/// The coordinator in one broker.
+/// The group coordinator of one broker.
 #[derive(Clone, Debug)]
 pub struct GroupCoordinator {
     pub(super) config: Arc<BrokerConfig>,
     pub(super) era: Arc<Era>,
     /// [`OFFSETS_TOPIC`].
     topic: Topic,
-    /// How many partitions it has.
+    /// The number of partitions of `__consumer_offsets`.
     pub(super) partitions: i32,
-    /// When to read the partitions that wait for it.
+    /// When the broker must read the partitions that wait to be loaded.
     pub(super) load_at: Option<Time>,
-    /// When its broker started.
+    /// The start time of the broker, from which the expiration checks are scheduled.
     pub(super) started: Time,
-    /// When it looks next for what is to be forgotten, if it has groups.
-    pub(super) cleans_up_at: Option<Time>,
+    /// The time of the next check for expired offsets and groups, if the coordinator has any groups.
+    pub(super) next_cleanup_at: Option<Time>,
     pub(super) owned: OwnedPartitions<()>,
     pub(super) groups: BTreeMap<Name, Group>,
-    pub(super) writes: WriteQueue<(Name, Then)>,
+    pub(super) writes: WriteQueue<(Name, OnAppend)>,
 }
 
-/// What a group needs in one step.
-pub(super) struct Turn<'a, 'e> {
+/// The parts of the coordinator and of the environment that a group uses while it handles one event.
+pub(super) struct GroupContext<'a, 'e> {
     pub config: &'a BrokerConfig,
     pub era: &'a Era,
     pub topic: Topic,
     pub partitions: i32,
-    pub writes: &'a mut WriteQueue<(Name, Then)>,
+    pub writes: &'a mut WriteQueue<(Name, OnAppend)>,
     pub env: &'a mut Env<'e>,
 }
 
-impl Turn<'_, '_> {
-    /// Wants records of a group in the log.
-    pub fn store(&mut self, group: &Name, records: Vec<(Bytes, Option<Bytes>)>, then: Then) {
-        self.store_with(group, records, Acks::All, then);
+impl GroupContext<'_, '_> {
+    /// Queues records of a group for an append with `acks=all`.
+    pub fn store(&mut self, group: &Name, records: Vec<(Bytes, Option<Bytes>)>, on_append: OnAppend) {
+        self.store_with(group, records, Acks::All, on_append);
     }
 
-    /// Likewise, with these acks.
-    pub fn store_with(&mut self, group: &Name, records: Vec<(Bytes, Option<Bytes>)>, acks: Acks, then: Then) {
-        self.store_as(group, records, None, acks, then);
+    /// Queues records of a group for an append with the given acks.
+    pub fn store_with(
+        &mut self,
+        group: &Name,
+        records: Vec<(Bytes, Option<Bytes>)>,
+        acks: Acks,
+        on_append: OnAppend,
+    ) {
+        self.store_as(group, records, None, acks, on_append);
     }
 
-    /// Wants records in the log that are a part of this producer's transaction.
+    /// Queues records of a group for an append as part of this producer's transaction.
     pub fn store_in_transaction(
         &mut self,
         group: &Name,
         records: Vec<(Bytes, Option<Bytes>)>,
         producer: ProducerIdAndEpoch,
-        then: Then,
+        on_append: OnAppend,
     ) {
-        self.store_as(group, records, Some(producer), Acks::All, then);
+        self.store_as(group, records, Some(producer), Acks::All, on_append);
     }
 
     fn store_as(
@@ -110,38 +115,38 @@ impl Turn<'_, '_> {
         records: Vec<(Bytes, Option<Bytes>)>,
         producer: Option<ProducerIdAndEpoch>,
         acks: Acks,
-        then: Then,
+        on_append: OnAppend,
     ) {
         let ticket = self.writes.next_ticket();
         let partition =
             TopicPartition { topic: self.topic, partition: partition_for(group, self.partitions) };
         let timeout = self.config.offsets_commit_timeout;
         self.writes
-            .push(Store { ticket, partition, records, producer, acks, timeout }, (group.clone(), then));
+            .push(Store { ticket, partition, records, producer, acks, timeout }, (group.clone(), on_append));
     }
 
-    /// Wants a group in the log, with these assignments (`storeGroup`).
-    pub fn store_group(&mut self, group: &Group, assignments: &BTreeMap<Name, Bytes>, then: Then) {
+    /// Queues the group's metadata record, with these assignments (`storeGroup`).
+    pub fn store_group(&mut self, group: &Group, assignments: &BTreeMap<Name, Bytes>, on_append: OnAppend) {
         let key = Key::Group { group: group.name.clone() }.write();
         let value = group.to_record(assignments).write(self.era);
-        self.store(&group.name, vec![(key, Some(value))], then);
+        self.store(&group.name, vec![(key, Some(value))], on_append);
     }
 
-    /// Says what happened to a group.
+    /// Emits a note about a group.
     pub fn note(&mut self, group: &Group, note: impl FnOnce() -> GroupNote) {
         self.env.note(|| Note::Group(group.name.clone(), note()));
     }
 }
 
 impl GroupCoordinator {
-    /// It coordinates nothing yet.
+    /// Creates a coordinator that owns no partitions.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>) -> GroupCoordinator {
         GroupCoordinator {
             topic: Topic::new(OFFSETS_TOPIC),
             partitions: config.offsets_topic_partitions,
             load_at: None,
             started: Time::ZERO,
-            cleans_up_at: None,
+            next_cleanup_at: None,
             config: Arc::clone(config),
             era: Arc::clone(era),
             owned: OwnedPartitions::new(),
@@ -150,49 +155,49 @@ impl GroupCoordinator {
         }
     }
 
-    /// A group that it coordinates.
+    /// Returns a group, if this coordinator owns it.
     pub fn group(&self, name: &str) -> Option<&Group> {
         self.groups.get(name)
     }
 
-    /// The groups that it coordinates, by name.
+    /// Returns the groups that this coordinator owns, sorted by group id.
     pub fn groups(&self) -> impl Iterator<Item = &Group> {
         self.groups.values()
     }
 
-    /// The partition of [`OFFSETS_TOPIC`] that a group belongs to.
+    /// Returns the partition of [`OFFSETS_TOPIC`] that a group maps to.
     pub fn partition_of(&self, group: &str) -> i32 {
         partition_for(group, self.partitions)
     }
 
-    /// Whether it has read this partition and answers for its groups.
+    /// Returns whether the coordinator has loaded this partition and serves its groups.
     pub fn coordinates(&self, partition: i32) -> bool {
         self.owned.state(partition) == Some(LoadState::Active)
     }
 
-    /// What is to be written since this was asked last.
+    /// Takes the writes that were queued since the last call. The broker must append them.
     pub fn take_stores(&mut self) -> Vec<Store> {
         self.writes.take_unsent()
     }
 
-    /// Whether anything is to be written.
+    /// Returns whether any write is queued for the broker to append.
     pub fn wants_to_store(&self) -> bool {
         self.writes.has_unsent()
     }
 
-    /// The topic that groups live in.
+    /// Returns the offsets topic, `__consumer_offsets`.
     pub fn topic(&self) -> Topic {
         self.topic
     }
 
-    /// How many partitions it has.
+    /// Returns the number of partitions of `__consumer_offsets`.
     pub fn partitions(&self) -> i32 {
         self.partitions
     }
 
-    /// Every reason to refuse a request before its group is looked at (`validateGroupStatus`); `None` in the error
-    /// passes it blindly.
-    pub(super) fn refuse(&self, group: &str, asks: Asks) -> Result<(), Option<KafkaError>> {
+    /// Checks that this broker owns the group's partition and has loaded it (`validateGroupStatus`). `Err(None)` means
+    /// that the request gets a success response without being processed.
+    pub(super) fn check_ownership(&self, group: &str, asks: Asks) -> Result<(), Option<KafkaError>> {
         match self.owned.state(self.partition_of(group)) {
             Some(LoadState::Active | LoadState::Removed) => Ok(()),
             Some(LoadState::Loading | LoadState::Stuck) => Err(self.era.rules.loading_group.error(asks)),
@@ -205,50 +210,50 @@ impl GroupCoordinator {
         if !is_valid_id(group) {
             return Err(KafkaError::InvalidGroupId);
         }
-        self.refuse(group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))
+        self.check_ownership(group, Asks::Other).map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))
     }
 
-    /// A group, and what it needs to act.
-    pub(super) fn turn<'a, 'e>(
+    /// Returns a group, with the context that it needs to handle an event.
+    pub(super) fn group_with_context<'a, 'e>(
         &'a mut self,
         group: &str,
         env: &'a mut Env<'e>,
-    ) -> Option<(&'a mut Group, Turn<'a, 'e>)> {
+    ) -> Option<(&'a mut Group, GroupContext<'a, 'e>)> {
         let group = self.groups.get_mut(group)?;
         let (config, era) = (&*self.config, &*self.era);
         let (topic, partitions) = (self.topic, self.partitions);
-        Some((group, Turn { config, era, topic, partitions, writes: &mut self.writes, env }))
+        Some((group, GroupContext { config, era, topic, partitions, writes: &mut self.writes, env }))
     }
 
-    /// Makes a group of that name unless there is one.
+    /// Creates an empty group with this id, unless the group exists.
     pub(super) fn get_or_add(&mut self, name: &Name, env: &Env<'_>) {
         self.groups.entry(name.clone()).or_insert_with(|| Group::new(name.clone(), env.wall));
         self.schedule_cleanup(env.now);
     }
 
-    /// A member says that it is alive.
+    /// Handles Heartbeat.
     pub fn on_heartbeat(&mut self, asker: Asker, request: &HeartbeatRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
-            self.refuse(&request.group, Asks::Heartbeat)
+            self.check_ownership(&request.group, Asks::Heartbeat)
         };
         let error = match refused {
             Err(error) => error,
-            Ok(()) => match self.turn(&request.group, env) {
-                Some((group, mut turn)) => group.heartbeat(request, &mut turn).err(),
+            Ok(()) => match self.group_with_context(&request.group, env) {
+                Some((group, mut context)) => group.heartbeat(request, &mut context).err(),
                 None => Some(KafkaError::UnknownMemberId),
             },
         };
         env.reply(asker.to, HeartbeatResponse { error }.into());
     }
 
-    /// Members go.
+    /// Handles LeaveGroup.
     pub fn on_leave(&mut self, asker: Asker, request: LeaveGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
-            self.refuse(&request.group, Asks::Other)
+            self.check_ownership(&request.group, Asks::Other)
         };
         if let Err(error) = refused {
             let response = LeaveGroupResponse { error, members: Vec::new() };
@@ -256,8 +261,8 @@ impl GroupCoordinator {
         }
         let mut members = Vec::with_capacity(request.members.len());
         for leaving in request.members {
-            let error = match self.turn(&request.group, env) {
-                Some((group, mut turn)) => group.leave(&leaving, &mut turn).err(),
+            let error = match self.group_with_context(&request.group, env) {
+                Some((group, mut context)) => group.leave(&leaving, &mut context).err(),
                 None => Some(KafkaError::UnknownMemberId),
             };
             members.push(LeftMember { member: leaving.member, instance: leaving.instance, error });
@@ -266,41 +271,45 @@ impl GroupCoordinator {
         env.reply(asker.to, response.for_version(asker.version).into());
     }
 
-    /// Records that were to be written stand in the log, from this offset on, or do not.
+    /// Handles the result of an append to `__consumer_offsets`: the base offset of the batch, or an error.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let Some((name, then)) = self.writes.complete(ticket) else { return };
-        if let Then::TxnCommit(commit) = then {
+        let Some((name, on_append)) = self.writes.complete(ticket) else { return };
+        if let OnAppend::TxnCommit(commit) = on_append {
             return self.on_txn_commit_stored(&name, commit, stored, env);
         }
-        if let Then::Commit { asker, offsets, refused } = then {
+        if let OnAppend::Commit { asker, offsets, refused } = on_append {
             return self.on_offsets_stored(&name, asker, offsets, refused, stored, env);
         }
         // The group may have moved to another broker meanwhile.
-        let Some((group, mut turn)) = self.turn(&name, env) else { return };
-        match then {
-            Then::Assign { generation, assignments } => {
-                group.assigned(generation, assignments, stored, &mut turn)
+        let Some((group, mut context)) = self.group_with_context(&name, env) else { return };
+        match on_append {
+            OnAppend::Assign { generation, assignments } => {
+                group.on_assignment_stored(generation, assignments, stored, &mut context)
             }
-            Then::Rejoined(rejoined) => {
-                group.rejoined(rejoined, stored.map(|_| ()).map_err(sync::of_group), &mut turn);
+            OnAppend::StaticRejoin(rejoined) => {
+                group.complete_static_rejoin(
+                    rejoined,
+                    stored.map(|_| ()).map_err(sync::group_write_error),
+                    &mut context,
+                );
             }
-            Then::Nothing | Then::Commit { .. } | Then::TxnCommit(_) => {}
+            OnAppend::Nothing | OnAppend::Commit { .. } | OnAppend::TxnCommit(_) => {}
         }
     }
 
-    /// When something happens without being asked.
+    /// Returns the time at which the next timer of the coordinator or of a group fires.
     pub fn deadline(&self) -> Option<Time> {
-        let own = self.load_at.into_iter().chain(self.cleans_up_at);
+        let own = self.load_at.into_iter().chain(self.next_cleanup_at);
         self.groups.values().filter_map(Group::deadline).chain(own).min()
     }
 
-    /// Time has passed.
+    /// Runs the timers that are due: those of each group, and the expiration check.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         let due = |group: &&Group| group.deadline().is_some_and(|deadline| deadline <= env.now);
         let names: Vec<Name> = self.groups.values().filter(due).map(|group| group.name.clone()).collect();
         for name in names {
-            if let Some((group, mut turn)) = self.turn(&name, env) {
-                group.on_wake(&mut turn);
+            if let Some((group, mut context)) = self.group_with_context(&name, env) {
+                group.on_wake(&mut context);
             }
         }
         self.clean_up(env);
@@ -308,7 +317,11 @@ impl GroupCoordinator {
 }
 
 impl Group {
-    fn heartbeat(&mut self, request: &HeartbeatRequest, turn: &mut Turn<'_, '_>) -> Result<(), KafkaError> {
+    fn heartbeat(
+        &mut self,
+        request: &HeartbeatRequest,
+        context: &mut GroupContext<'_, '_>,
+    ) -> Result<(), KafkaError> {
         if self.is_fenced(&request.member, request.instance.as_ref()) {
             return Err(KafkaError::FencedInstanceId);
         } else if !self.has(&request.member) || self.state == GroupState::Empty {
@@ -316,105 +329,110 @@ impl Group {
         }
         let syncing = self.state == GroupState::CompletingRebalance;
         let is_old = request.generation != self.generation;
-        if is_old && turn.era.rules.heartbeat_generation.is_checked(syncing) {
+        if is_old && context.era.rules.heartbeat_generation.is_checked(syncing) {
             return Err(KafkaError::IllegalGeneration);
         }
         match self.state {
             GroupState::CompletingRebalance => {
-                turn.era.rules.heartbeat_while_syncing.error().map_or(Ok(()), Err)?;
-                self.heard_of(&request.member, turn);
+                context.era.rules.heartbeat_while_syncing.error().map_or(Ok(()), Err)?;
+                self.restart_session(&request.member, context);
                 Ok(())
             }
             GroupState::PreparingRebalance => {
-                self.heard_of(&request.member, turn);
+                self.restart_session(&request.member, context);
                 Err(KafkaError::RebalanceInProgress)
             }
             GroupState::Stable | GroupState::Empty => {
-                self.heard_of(&request.member, turn);
+                self.restart_session(&request.member, context);
                 Ok(())
             }
         }
     }
 
-    fn leave(&mut self, leaving: &LeavingMember, turn: &mut Turn<'_, '_>) -> Result<(), KafkaError> {
+    fn leave(
+        &mut self,
+        leaving: &LeavingMember,
+        context: &mut GroupContext<'_, '_>,
+    ) -> Result<(), KafkaError> {
         let LeavingMember { member, instance, .. } = leaving;
         if !member.is_empty() && self.is_fenced(member, instance.as_ref()) {
             return Err(KafkaError::FencedInstanceId);
         }
         if self.pending.remove(member).is_some() {
-            self.try_complete_join(turn);
+            self.try_complete_join(context);
             return Ok(());
         }
         let id = self.static_member(instance.as_ref()).unwrap_or_else(|| member.clone());
         if !self.has(&id) {
             return Err(KafkaError::UnknownMemberId);
         }
-        self.remove_member(&id, Reason::Left, turn);
+        self.remove_member(&id, Reason::Left, context);
         Ok(())
     }
 
-    /// A member is alive: it is out only when its session time-out passes from now on.
-    pub(super) fn heard_of(&mut self, id: &str, turn: &Turn<'_, '_>) {
+    /// Restarts a member's session timeout.
+    pub(super) fn restart_session(&mut self, id: &str, context: &GroupContext<'_, '_>) {
         if let Some(member) = self.member_mut(id) {
-            member.expires_at = Some(turn.env.now + member.session_timeout);
+            member.expires_at = Some(context.env.now + member.session_timeout);
         }
     }
 
-    /// A member has just been told its generation, perhaps its first: rule `first-session`.
-    pub(super) fn begin_session(&mut self, id: &str, turn: &Turn<'_, '_>) {
-        let rule = turn.era.rules.first_session;
+    /// Starts the session timeout of a member that has just been sent its JoinGroup response (rule `first-session`).
+    pub(super) fn start_session(&mut self, id: &str, context: &GroupContext<'_, '_>) {
+        let rule = context.era.rules.first_session;
         if let Some(member) = self.member_mut(id) {
             let session = member.session_timeout;
             let measured = rule.is_measured(member.is_new, session, NEW_MEMBER_JOIN_TIMEOUT);
-            member.expires_at = measured.then_some(turn.env.now + session);
+            member.expires_at = measured.then_some(context.env.now + session);
             member.is_new = false;
         }
     }
 
-    /// A member that waits for its first generation: rule `new-member`.
-    pub(super) fn expect_new(&mut self, id: &str, turn: &Turn<'_, '_>) {
-        let expires = turn.era.rules.new_member.expires_while_joining();
+    /// Sets the join timeout of a new member that waits for its first generation (rule `new-member`).
+    pub(super) fn start_join_timeout(&mut self, id: &str, context: &GroupContext<'_, '_>) {
+        let expires = context.era.rules.new_member.expires_while_joining();
         if let Some(member) = self.member_mut(id) {
-            member.expires_at = expires.then_some(turn.env.now + NEW_MEMBER_JOIN_TIMEOUT);
+            member.expires_at = expires.then_some(context.env.now + NEW_MEMBER_JOIN_TIMEOUT);
         }
     }
 
-    fn on_wake(&mut self, turn: &mut Turn<'_, '_>) {
-        let now = turn.env.now;
+    fn on_wake(&mut self, context: &mut GroupContext<'_, '_>) {
+        let now = context.env.now;
         if self.join.is_some_and(|join| join.at() <= now) {
-            self.on_join_delay_over(turn);
+            self.on_join_delay_over(context);
         }
         if self.sync_expires_at.is_some_and(|at| at <= now) {
-            self.on_sync_expired(turn);
+            self.on_sync_expired(context);
         }
-        let lapsed: Vec<Name> =
+        let expired: Vec<Name> =
             self.pending.iter().filter(|(_, at)| **at <= now).map(|(id, _)| id.clone()).collect();
-        for id in lapsed {
+        for id in expired {
             self.pending.remove(&id);
-            self.try_complete_join(turn);
+            self.try_complete_join(context);
         }
         let put_out = self.put_out.len();
         self.put_out.retain(|_, ends| *ends > now);
         if self.put_out.len() < put_out {
-            self.rebalance_without(Reason::PutOut, turn);
+            self.rebalance_without(Reason::PutOut, context);
         }
         let is_due = |member: &&Member| member.expires_at.is_some_and(|at| at <= now);
         let due: Vec<Name> = self.members.iter().filter(is_due).map(|member| member.id.clone()).collect();
         for id in due {
-            // An earlier one of these may have begun a generation.
+            // Removing an earlier member may have started a generation, which removes members or restarts their
+            // sessions.
             let Some(member) = self.member_mut(&id) else { continue };
             if member.expires_at.is_none_or(|at| at > now) {
                 continue;
             }
             member.expires_at = None;
             if !member.is_waiting() {
-                self.remove_member(&id, Reason::Silent, turn);
+                self.remove_member(&id, Reason::Silent, context);
             }
         }
     }
 
-    /// Answers somebody.
-    pub(super) fn answer(turn: &mut Turn<'_, '_>, asker: Asker, response: impl Into<Response>) {
-        turn.env.reply(asker.to, response.into());
+    /// Sends the response to a request.
+    pub(super) fn respond(context: &mut GroupContext<'_, '_>, asker: Asker, response: impl Into<Response>) {
+        context.env.reply(asker.to, response.into());
     }
 }

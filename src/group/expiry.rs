@@ -1,15 +1,16 @@
-//! What a coordinator forgets (`cleanupGroupMetadata`, `handleDeletedPartitions`).
+//! Removes expired and deleted offsets, and unused groups (`cleanupGroupMetadata`, `handleDeletedPartitions`).
 //!
-//! 1. Every `offsets.retention.check.interval.ms` since its broker started it looks at all its groups. Offsets expire by
-//!    the rule `offset-expiry`; one that is being committed anew stays.
-//! 2. A group that has neither members nor offsets is gone with that.
-//! 3. The offsets of a topic go when the controller says that the topic is deleted. So do its pending offsets, also those of
-//!    open transactions (rule `deleted-offsets`).
+//! 1. The coordinator checks all its groups every `offsets.retention.check.interval.ms`, counted from the start of the
+//!    broker. Offsets expire by the rule `offset-expiry`. An offset with a pending commit does not expire.
+//! 2. The same check removes each group that has neither members nor offsets.
+//! 3. The offsets of a topic are removed when the controller reports that the topic is deleted. So are its pending
+//!    offsets, including those of open transactions (rule `deleted-offsets`).
 //!
-//! All that is written as tombstones, and nobody waits for them: if they are lost, the next look writes them again.
+//! Each removal is written as a tombstone, and the coordinator does not wait for the append. If a tombstone is lost,
+//! the record is loaded again later, and the next check writes the tombstone again.
 
 use super::Name;
-use super::coordinator::{GroupCoordinator, Then};
+use super::coordinator::{GroupCoordinator, OnAppend};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::Key;
 use crate::ids::TopicPartition;
@@ -22,47 +23,47 @@ use crate::rules::offset_expiry::{Runs, Users};
 use crate::time::{Micros, Time, Timestamp};
 
 impl GroupCoordinator {
-    /// Its broker starts: from now on the looks are counted.
+    /// Records the start time of the broker, from which the expiration checks are scheduled.
     pub fn start(&mut self, now: Time) {
         self.started = now;
     }
 
-    /// It has a group, so there is something to look at. A coordinator without groups is never woken for it.
+    /// Schedules the next expiration check, unless one is scheduled. A coordinator without groups schedules none.
     pub(super) fn schedule_cleanup(&mut self, now: Time) {
         let interval = self.cleanup_interval();
-        self.cleans_up_at.get_or_insert(now.next_in_step(self.started, interval));
+        self.next_cleanup_at.get_or_insert(now.next_in_step(self.started, interval));
     }
 
     fn cleanup_interval(&self) -> Micros {
         self.config.offsets_retention_check_interval.max(Micros(1))
     }
 
-    /// Its looks are elsewhere in their period.
+    /// Moves the periodic expiration check to another phase within its interval.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.started = Time(phase(Periodic::OffsetExpiry, self.cleanup_interval()).0);
-        if self.cleans_up_at.take().is_some() {
+        if self.next_cleanup_at.take().is_some() {
             self.schedule_cleanup(now);
         }
     }
 
-    /// Looks at all groups if it is time.
+    /// Removes expired offsets and groups, if the periodic check is due.
     pub(super) fn clean_up(&mut self, env: &mut Env<'_>) {
-        if self.cleans_up_at.is_none_or(|at| at > env.now) {
+        if self.next_cleanup_at.is_none_or(|at| at > env.now) {
             return;
         }
-        self.cleans_up_at = None;
+        self.next_cleanup_at = None;
         if !self.is_stuck() {
-            self.forget_expired(env);
+            self.remove_expired(env);
         }
         if !self.groups.is_empty() {
             self.schedule_cleanup(env.now);
         }
     }
 
-    fn forget_expired(&mut self, env: &mut Env<'_>) {
+    fn remove_expired(&mut self, env: &mut Env<'_>) {
         let (now, retention) = (env.wall, self.config.offsets_retention);
         let rule = self.era.rules.offset_expiry;
-        self.forget(env, |group| {
+        self.remove_offsets(env, |group| {
             let runs = rule.runs(group.users());
             let is_over = |partition: &TopicPartition, known: &CommittedRecord| {
                 group.is_expired(runs, *partition, known, retention, now)
@@ -72,12 +73,12 @@ impl GroupCoordinator {
         });
     }
 
-    /// Topics were deleted.
+    /// Removes the committed and pending offsets of deleted partitions from all groups.
     pub fn on_deleted_partitions(&mut self, deleted: &[TopicPartition], env: &mut Env<'_>) {
         let has_pending = |group: &Group| deleted.iter().any(|partition| group.is_pending(*partition));
         let has_tombstones = self.groups.values().any(has_pending)
             && env.decide(self.era.rules.deleted_offsets, DeletedOffsets::has_tombstones);
-        self.forget(env, |group| {
+        self.remove_offsets(env, |group| {
             let needs_tombstone = |partition: &TopicPartition| {
                 group.offsets.contains_key(partition) || has_tombstones && group.is_pending(*partition)
             };
@@ -91,10 +92,10 @@ impl GroupCoordinator {
         });
     }
 
-    fn forget(&mut self, env: &mut Env<'_>, what: impl Fn(&mut Group) -> Vec<TopicPartition>) {
+    fn remove_offsets(&mut self, env: &mut Env<'_>, what: impl Fn(&mut Group) -> Vec<TopicPartition>) {
         let names: Vec<Name> = self.groups.keys().cloned().collect();
         for name in names {
-            let Some((group, mut turn)) = self.turn(&name, env) else { continue };
+            let Some((group, mut context)) = self.group_with_context(&name, env) else { continue };
             let gone = what(group);
             for partition in &gone {
                 group.offsets.remove(partition);
@@ -106,16 +107,16 @@ impl GroupCoordinator {
             let offset =
                 |partition: &TopicPartition| Key::Offset { group: name.clone(), partition: *partition };
             let mut keys: Vec<Key> = gone.iter().map(offset).collect();
-            // One without a generation only kept offsets here, and has no record of its own.
+            // A group with generation 0 only stored offsets, and has no group metadata record to delete.
             if is_dead && group.generation > 0 {
                 keys.push(Key::Group { group: name.clone() });
             }
             if !keys.is_empty() {
                 let tombstones = keys.iter().map(|key| (key.write(), None)).collect();
-                turn.store_with(&name, tombstones, Acks::None, Then::Nothing);
+                context.store_with(&name, tombstones, Acks::None, OnAppend::Nothing);
             }
             if !gone.is_empty() {
-                turn.note(group, || GroupNote::OffsetsForgotten { partitions: gone });
+                context.note(group, || GroupNote::OffsetsForgotten { partitions: gone });
             }
             if is_dead {
                 self.groups.remove(&name);

@@ -1,19 +1,19 @@
-//! JoinGroup (`handleJoinGroup`).
+//! Handles JoinGroup (`handleJoinGroup`).
 //!
-//! | member       | state               | what happens                                                                    |
-//! |--------------|---------------------|---------------------------------------------------------------------------------|
-//! | new          | any                 | told its id first (rule `new-member`), else added: a rebalance                  |
-//! | static, back | any                 | takes the place of its old id (rule `static-rejoin`)                            |
-//! | told its id  | any                 | added: a rebalance                                                              |
-//! | known        | PreparingRebalance  | waits with the others                                                           |
-//! | known        | CompletingRebalance | same subscription: the answer again, which it may have missed; else a rebalance |
-//! | known        | Stable              | leader, or another subscription: a rebalance; else the answer again             |
-//! | known        | Empty               | UNKNOWN_MEMBER_ID                                                               |
+//! | member             | state               | result                                                                 |
+//! |--------------------|---------------------|------------------------------------------------------------------------|
+//! | new                | any                 | gets a member id first (rule `new-member`), or is added: a rebalance   |
+//! | static, rejoining  | any                 | replaces its old member id (rule `static-rejoin`)                      |
+//! | pending, has an id | any                 | is added: a rebalance                                                  |
+//! | known              | PreparingRebalance  | waits for the other members                                            |
+//! | known              | CompletingRebalance | same subscription: the response is sent again; otherwise a rebalance   |
+//! | known              | Stable              | leader or changed subscription: a rebalance; otherwise the response    |
+//! | known              | Empty               | UNKNOWN_MEMBER_ID                                                      |
 //!
 //! Left out: `group.max.size`.
 
 use super::Name;
-use super::coordinator::{Asker, GroupCoordinator, Then, Turn};
+use super::coordinator::{Asker, GroupContext, GroupCoordinator, OnAppend};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
 use crate::coordinator::fits_string_field;
@@ -26,29 +26,29 @@ use crate::rules::static_rejoin::{Phase, Rejoin};
 use crate::time::Micros;
 use bytes::Bytes;
 
-/// `NewMemberJoinTimeoutMs`.
+/// How long a new member may wait for its first generation (`NewMemberJoinTimeoutMs`).
 pub(super) const NEW_MEMBER_JOIN_TIMEOUT: Micros = Micros::from_millis(5 * 60 * 1000);
 
 /// The length of the dash and the UUID at the end of a member id.
 const MEMBER_ID_SUFFIX: usize = 37;
 
-/// A static member that is back, and what it had before.
+/// A static member that has rejoined with a new member id, and its previous state, in case the append fails.
 #[derive(Clone, Debug)]
-pub(super) struct Rejoined {
+pub(super) struct StaticRejoin {
     old: Name,
     new: Name,
     former_leader: Name,
-    /// `session.timeout.ms` and the rebalance time-out.
+    /// The previous session timeout and rebalance timeout.
     former_timeouts: (Micros, Micros),
 }
 
-/// The id of a member that has none.
+/// Returns the empty member id (`UNKNOWN_MEMBER_ID`), which a member has before it is assigned one.
 pub(super) fn no_member() -> Name {
     "".into()
 }
 
 impl GroupCoordinator {
-    /// A member wants to be in the next generation. Replies itself, now or later.
+    /// Handles JoinGroup. The response is sent at once, or when the join phase completes.
     pub fn on_join(&mut self, asker: Asker, request: JoinGroupRequest, env: &mut Env<'_>) {
         let refused = |member: &Name, error| {
             JoinGroupResponse::refused(member.clone(), error).for_version(asker.version)
@@ -61,18 +61,18 @@ impl GroupCoordinator {
         if is_new {
             self.get_or_add(&name, env);
         }
-        let Some((group, mut turn)) = self.turn(&name, env) else {
+        let Some((group, mut context)) = self.group_with_context(&name, env) else {
             return env.reply(asker.to, refused(&request.member, KafkaError::UnknownMemberId).into());
         };
         let joined = if is_new {
-            group.join_new(asker, &request, &mut turn)
+            group.join_new(asker, &request, &mut context)
         } else {
-            group.join_known(asker, &request, &mut turn)
+            group.join_known(asker, &request, &mut context)
         };
         if let Err(error) = joined {
-            turn.env.reply(asker.to, refused(&request.member, error).into());
+            context.env.reply(asker.to, refused(&request.member, error).into());
         }
-        group.try_complete_join(&mut turn);
+        group.try_complete_join(&mut context);
     }
 
     fn accept_join(&self, request: &JoinGroupRequest) -> Result<(), KafkaError> {
@@ -91,11 +91,11 @@ impl GroupCoordinator {
     }
 }
 
-/// `client.id` or `group.instance.id`, a dash, and a random UUID.
+/// Generates a member id: `client.id` or `group.instance.id`, a dash, and a random UUID.
 fn generate_member_id(request: &JoinGroupRequest, entropy: &mut dyn Entropy) -> Name {
     let prefix = request.instance.as_ref().unwrap_or(&request.client);
     let (high, low) = (entropy.draw(Purpose::Identifier), entropy.draw(Purpose::Identifier));
-    // Version 4, variant 1.
+    // Set the UUID's version to 4 and its variant to 1.
     let high = high & !0xf000 | 0x4000;
     let low = low & !(0b11 << 62) | 0b10 << 62;
     let (first, second, third) = (high >> 32, high >> 16 & 0xffff, high & 0xffff);
@@ -108,31 +108,31 @@ impl Group {
         &mut self,
         asker: Asker,
         request: &JoinGroupRequest,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
         if !self.supports(&request.protocol_type, &request.protocols) {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         let id = match &request.instance {
             Some(instance)
-                if turn.env.decide(turn.era.rules.static_member_id, |rule| rule.is_state_time()) =>
+                if context.env.decide(context.era.rules.static_member_id, |rule| rule.is_state_time()) =>
             {
                 let since = self.state_since.ok_or(KafkaError::UnknownServerError)?;
                 format!("{instance}-{}", since.0).into()
             }
-            _ => generate_member_id(request, turn.env.entropy),
+            _ => generate_member_id(request, context.env.entropy),
         };
         if let Some(old) = self.static_member(request.instance.as_ref()) {
-            self.rejoin_static(asker, &old, &id, request, turn);
+            self.rejoin_static(asker, &old, &id, request, context);
             return Ok(());
         }
         let (understands, is_static) = (asker.version >= ID_FIRST, request.instance.is_some());
-        if turn.era.rules.new_member.asks_for_id(understands, is_static) {
-            self.pending.insert(id.clone(), turn.env.now + request.session_timeout);
+        if context.era.rules.new_member.asks_for_id(understands, is_static) {
+            self.pending.insert(id.clone(), context.env.now + request.session_timeout);
             let refused = JoinGroupResponse::refused(id, KafkaError::MemberIdRequired);
-            Group::answer(turn, asker, refused.for_version(asker.version));
+            Group::respond(context, asker, refused.for_version(asker.version));
         } else {
-            self.add_member(asker, id, request, turn);
+            self.add_member(asker, id, request, context);
         }
         Ok(())
     }
@@ -141,14 +141,14 @@ impl Group {
         &mut self,
         asker: Asker,
         request: &JoinGroupRequest,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
         let id = &request.member;
         if !self.supports(&request.protocol_type, &request.protocols) {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         if self.pending.contains_key(id) {
-            self.add_member(asker, id.clone(), request, turn);
+            self.add_member(asker, id.clone(), request, context);
             return Ok(());
         }
         if self.is_fenced(id, request.instance.as_ref()) {
@@ -165,35 +165,41 @@ impl Group {
             GroupState::Empty => return Err(KafkaError::UnknownMemberId),
             GroupState::Stable if is_leader => Reason::LeaderRejoined,
             GroupState::Stable | GroupState::CompletingRebalance if same => {
-                self.tell_generation(asker, id, turn);
+                self.send_join_response(asker, id, context);
                 return Ok(());
             }
             _ => Reason::Subscribes,
         };
-        self.update_member(id, asker, request, turn);
-        self.maybe_prepare_rebalance(reason, turn);
+        self.update_member(id, asker, request, context);
+        self.maybe_prepare_rebalance(reason, context);
         Ok(())
     }
 
-    /// Takes in how it joins anew. Returns its former time-outs.
+    /// Updates a known member from its JoinGroup request. Returns the previous session and rebalance timeouts.
     fn update_member(
         &mut self,
         id: &str,
         asker: Asker,
         request: &JoinGroupRequest,
-        turn: &Turn<'_, '_>,
+        context: &GroupContext<'_, '_>,
     ) -> (Micros, Micros) {
-        let member = self.member_mut(id).expect("looked up before");
+        let member = self.member_mut(id).expect("the caller has checked that the member is in the group");
         member.protocols.clone_from(&request.protocols);
         member.joins = Some(asker);
         let former = (member.session_timeout, member.rebalance_timeout);
         let newest = (request.session_timeout, request.rebalance_timeout);
         (member.session_timeout, member.rebalance_timeout) =
-            turn.era.rules.rejoin_timeouts.choose(former, newest);
+            context.era.rules.rejoin_timeouts.choose(former, newest);
         former
     }
 
-    fn add_member(&mut self, asker: Asker, id: Name, request: &JoinGroupRequest, turn: &mut Turn<'_, '_>) {
+    fn add_member(
+        &mut self,
+        asker: Asker,
+        id: Name,
+        request: &JoinGroupRequest,
+        context: &mut GroupContext<'_, '_>,
+    ) {
         if self.state == GroupState::PreparingRebalance && self.generation == 0 {
             self.new_member_added = true;
         }
@@ -207,30 +213,30 @@ impl Group {
             assignment: Bytes::new(),
             joins: Some(asker),
             syncs: None,
-            is_new: turn.era.rules.new_member.expires_while_joining(),
+            is_new: context.era.rules.new_member.expires_while_joining(),
             expires_at: None,
         };
         self.add(member, &request.protocol_type);
-        self.expect_new(&id, turn);
-        turn.note(self, || GroupNote::MemberJoined { member: id });
-        self.maybe_prepare_rebalance(Reason::Joined, turn);
+        self.start_join_timeout(&id, context);
+        context.note(self, || GroupNote::MemberJoined { member: id });
+        self.maybe_prepare_rebalance(Reason::Joined, context);
     }
 
-    /// A static member is back (`updateStaticMemberAndRebalance`): who still waits under the old id is told that it is
-    /// fenced.
+    /// Handles the rejoin of a static member (`updateStaticMemberAndRebalance`). A request that still waits under the
+    /// old member id gets FENCED_INSTANCE_ID.
     fn rejoin_static(
         &mut self,
         asker: Asker,
         old: &Name,
         new: &Name,
         request: &JoinGroupRequest,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) {
         let former_leader = self.leader.clone().unwrap_or_else(no_member);
-        self.replace_static(old, new, turn);
-        self.heard_of(new, turn);
-        let former_timeouts = self.update_member(new, asker, request, turn);
-        let rejoined = Rejoined { old: old.clone(), new: new.clone(), former_leader, former_timeouts };
+        self.replace_static(old, new, context);
+        self.restart_session(new, context);
+        let former_timeouts = self.update_member(new, asker, request, context);
+        let rejoined = StaticRejoin { old: old.clone(), new: new.clone(), former_leader, former_timeouts };
         let phase = match self.state {
             GroupState::PreparingRebalance => Phase::Joining,
             GroupState::CompletingRebalance => Phase::Syncing,
@@ -239,56 +245,57 @@ impl Group {
             }
             GroupState::Empty => unreachable!("a group with a static member is not empty"),
         };
-        match turn.era.rules.static_rejoin.decide(phase) {
+        match context.era.rules.static_rejoin.decide(phase) {
             Rejoin::Wait => {}
-            Rejoin::Answer => self.rejoined(rejoined, Ok(()), turn),
-            Rejoin::Store => turn.store_group(self, &self.assignments(), Then::Rejoined(rejoined)),
-            Rejoin::Rebalance => self.maybe_prepare_rebalance(Reason::StaticRejoined, turn),
+            Rejoin::Answer => self.complete_static_rejoin(rejoined, Ok(()), context),
+            Rejoin::Store => context.store_group(self, &self.assignments(), OnAppend::StaticRejoin(rejoined)),
+            Rejoin::Rebalance => self.maybe_prepare_rebalance(Reason::StaticRejoined, context),
         }
     }
 
-    fn replace_static(&mut self, old: &Name, new: &Name, turn: &mut Turn<'_, '_>) {
-        let member = self.member_mut(old).expect("looked up before");
+    fn replace_static(&mut self, old: &Name, new: &Name, context: &mut GroupContext<'_, '_>) {
+        let member =
+            self.member_mut(old).expect("the caller has checked that the static member is in the group");
         let fenced = KafkaError::FencedInstanceId;
         member.id = new.clone();
         if let Some(asker) = member.joins.take() {
             let refused = JoinGroupResponse::refused(old.clone(), fenced);
-            Group::answer(turn, asker, refused.for_version(asker.version));
+            Group::respond(context, asker, refused.for_version(asker.version));
         }
-        let member = self.member_mut(new).expect("just renamed");
+        let member = self.member_mut(new).expect("the static member has just been given this id");
         if let Some(asker) = member.syncs.take() {
-            Group::answer(turn, asker, SyncGroupResponse::refused(fenced));
+            Group::respond(context, asker, SyncGroupResponse::refused(fenced));
         }
         if self.is_leader(old) {
             self.leader = Some(new.clone());
         }
     }
 
-    /// The place of a static member that is back is its own, or could not be written down. In that case it has its old id
-    /// and its old time-outs again, and keeps its new subscription: Kafka looks for the old one when it is gone.
-    pub(super) fn rejoined(
+    /// Completes the rejoin of a static member. If the append failed, the member's old id and timeouts are restored,
+    /// but it keeps its new subscription: Kafka reads the old subscription only after overwriting it.
+    pub(super) fn complete_static_rejoin(
         &mut self,
-        rejoined: Rejoined,
+        rejoined: StaticRejoin,
         stored: Result<(), KafkaError>,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) {
-        let Rejoined { old, new, former_leader, former_timeouts } = &rejoined;
+        let StaticRejoin { old, new, former_leader, former_timeouts } = &rejoined;
         let Some(asker) = self.member_mut(new).and_then(|member| member.joins.take()) else { return };
         if let Err(error) = stored {
-            let member = self.member_mut(new).expect("it has just been looked at");
+            let member = self.member_mut(new).expect("the static member was found above");
             (member.session_timeout, member.rebalance_timeout) = *former_timeouts;
-            self.replace_static(new, old, turn);
-            self.heard_of(old, turn);
+            self.replace_static(new, old, context);
+            self.restart_session(old, context);
             let refused = JoinGroupResponse::refused(no_member(), error);
-            return Group::answer(turn, asker, refused.for_version(asker.version));
+            return Group::respond(context, asker, refused.for_version(asker.version));
         }
-        if turn.era.rules.static_rejoin.tells_leader(asker.version >= SKIPS_ASSIGNMENT) {
+        if context.era.rules.static_rejoin.tells_leader(asker.version >= SKIPS_ASSIGNMENT) {
             let leads = self.is_leader(new);
             let members = if leads { self.joined_members() } else { Vec::new() };
             let leader = self.leader.clone().unwrap_or_else(no_member);
-            self.tell_generation_as(asker, new, leader, members, leads, turn);
+            self.send_join_response_with(asker, new, leader, members, leads, context);
         } else {
-            self.tell_generation_as(asker, new, former_leader.clone(), Vec::new(), false, turn);
+            self.send_join_response_with(asker, new, former_leader.clone(), Vec::new(), false, context);
         }
     }
 }

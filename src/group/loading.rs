@@ -1,24 +1,26 @@
-//! Groups that come and go with the leadership of their partition (`onElection`, `onResignation`,
+//! Loads and unloads groups when the leadership of their partition changes (`onElection`, `onResignation`,
 //! `loadGroupsAndOffsets`).
 //!
-//! 1. This broker leads a partition of `__consumer_offsets`: its groups are loading, and who asks is told so (rule
-//!    `loading-group`).
-//! 2. The log is read from its start to its end (rule `loaded-offsets`), in order and a buffer at a time: the last word
-//!    about a group and about an offset counts, a tombstone takes it away. A group is stable, or empty, as it was written;
-//!    its members have a session time-out from now on to say that they are alive. Members that were joining are not in
-//!    the log: they are told nothing, and ask again.
-//! 3. If the disk fails, or a record cannot be read, Kafka logs it and coordinates the partition all the same, without any
+//! 1. This broker becomes the leader of a partition of `__consumer_offsets`. Requests for its groups are rejected until
+//!    the partition is loaded (rule `loading-group`).
+//! 2. The log is read in order from its start to its end (rule `loaded-offsets`), one buffer at a time. The last record
+//!    of a group or an offset wins, and a tombstone removes it. A loaded group is Stable or Empty, and the session
+//!    timeouts of its members start at that moment. Members that were still joining are not in the log: they get no
+//!    response, and retry.
+//! 3. Offsets that were committed in a transaction take effect at its commit marker. Without a marker they stay
+//!    pending.
+//! 4. After a disk error or a malformed record, Kafka logs the error and still coordinates the partition, without any
 //!    of its groups.
-//! 4. This broker leads no more: the groups are forgotten. Who waits for a join or an assignment is told NOT_COORDINATOR.
+//! 5. When this broker loses leadership, it drops the groups. Waiting JoinGroup and SyncGroup requests get
+//!    NOT_COORDINATOR.
 //!
-//! In Kafka a thread of its own loads; here one turn does, after the one that heard of the leadership.
+//! Kafka loads on a separate thread. Here loading is one step, which follows the step that handled the leadership
+//! change.
 //!
-//! 5. Offsets that were committed with a transaction count from its marker on; without one they are pending still.
-//!
-//! Left out: the loading that never ends when the tail of the log was compacted away (KAFKA-9065);
-//! in 0.11.0.0 (rule `loaded-groups`) what becomes of the newer state of a group that is read and not taken.
+//! Left out: the loading that never ends when the tail of the log was removed by compaction (KAFKA-9065); in 0.11.0.0
+//! (rule `loaded-groups`), what happens to the newer state of a group that is read but not added to the cache.
 
-use super::coordinator::{GroupCoordinator, Turn};
+use super::coordinator::{GroupContext, GroupCoordinator};
 use super::metadata::{CommittedRecord, Group};
 use super::records::{GroupMetadataValue, Key, OffsetAndMetadata};
 use super::{Name, join, partition_for};
@@ -37,24 +39,24 @@ use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Whether a release passes over records of a kind that it does not know (KIP-915).
-const PASSES_OVER_UNKNOWN: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 4, 1), true)];
+/// Whether a release skips records of an unknown type while loading (KIP-915).
+const SKIPS_UNKNOWN_RECORDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 4, 1), true)];
 
 pub use crate::coordinator::{End, Reading};
 
-/// What the log says of groups.
+/// The groups and offsets that have been read from the log so far.
 #[derive(Default, Debug)]
 struct Loaded {
     groups: BTreeMap<Name, GroupMetadataValue>,
     removed: BTreeSet<Name>,
     offsets: BTreeMap<(Name, TopicPartition), CommittedRecord>,
-    /// Those of transactions without an end, by producer id.
+    /// The offsets of transactions that have no marker yet, by producer id.
     pending: BTreeMap<i64, BTreeMap<(Name, TopicPartition), CommittedRecord>>,
 }
 
 impl Loaded {
-    /// The end of a transaction.
-    fn end(&mut self, producer_id: i64, committed: bool) {
+    /// Applies a transaction marker: commits or drops the producer's pending offsets.
+    fn complete_transaction(&mut self, producer_id: i64, committed: bool) {
         for (of, record) in self.pending.remove(&producer_id).into_iter().flatten().filter(|_| committed) {
             let known = self.offsets.get(&of);
             if known.is_none_or(|known| known.appended_at < record.appended_at) {
@@ -63,13 +65,13 @@ impl Loaded {
         }
     }
 
-    fn take(&mut self, batch: &RecordBatch, era: &Era) -> Result<(), Malformed> {
+    fn replay_batch(&mut self, batch: &RecordBatch, era: &Era) -> Result<(), Malformed> {
         let producer_id = batch.header.producer_id;
         let in_transaction = batch.header.attributes & TRANSACTIONAL != 0;
         match ControlRecord::of(batch) {
             None => {}
             Some(end) => {
-                self.end(producer_id, matches!(end, ControlRecord::Commit { .. }));
+                self.complete_transaction(producer_id, matches!(end, ControlRecord::Commit { .. }));
                 return Ok(());
             }
         }
@@ -101,7 +103,7 @@ impl Loaded {
                     self.removed.remove(&group);
                     self.groups.insert(group, GroupMetadataValue::read(&value)?);
                 }
-                (Key::Unknown { .. }, _) if era.release.look_up(PASSES_OVER_UNKNOWN) == Some(&true) => {}
+                (Key::Unknown { .. }, _) if era.release.look_up(SKIPS_UNKNOWN_RECORDS) == Some(&true) => {}
                 (Key::Unknown { .. }, _) => return Err(Malformed),
             }
         }
@@ -115,54 +117,55 @@ impl Loaded {
 }
 
 impl GroupCoordinator {
-    /// How many partitions the topic has, now that it is known.
+    /// Sets the partition count of `__consumer_offsets`, once the broker knows it.
     pub fn set_partitions(&mut self, partitions: i32) {
         self.partitions = partitions;
     }
 
-    /// This broker leads a partition from now on, or leads on in a newer epoch.
+    /// Starts to load a partition that this broker has become the leader of. Does nothing if it is already owned.
     pub fn on_election(&mut self, partition: i32, now: Time) {
         if self.owned.start_loading(partition, ()) {
-            self.go_on_loading(now);
+            self.schedule_next_load(now);
         }
     }
 
-    /// The partition to be read next. One thread reads them all: if it is stuck, none is.
+    /// Returns the partition that the broker must read next. One thread loads all partitions, so a stuck load blocks
+    /// the rest.
     pub fn to_load(&self) -> Option<TopicPartition> {
         let partition = self.owned.next_to_load().filter(|_| !self.is_stuck())?;
         Some(TopicPartition { topic: self.topic(), partition })
     }
 
-    /// Whether the thread that loads, and forgets, will never do anything else.
+    /// Returns whether the thread that loads partitions and expires offsets is stuck in an endless load.
     pub(super) fn is_stuck(&self) -> bool {
         self.owned.states().any(|state| state == LoadState::Stuck)
     }
 
-    fn go_on_loading(&mut self, now: Time) {
+    fn schedule_next_load(&mut self, now: Time) {
         self.load_at = self.to_load().map(|_| now);
     }
 
-    /// A partition was read. A record that makes no sense ends the loading: what was not taken over before is lost to the
-    /// group until another coordinator can read it, and this one goes on without.
+    /// Loads groups and offsets from the batches that the broker read. A malformed record ends the loading. The
+    /// coordinator then serves the partition without the groups and offsets that it has not added yet.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
         let is_stuck = reading.end == End::Never;
         self.owned.transition(partition, if is_stuck { LoadState::Stuck } else { LoadState::Active });
-        self.go_on_loading(env.now);
+        self.schedule_next_load(env.now);
         let era = Arc::clone(&self.era);
         let mut loaded = Loaded::default();
         for (index, buffer) in reading.buffers.iter().enumerate() {
-            if buffer.iter().try_for_each(|batch| loaded.take(batch, &era)).is_err() {
+            if buffer.iter().try_for_each(|batch| loaded.replay_batch(batch, &era)).is_err() {
                 return;
             }
             let is_last = index + 1 == reading.buffers.len() && reading.end == End::Reached;
-            if era.rules.loaded_groups.takes_over(is_last) && self.take_over(&loaded, env).is_err() {
+            if era.rules.loaded_groups.takes_over(is_last) && self.add_loaded_groups(&loaded, env).is_err() {
                 return;
             }
         }
     }
 
-    /// Groups that it does not have yet are its own from now on.
-    fn take_over(&mut self, loaded: &Loaded, env: &mut Env<'_>) -> Result<(), Malformed> {
+    /// Adds the loaded groups to the cache, except those that it already has.
+    fn add_loaded_groups(&mut self, loaded: &Loaded, env: &mut Env<'_>) -> Result<(), Malformed> {
         let mut groups: BTreeMap<Name, Group> = BTreeMap::new();
         for (name, value) in &loaded.groups {
             let group = Group::from_record(name.clone(), value.clone(), &self.era, env.wall);
@@ -186,52 +189,52 @@ impl GroupCoordinator {
             }
             self.groups.insert(name.clone(), group);
             self.schedule_cleanup(env.now);
-            let Some((group, mut turn)) = self.turn(&name, env) else { continue };
+            let Some((group, mut context)) = self.group_with_context(&name, env) else { continue };
             let members: Vec<Name> = group.members.iter().map(|member| member.id.clone()).collect();
-            members.iter().for_each(|member| group.heard_of(member, &turn));
+            members.iter().for_each(|member| group.restart_session(member, &context));
             let (generation, members, offsets) = (group.generation, members.len(), group.offsets.len());
-            turn.note(group, || GroupNote::Loaded { generation, members, offsets });
+            context.note(group, || GroupNote::Loaded { generation, members, offsets });
         }
-        // A group that is there and should not be is an error to Kafka, and ends the loading.
+        // If a group has a tombstone and no offsets but is in the cache, Kafka throws, which ends the loading.
         let has_offsets = |name: &Name| loaded.offsets.keys().any(|(group, _)| group == name);
         let is_wrong = |name: &Name| self.groups.contains_key(name) && !has_offsets(name);
         if loaded.removed.iter().any(is_wrong) { Err(Malformed) } else { Ok(()) }
     }
 
-    /// This broker does not lead a partition any more.
+    /// Unloads a partition that this broker has stopped leading.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
         if !self.owned.resign(partition) {
             return;
         }
-        self.go_on_loading(env.now);
+        self.schedule_next_load(env.now);
         let partitions = self.partitions;
         let of_partition = |name: &&Name| partition_for(name, partitions) == partition;
         let names: Vec<Name> = self.groups.keys().filter(of_partition).cloned().collect();
         for name in names {
-            if let Some((group, mut turn)) = self.turn(&name, env) {
-                group.unload(&mut turn);
+            if let Some((group, mut context)) = self.group_with_context(&name, env) {
+                group.unload(&mut context);
             }
             self.groups.remove(&name);
             env.note(|| Note::Group(name, GroupNote::Unloaded));
         }
     }
 
-    /// Up to where a partition is to be read (rule `loaded-offsets`).
+    /// Returns the offset up to which a partition is loaded (rule `loaded-offsets`).
     pub fn end_of_loading(&self, high_watermark: Offset, log_end: Offset) -> Offset {
         self.era.rules.loaded_offsets.end(high_watermark, log_end)
     }
 }
 
 impl Group {
-    fn unload(&mut self, turn: &mut Turn<'_, '_>) {
+    fn unload(&mut self, context: &mut GroupContext<'_, '_>) {
         for member in &mut self.members {
             if let Some(asker) = member.joins.take() {
                 let id = if member.is_new { join::no_member() } else { member.id.clone() };
                 let refused = JoinGroupResponse::refused(id, KafkaError::NotCoordinator);
-                Group::answer(turn, asker, refused.for_version(asker.version));
+                Group::respond(context, asker, refused.for_version(asker.version));
             }
             if let Some(asker) = member.syncs.take() {
-                Group::answer(turn, asker, SyncGroupResponse::refused(KafkaError::NotCoordinator));
+                Group::respond(context, asker, SyncGroupResponse::refused(KafkaError::NotCoordinator));
             }
         }
     }

@@ -1,5 +1,5 @@
-//! A group and its members as data (`GroupMetadata`, `MemberMetadata`): what is true of them, and how that changes. When
-//! it changes is decided in [`super::rebalance`] and its neighbours.
+//! The state of a group and of its members (`GroupMetadata`, `MemberMetadata`), with the operations on it.
+//! [`super::rebalance`] and the request handlers decide when the state changes.
 
 use super::Name;
 use super::coordinator::Asker;
@@ -12,21 +12,21 @@ use crate::time::{Micros, Time, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Where a group stands.
+/// The state of a consumer group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum GroupState {
-    /// Nobody is in it; it may have offsets.
+    /// The group has no members. It may have committed offsets.
     Empty,
-    /// Members are asked to join anew.
+    /// The coordinator waits for the members to rejoin.
     PreparingRebalance,
-    /// The generation has begun; the leader's assignment is awaited.
+    /// A new generation has started, and the coordinator waits for the leader's assignment.
     CompletingRebalance,
-    /// Everybody has an assignment.
+    /// Every member has an assignment.
     Stable,
 }
 
 impl GroupState {
-    /// Kafka's name of it in `era`.
+    /// Returns the name that Kafka uses for this state in `era`.
     pub fn name(self, era: &Era) -> &'static str {
         const COMPLETING: &[(Release, &str)] =
             &[(Release::FIRST, "AwaitingSync"), (Release::new(1, 1, 0), "CompletingRebalance")];
@@ -34,17 +34,17 @@ impl GroupState {
             GroupState::Empty => "Empty",
             GroupState::PreparingRebalance => "PreparingRebalance",
             GroupState::CompletingRebalance => {
-                era.release.look_up(COMPLETING).expect("the table begins before every release")
+                era.release.look_up(COMPLETING).expect("the table covers every release")
             }
             GroupState::Stable => "Stable",
         }
     }
 }
 
-/// A member.
+/// A member of a group (`MemberMetadata`).
 #[derive(Clone, Debug)]
 pub struct Member {
-    /// Its id.
+    /// The member id.
     pub id: Name,
     /// `group.instance.id`.
     pub instance: Option<Name>,
@@ -54,55 +54,55 @@ pub struct Member {
     pub session_timeout: Micros,
     /// `max.poll.interval.ms`.
     pub rebalance_timeout: Micros,
-    /// The assignors it knows, the one it likes best first, each with its subscription.
+    /// The assignors that the member supports, in order of preference, each with its subscription.
     pub protocols: Vec<(Name, Bytes)>,
-    /// What it was assigned.
+    /// The member's serialized assignment.
     pub assignment: Bytes,
-    /// Its JoinGroup that waits.
+    /// The member's JoinGroup request that waits for a response.
     pub joins: Option<Asker>,
-    /// Its SyncGroup that waits.
+    /// The member's SyncGroup request that waits for a response.
     pub syncs: Option<Asker>,
-    /// It waits for its first generation.
+    /// Whether the member is waiting for its first generation.
     pub is_new: bool,
-    /// When it is out unless it is heard of before. Who waits for a rebalance stays in all the same.
+    /// When the member's session expires without a heartbeat. A member that waits for a rebalance is not removed.
     pub expires_at: Option<Time>,
 }
 
 impl Member {
-    /// Its subscription for an assignor; nothing if it does not know that.
+    /// Returns the member's subscription for an assignor, or empty bytes if the member does not support that assignor.
     pub fn subscription(&self, protocol: &str) -> Bytes {
         let known = self.protocols.iter().find(|(name, _)| **name == *protocol);
         known.map(|(_, subscription)| subscription.clone()).unwrap_or_default()
     }
 
-    /// Whether its time may run out without consequence: it waits for the coordinator, not the other way round.
+    /// Returns whether the member waits for a JoinGroup or SyncGroup response, and so is kept when its session expires.
     pub fn is_waiting(&self) -> bool {
         !self.is_new && (self.joins.is_some() || self.syncs.is_some())
     }
 }
 
-/// The wait for members to join.
+/// The coordinator's wait for members to join during a rebalance.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum DelayedJoin {
-    /// Until all have asked, or the rebalance time-out (`DelayedJoin`).
+    /// Waits until all members have sent JoinGroup, or until the rebalance timeout (`DelayedJoin`).
     Rebalance {
-        /// When it ends at the latest.
+        /// The latest time at which the wait ends.
         at: Time,
     },
-    /// A group that was empty waits in any case, so that those who start together find each other
-    /// (`InitialDelayedJoin`, KIP-134), and again if somebody new has come meanwhile.
+    /// A group that was empty always waits, so that consumers that start together join the same generation
+    /// (`InitialDelayedJoin`, KIP-134). The wait is extended if a new member joins during it.
     Initial {
-        /// When it ends.
+        /// The time at which the current wait ends.
         at: Time,
-        /// How long this wait is.
+        /// The length of the current wait.
         delay: Micros,
-        /// How much may be added to it.
+        /// The total time by which the wait may still be extended.
         remaining: Micros,
     },
 }
 
 impl DelayedJoin {
-    /// When it ends.
+    /// Returns the time at which the wait ends.
     pub fn at(self) -> Time {
         match self {
             DelayedJoin::Rebalance { at } | DelayedJoin::Initial { at, .. } => at,
@@ -110,31 +110,31 @@ impl DelayedJoin {
     }
 }
 
-/// A committed offset, and where in the log it stands.
+/// A committed offset, with the position of its record in `__consumer_offsets`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CommittedRecord {
-    /// The batch it was written in.
+    /// The base offset of the batch that contains the commit record.
     pub appended_at: Offset,
-    /// What was committed.
+    /// The committed offset and its metadata.
     pub committed: OffsetAndMetadata,
 }
 
-/// So many changes of committed offsets are remembered: more than one step makes, as a rule.
+/// How many recent offset changes a group remembers. One step usually makes fewer.
 const RECENT: usize = 64;
 
-/// What has changed in a group, for whoever looks at it again and again.
+/// Change counters of a group, so that an observer can skip the state that has not changed.
 #[derive(Clone, Default, Debug)]
 pub struct Changes {
-    /// Counts the changes of who is in it, and of what they are assigned.
+    /// The number of changes to the membership and to the assignments.
     pub shares: u64,
-    /// Counts the changes of what is committed.
+    /// The number of changes to committed offsets.
     pub offsets: u64,
-    /// The partitions that the last of them were about.
+    /// The partitions of the most recent offset changes, oldest first.
     recent: VecDeque<TopicPartition>,
 }
 
 impl Changes {
-    /// What is committed of a partition has changed.
+    /// Records that the committed offset of a partition has changed.
     pub(super) fn count(&mut self, partition: TopicPartition) {
         self.offsets += 1;
         if self.recent.len() == RECENT {
@@ -143,58 +143,61 @@ impl Changes {
         self.recent.push_back(partition);
     }
 
-    /// The partitions of which something else is committed than when `offsets` was this; `None` if that may be any.
+    /// Returns the partitions whose committed offset has changed since the counter `offsets` had this value, or `None`
+    /// if those changes are not all remembered.
     pub fn since(&self, offsets: u64) -> Option<impl Iterator<Item = TopicPartition> + '_> {
         let count = usize::try_from(self.offsets.checked_sub(offsets)?).ok()?;
         Some(self.recent.range(self.recent.len().checked_sub(count)?..).copied())
     }
 }
 
-/// A group.
+/// A consumer group (`GroupMetadata`).
 #[derive(Clone, Debug)]
 pub struct Group {
     /// `group.id`.
     pub name: Name,
-    /// Where it stands.
+    /// The state of the group.
     pub state: GroupState,
-    /// Since when, if that is known.
+    /// When the group entered its current state, if that is known.
     pub state_since: Option<Timestamp>,
-    /// Its generation.
+    /// The generation id.
     pub generation: i32,
-    /// `consumer`; none for a group that never had a member.
+    /// The protocol type, such as `consumer`. `None` for a group that never had a member.
     pub protocol_type: Option<Name>,
     /// The assignor of this generation.
     pub protocol: Option<Name>,
-    /// Who leads.
+    /// The member id of the group leader.
     pub leader: Option<Name>,
-    /// In the order they came; Kafka's stand as a hash map has them.
+    /// The members, in the order in which they joined. Kafka keeps them in hash map order.
     pub members: Vec<Member>,
-    /// Ids that were handed out and not used yet, and when they lapse (KIP-394).
+    /// Member ids that were assigned but not used to join yet, with their expiry times (KIP-394).
     pub pending: BTreeMap<Name, Time>,
-    /// Members of this generation that have not asked for their assignment yet.
+    /// The members of this generation that have not sent SyncGroup yet.
     pub pending_sync: BTreeSet<Name>,
-    /// When those are out (rule `sync-timeout`).
+    /// When the members that have not sent SyncGroup are removed (rule `sync-timeout`).
     pub sync_expires_at: Option<Time>,
-    /// The wait for members to join.
+    /// The wait for members to join. It is set only in PreparingRebalance.
     pub join: Option<DelayedJoin>,
-    /// Somebody new has come during the first wait.
+    /// Whether a new member has joined during the initial rebalance delay.
     pub new_member_added: bool,
-    /// What it has committed.
+    /// The group's committed offsets.
     pub offsets: BTreeMap<TopicPartition, CommittedRecord>,
-    /// Commits that do not stand in the log yet.
+    /// Offset commits whose append has not completed yet.
     pub pending_commits: BTreeMap<TopicPartition, OffsetAndMetadata>,
-    /// What was committed with transactions that are open, by producer id.
+    /// Offsets committed in transactions that are still open, by producer id.
     pub pending_txn_offsets: BTreeMap<i64, BTreeMap<TopicPartition, CommittedRecord>>,
-    /// What the members of this generation subscribe to, as far as it can be read; nothing if nobody is in it.
+    /// The topics that this generation's members subscribe to. `None` if the protocol type is not `consumer`, or a
+    /// subscription cannot be parsed.
     pub subscribed: Option<BTreeSet<Topic>>,
-    /// Members that were put out for being late, and when their sessions end all the same (rule `late-member`).
+    /// Members that were removed for not rejoining in time, with the times at which their sessions still expire (rule
+    /// `late-member`).
     pub put_out: BTreeMap<Name, Time>,
-    /// What has changed in it.
+    /// The change counters of the group.
     pub changes: Changes,
 }
 
 impl Group {
-    /// An empty group.
+    /// Creates an empty group.
     pub fn new(name: Name, now: Timestamp) -> Group {
         Group {
             name,
@@ -219,27 +222,27 @@ impl Group {
         }
     }
 
-    /// A member.
+    /// Returns the member with this id.
     pub fn member(&self, id: &str) -> Option<&Member> {
         self.members.iter().find(|member| *member.id == *id)
     }
 
-    /// A member, to be changed.
+    /// Returns the member with this id, mutably.
     pub fn member_mut(&mut self, id: &str) -> Option<&mut Member> {
         self.members.iter_mut().find(|member| *member.id == *id)
     }
 
-    /// Whether it is a member.
+    /// Returns whether the group has a member with this id.
     pub fn has(&self, id: &str) -> bool {
         self.member(id).is_some()
     }
 
-    /// Whether this member leads.
+    /// Returns whether this member is the group leader.
     pub fn is_leader(&self, id: &str) -> bool {
         self.leader.as_deref() == Some(id)
     }
 
-    /// The member id under which a static member is known.
+    /// Returns the current member id of the static member with this `group.instance.id`.
     pub fn static_member(&self, instance: Option<&Name>) -> Option<Name> {
         let instance = instance?;
         self.members
@@ -248,15 +251,18 @@ impl Group {
             .map(|member| member.id.clone())
     }
 
-    /// Whether another process has taken this `group.instance.id` (`isStaticMemberFenced`).
+    /// Returns whether this `group.instance.id` belongs to a different member id (`isStaticMemberFenced`).
     pub fn is_fenced(&self, id: &str, instance: Option<&Name>) -> bool {
         self.static_member(instance).is_some_and(|current| *current != *id)
     }
 
-    /// Adds a member. The first leads.
+    /// Adds a member. If the group has no leader, the member becomes the leader.
     pub fn add(&mut self, member: Member, protocol_type: &Name) {
-        assert!(!self.has(&member.id), "{} is in group {} already", member.id, self.name);
-        debug_assert!(self.static_member(member.instance.as_ref()).is_none(), "an instance has one member");
+        assert!(!self.has(&member.id), "member {} is already in group {}", member.id, self.name);
+        debug_assert!(
+            self.static_member(member.instance.as_ref()).is_none(),
+            "the group already has a member with this group.instance.id"
+        );
         if self.members.is_empty() {
             self.protocol_type = Some(protocol_type.clone());
         }
@@ -266,7 +272,7 @@ impl Group {
         self.changes.shares += 1;
     }
 
-    /// Takes a member out. If it led, another does.
+    /// Removes a member. If it was the leader, the first remaining member becomes the leader.
     pub fn remove(&mut self, id: &str) -> Option<Member> {
         let index = self.members.iter().position(|member| *member.id == *id)?;
         let removed = self.members.remove(index);
@@ -278,8 +284,8 @@ impl Group {
         Some(removed)
     }
 
-    /// Makes sure that who leads has joined (`maybeElectNewJoinedLeader`). False if there is no leader, or nobody has
-    /// joined.
+    /// Replaces a leader that has not rejoined with a member that has (`maybeElectNewJoinedLeader`). Returns false if
+    /// the group has no leader, or no member has rejoined.
     pub fn elect_joined_leader(&mut self) -> bool {
         let Some(leader) = self.leader.clone() else { return false };
         if self.member(&leader).is_some_and(|member| member.joins.is_some()) {
@@ -292,44 +298,53 @@ impl Group {
         found
     }
 
-    /// Whether everybody has asked to join, also those who were only told their id.
+    /// Returns whether all members have sent JoinGroup, and no pending member id is outstanding.
     pub fn have_all_joined(&self) -> bool {
         self.pending.is_empty() && self.members.iter().all(|member| member.joins.is_some())
     }
 
-    /// The longest rebalance time-out of its members.
+    /// Returns the longest rebalance timeout among the members.
     pub fn rebalance_timeout(&self) -> Micros {
         self.members.iter().map(|member| member.rebalance_timeout).max().unwrap_or(Micros::ZERO)
     }
 
-    /// Whether there is an assignor that a member and all others know.
+    /// Returns whether a joining member has the group's protocol type, and an assignor that all members support.
     pub fn supports(&self, protocol_type: &str, protocols: &[(Name, Bytes)]) -> bool {
         if self.state == GroupState::Empty {
             return !protocol_type.is_empty() && !protocols.is_empty();
         }
-        let known_to_all = |name: &str| self.members.iter().all(|member| knows(member, name));
+        let known_to_all = |name: &str| self.members.iter().all(|member| supports_protocol(member, name));
         self.protocol_type.as_deref() == Some(protocol_type)
             && protocols.iter().any(|(name, _)| known_to_all(name))
     }
 
-    /// The assignor of the next generation: of those that all know each member votes for the one it likes best. A tie
-    /// goes to the name first in order; in Kafka to the one that its map has first.
+    /// Selects the assignor of the next generation. Each member votes for its preferred assignor among those that all
+    /// support. A tie goes to the first name in sort order; in Kafka, to the first in hash map order.
     pub fn select_protocol(&self) -> Name {
-        let known_to_all = |name: &str| self.members.iter().all(|member| knows(member, name));
+        let known_to_all = |name: &str| self.members.iter().all(|member| supports_protocol(member, name));
         let mut votes: BTreeMap<&Name, usize> = BTreeMap::new();
         for member in &self.members {
             let vote = member.protocols.iter().map(|(name, _)| name).find(|name| known_to_all(name));
-            *votes.entry(vote.expect("nobody is let in who has none in common")).or_default() += 1;
+            *votes
+                .entry(vote.expect("a member is admitted only if it shares an assignor with the group"))
+                .or_default() += 1;
         }
         let most = votes.values().max().copied();
         let chosen = votes.into_iter().find(|(_, count)| Some(*count) == most);
-        chosen.expect("a group without members has no protocol").0.clone()
+        chosen.expect("an assignor is selected only for a group with members").0.clone()
     }
 
-    /// A new generation begins, with members or without.
+    /// Starts the next generation. The group goes to CompletingRebalance, or to Empty if it has no members.
+    ///
+    /// # Panics
+    /// If the group is not in PreparingRebalance, or has members but none of them is the leader.
     pub fn next_generation(&mut self, era: &Era, now: Timestamp) {
         let leads = self.leader.as_ref().is_some_and(|leader| self.has(leader));
-        assert!(leads || self.members.is_empty(), "group {} is led by a member, or is empty", self.name);
+        assert!(
+            leads || self.members.is_empty(),
+            "group {} cannot start a generation: its leader is not a member",
+            self.name
+        );
         self.generation += 1;
         self.protocol = (!self.members.is_empty()).then(|| self.select_protocol());
         self.subscribed = self.subscribed_topics(era);
@@ -339,7 +354,7 @@ impl Group {
         }
     }
 
-    /// What its members subscribe to, if they are Kafka's own consumers (`computeSubscribedTopics`).
+    /// Returns the topics that the members subscribe to, if they use the consumer protocol (`computeSubscribedTopics`).
     fn subscribed_topics(&self, era: &Era) -> Option<BTreeSet<Topic>> {
         if self.protocol_type.as_deref() != Some("consumer") {
             return None;
@@ -353,7 +368,10 @@ impl Group {
         topics.map(|topics| topics.into_iter().flatten().collect())
     }
 
-    /// Goes to another state.
+    /// Changes the state of the group (`transitionTo`).
+    ///
+    /// # Panics
+    /// If the current state is not a valid previous state of `to` (`GroupState.validPreviousStates`).
     pub fn transition(&mut self, to: GroupState, now: Timestamp) {
         use GroupState::{CompletingRebalance, Empty, PreparingRebalance, Stable};
         let valid = match to {
@@ -361,12 +379,12 @@ impl Group {
             PreparingRebalance => self.state != PreparingRebalance,
             Stable => self.state == CompletingRebalance,
         };
-        assert!(valid, "group {} goes from {:?} to {to:?}", self.name, self.state);
+        assert!(valid, "group {} cannot go from {:?} to {to:?}", self.name, self.state);
         self.state = to;
         self.state_since = Some(now);
     }
 
-    /// Everybody, as the leader is told.
+    /// Returns all members with their subscriptions, for the leader's JoinGroup response.
     pub fn joined_members(&self) -> Vec<JoinedMember> {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let joined = |member: &Member| JoinedMember {
@@ -377,13 +395,14 @@ impl Group {
         self.members.iter().map(joined).collect()
     }
 
-    /// What each member has now.
+    /// Returns the current assignment of each member.
     pub fn assignments(&self) -> BTreeMap<Name, Bytes> {
         self.members.iter().map(|member| (member.id.clone(), member.assignment.clone())).collect()
     }
 
-    /// A commit stands in the log at `appended_at`, or does not. It counts unless a newer one is known, or the topic was
-    /// deleted meanwhile (`onOffsetCommitAppend`, `failPendingOffsetWrite`).
+    /// Completes an offset commit that was appended at `appended_at`, or failed if that is `None`. The commit takes
+    /// effect unless a newer one is known, or the topic was deleted meanwhile (`onOffsetCommitAppend`,
+    /// `failPendingOffsetWrite`).
     pub fn on_commit_stored(
         &mut self,
         partition: TopicPartition,
@@ -402,7 +421,7 @@ impl Group {
         }
     }
 
-    /// As its record has it, with these assignments.
+    /// Returns the group's metadata record, with these assignments.
     pub fn to_record(&self, assignments: &BTreeMap<Name, Bytes>) -> GroupMetadataValue {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         let member = |member: &Member| MemberMetadataValue {
@@ -425,7 +444,7 @@ impl Group {
         }
     }
 
-    /// As it was written: stable, or empty.
+    /// Creates a group from its metadata record. The group is Stable, or Empty if it has no members.
     pub fn from_record(name: Name, value: GroupMetadataValue, era: &Era, now: Timestamp) -> Group {
         let mut group = Group::new(name, now);
         let protocol: Name = value.protocol.clone().unwrap_or_else(|| "".into());
@@ -452,7 +471,7 @@ impl Group {
         group
     }
 
-    /// When it next has something to do without being asked.
+    /// Returns the time at which the group's next timer fires.
     pub fn deadline(&self) -> Option<Time> {
         let members = self.members.iter().filter_map(|member| member.expires_at);
         let waits = self.join.map(DelayedJoin::at).into_iter().chain(self.sync_expires_at);
@@ -461,6 +480,6 @@ impl Group {
     }
 }
 
-fn knows(member: &Member, protocol: &str) -> bool {
+fn supports_protocol(member: &Member, protocol: &str) -> bool {
     member.protocols.iter().any(|(name, _)| **name == *protocol)
 }

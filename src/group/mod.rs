@@ -1,42 +1,43 @@
-//! Consumer groups on the side of brokers (`GroupCoordinator`, `GroupMetadataManager`).
+//! The broker side of consumer groups (`GroupCoordinator`, `GroupMetadataManager`).
 //!
-//! A group belongs to one partition of `__consumer_offsets`, by the hash of its name; the leader of that partition
-//! coordinates it.
+//! A group maps to one partition of `__consumer_offsets` by the hash of its id. The leader of that partition is its
+//! coordinator.
 //!
-//! 1. Members ask to join. The first request begins a *rebalance*: the coordinator waits until every member has asked, or
-//!    their time is up ([`rebalance`]). Then a new generation begins: each is answered, one of them as the leader.
-//! 2. Each asks for its assignment; the leader's request brings it for all. It is written into the log, and when it is
-//!    committed there all are answered: the group is stable.
-//! 3. Members send heartbeats; who is silent for `session.timeout.ms` is out, and a rebalance begins.
-//! 4. Members commit offsets, which are written into the same log, and answered when they are committed there
+//! 1. Members send JoinGroup. The first request starts a *rebalance*: the coordinator waits until every member has
+//!    joined, or until the rebalance timeout ([`rebalance`]). Then a new generation starts. Each member gets a
+//!    response, and one of them is the leader.
+//! 2. Each member sends SyncGroup, and the leader's request contains the assignment for all. The assignment is appended
+//!    to the log. When it is committed, all members get their response and the group is stable.
+//! 3. Members send heartbeats. A member that sends none for `session.timeout.ms` is removed, and a rebalance starts.
+//! 4. Members commit offsets, which are appended to the same log. The response is sent when the records are committed
 //!    ([`offsets`]).
-//! 5. When the leadership of the partition moves, the new leader reads all that from its log ([`loading`]); the old one
-//!    forgets it.
+//! 5. When the leadership of the partition moves, the new leader loads the state from its log ([`loading`]), and the
+//!    old leader drops it.
 //!
 //! ```text
-//!            first member               all have asked, or time is up           leader's assignment is committed
+//!            first member               all have joined, or a timeout           leader's assignment is committed
 //!   Empty ----------------> Preparing ---------------------------> Completing ---------------------> Stable
 //!     ^                     Rebalance <--------------------------- Rebalance                           |
-//!     |                      |    ^       a member joins or goes                                       |
+//!     |                      |    ^       a member joins or leaves                                     |
 //!     +----------------------+    +--------------------------------------------------------------------+
-//!        nobody is left                        a member joins, goes, or subscribes otherwise
+//!        no members left               a member joins, leaves, or changes its subscription
 //! ```
 //!
-//! | file            | what                                                                             |
-//! |-----------------|----------------------------------------------------------------------------------|
-//! | [`metadata`]    | a group and its members as data (`GroupMetadata`, `MemberMetadata`)              |
-//! | [`coordinator`] | the coordinator; heartbeats, leaving, time                                       |
-//! | [`join`]        | JoinGroup                                                                        |
-//! | [`sync`]        | SyncGroup, and what happens when the assignment is committed                     |
-//! | [`rebalance`]   | from one generation to the next                                                  |
-//! | [`offsets`]     | OffsetCommit, OffsetFetch                                                        |
-//! | [`transactions`] | offsets that are committed with a transaction                                   |
-//! | [`loading`]     | groups read from the log                                                         |
-//! | [`expiry`]      | offsets and groups that are forgotten                                            |
-//! | [`records`]     | what stands in `__consumer_offsets`, in bytes                                    |
+//! | file             | contents                                                                  |
+//! |------------------|---------------------------------------------------------------------------|
+//! | [`metadata`]     | the state of a group and its members (`GroupMetadata`, `MemberMetadata`)  |
+//! | [`coordinator`]  | the coordinator; Heartbeat, LeaveGroup, timers                            |
+//! | [`join`]         | JoinGroup                                                                 |
+//! | [`sync`]         | SyncGroup, and the responses after the assignment is committed            |
+//! | [`rebalance`]    | the transition from one generation to the next                            |
+//! | [`offsets`]      | OffsetCommit, OffsetFetch                                                 |
+//! | [`transactions`] | offsets that are committed in a transaction                               |
+//! | [`loading`]      | loading groups from the log                                               |
+//! | [`expiry`]       | the expiration of offsets and groups                                      |
+//! | [`records`]      | the record format of `__consumer_offsets`                                 |
 //!
-//! The coordinator writes and reads no log itself: it says what is to be written ([`coordinator::Store`]) and is told what
-//! became of it. In Kafka each group has a lock and its callbacks run on many threads; here a step is atomic.
+//! The coordinator does not read or write a log itself. It queues writes ([`coordinator::Store`]), and the broker
+//! reports their results. In Kafka each group has a lock and its callbacks run on many threads; here a step is atomic.
 //!
 //! Left out: `group.max.size` (KIP-389), deletion of groups and of offsets by an operator, authorization,
 //! quotas, the newer protocol (KIP-848).
@@ -59,5 +60,5 @@ use std::sync::Arc;
 
 pub use crate::coordinator::partition_for;
 
-/// A text that no copy is made of.
+/// A group id, member id or other name, as a shared string that is cheap to clone.
 type Name = Arc<str>;

@@ -1,20 +1,21 @@
-//! OffsetCommit and OffsetFetch (`handleCommitOffsets`, `storeOffsets`, `getOffsets`).
+//! Handles OffsetCommit and OffsetFetch (`handleCommitOffsets`, `storeOffsets`, `getOffsets`).
 //!
-//! | group   | generation in the request | member  | what happens to a commit                                                                             |
-//! |---------|---------------------------|---------|------------------------------------------------------------------------------------------------------|
-//! | unknown | -1                        |         | taken: who is no member only keeps its offsets here                                                  |
-//! | unknown | any other                 |         | ILLEGAL_GENERATION                                                                                   |
-//! | empty   | -1                        |         | taken                                                                                                |
-//! | any     | any                       | unknown | UNKNOWN_MEMBER_ID                                                                                    |
-//! | any     | not the group's           | known   | ILLEGAL_GENERATION                                                                                   |
-//! | any     | the group's               | known   | Completing: REBALANCE_IN_PROGRESS (rule `commit-while-syncing`); else taken, and the member is alive |
+//! | group   | request's generation | member  | result of a commit                                              |
+//! |---------|----------------------|---------|-----------------------------------------------------------------|
+//! | unknown | -1                   |         | accepted: a simple consumer only stores its offsets             |
+//! | unknown | any other            |         | ILLEGAL_GENERATION                                              |
+//! | empty   | -1                   |         | accepted                                                        |
+//! | any     | any                  | unknown | UNKNOWN_MEMBER_ID                                               |
+//! | any     | not the group's      | known   | ILLEGAL_GENERATION                                              |
+//! | syncing | the group's          | known   | REBALANCE_IN_PROGRESS (rule `commit-while-syncing`)             |
+//! | other   | the group's          | known   | accepted, and counts as a heartbeat                             |
 //!
-//! A commit is seen, and answered, when it stands in the log. Reading is allowed in any state, to anybody; who wants what
-//! is stable (KIP-447) is told UNSTABLE_OFFSET_COMMIT while a commit is on its way there, or a transaction is open that commits
-//! it, too (`transactions.rs`).
+//! A commit becomes visible, and gets its response, when its records are committed in the log. Any client may fetch
+//! offsets in any group state. A fetch that requires stable offsets (KIP-447) gets UNSTABLE_OFFSET_COMMIT while a
+//! commit for the partition is being appended, or is part of an open transaction (`transactions.rs`).
 
 use super::Name;
-use super::coordinator::{Asker, GroupCoordinator, Then};
+use super::coordinator::{Asker, GroupCoordinator, OnAppend};
 use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use crate::coordinator::fits_string_field;
@@ -28,12 +29,12 @@ use crate::note::{GroupNote, Note};
 use crate::rules::loading_group::Asks;
 use crate::time::{Micros, Timestamp};
 
-/// Whether each commit says itself when it expires (ended by KIP-211).
-const EXPIRE_BY_THEMSELVES: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 1, 0), false)];
+/// Whether each offset commit record has its own expiration timestamp (removed by KIP-211).
+const HAS_EXPIRE_TIMESTAMP: &[(Release, bool)] = &[(Release::FIRST, true), (Release::new(2, 1, 0), false)];
 
 impl GroupCoordinator {
-    /// Somebody commits. Partitions that do not exist are in `unknown` and no longer in the request. Replies itself, now
-    /// or later.
+    /// Handles OffsetCommit. The caller has moved partitions that do not exist from the request to `unknown`. The
+    /// response is sent at once, or when the append completes.
     pub fn on_offset_commit(
         &mut self,
         asker: Asker,
@@ -42,8 +43,8 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
     ) {
         if request.partitions.is_empty() {
-            // Nobody is asked whether the group may commit.
-            return answer_commit(asker, &[], None, unknown, env);
+            // With no partitions to commit, the group and the member are not validated.
+            return send_commit_response(asker, &[], None, unknown, env);
         }
         let mut refused = unknown;
         let accepted = self.accept_commit(&request, env);
@@ -55,19 +56,22 @@ impl GroupCoordinator {
                 Ok(()) if self.is_metadata_too_large(&committed) => {
                     refused.push((partition, KafkaError::OffsetMetadataTooLarge));
                 }
-                Ok(()) => offsets.push((partition, self.committed(committed, request.retention, env.wall))),
+                Ok(()) => offsets
+                    .push((partition, self.to_offset_and_metadata(committed, request.retention, env.wall))),
             }
         }
         if offsets.is_empty() {
-            return answer_commit(asker, &[], None, refused, env);
+            return send_commit_response(asker, &[], None, refused, env);
         }
         let key = |partition| Key::Offset { group: request.group.clone(), partition }.write();
         let value = |committed: &OffsetAndMetadata| Some(committed.write(&self.era));
         let records =
             offsets.iter().map(|(partition, committed)| (key(*partition), value(committed))).collect();
-        let (group, mut turn) = self.turn(&request.group, env).expect("a commit is taken by a group that is");
+        let (group, mut context) = self
+            .group_with_context(&request.group, env)
+            .expect("`accept_commit` has found or created the group");
         group.pending_commits.extend(offsets.iter().cloned());
-        turn.store(&group.name, records, Then::Commit { asker, offsets, refused });
+        context.store(&group.name, records, OnAppend::Commit { asker, offsets, refused });
     }
 
     /// Whether the metadata of a commit is longer than `offset.metadata.max.bytes`, or than its record can hold.
@@ -76,14 +80,14 @@ impl GroupCoordinator {
         committed.metadata.encode_utf16().count() > limit || !fits_string_field(&committed.metadata)
     }
 
-    pub(super) fn committed(
+    pub(super) fn to_offset_and_metadata(
         &self,
         partition: OffsetCommitPartition,
         retention: Option<Micros>,
         now: Timestamp,
     ) -> OffsetAndMetadata {
         let expires =
-            retention.or_else(|| expire_by_themselves(&self.era).then_some(self.config.offsets_retention));
+            retention.or_else(|| has_expire_timestamp(&self.era).then_some(self.config.offsets_retention));
         OffsetAndMetadata {
             offset: partition.offset,
             leader_epoch: partition.leader_epoch,
@@ -93,13 +97,13 @@ impl GroupCoordinator {
         }
     }
 
-    /// Every reason to refuse a commit. A group that nobody is in is made for it.
+    /// Validates the group and the member of a commit. Creates an empty group for a simple consumer's commit if needed.
     fn accept_commit(&mut self, request: &OffsetCommitRequest, env: &mut Env<'_>) -> Result<(), KafkaError> {
         // OffsetCommit accepts an empty group id, for compatibility with old clients.
         if !fits_string_field(&request.group) {
             return Err(KafkaError::InvalidGroupId);
         }
-        self.refuse(&request.group, Asks::Other)
+        self.check_ownership(&request.group, Asks::Other)
             .map_err(|error| error.unwrap_or(KafkaError::NotCoordinator))?;
         if !self.groups.contains_key(&request.group) {
             if request.generation >= 0 {
@@ -107,14 +111,14 @@ impl GroupCoordinator {
             }
             self.get_or_add(&request.group, env);
         }
-        let Some((group, turn)) = self.turn(&request.group, env) else {
+        let Some((group, context)) = self.group_with_context(&request.group, env) else {
             return Err(KafkaError::UnknownServerError);
         };
         if group.is_fenced(&request.member, request.instance.as_ref()) {
             return Err(KafkaError::FencedInstanceId);
         } else if request.generation < 0 && group.state == GroupState::Empty {
             let names_member = !request.member.is_empty() || request.instance.is_some();
-            return match turn.era.rules.simple_commit.is_taken(names_member) {
+            return match context.era.rules.simple_commit.is_taken(names_member) {
                 true => Ok(()),
                 false => Err(KafkaError::UnknownMemberId),
             };
@@ -125,14 +129,14 @@ impl GroupCoordinator {
             true => None,
         };
         if group.state == GroupState::CompletingRebalance {
-            return Err(turn.era.rules.commit_while_syncing.error(not_a_member));
+            return Err(context.era.rules.commit_while_syncing.error(not_a_member));
         }
         not_a_member.map_or(Ok(()), Err)?;
-        group.heard_of(&request.member, &turn);
+        group.restart_session(&request.member, &context);
         Ok(())
     }
 
-    /// A commit stands in the log, or does not.
+    /// Applies the result of appending an offset commit, and responds to the request.
     pub(super) fn on_offsets_stored(
         &mut self,
         group: &Name,
@@ -142,7 +146,7 @@ impl GroupCoordinator {
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let error = stored.err().map(|error| of_commit(error, &self.era));
+        let error = stored.err().map(|error| commit_error(error, &self.era));
         if let Some(group) = self.groups.get_mut(group) {
             for (partition, committed) in &offsets {
                 group.on_commit_stored(*partition, stored.ok(), committed);
@@ -154,12 +158,12 @@ impl GroupCoordinator {
             }
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        answer_commit(asker, &partitions, error, refused, env);
+        send_commit_response(asker, &partitions, error, refused, env);
     }
 
-    /// Somebody asks what a group has committed.
+    /// Handles OffsetFetch.
     pub fn on_offset_fetch(&self, asker: Asker, request: &OffsetFetchRequest, env: &mut Env<'_>) {
-        let response = match self.refuse(&request.group, Asks::Other) {
+        let response = match self.check_ownership(&request.group, Asks::Other) {
             Err(error) => OffsetFetchResponse { error, partitions: Vec::new() },
             Ok(()) => {
                 let group = self.groups.get(&request.group);
@@ -198,12 +202,12 @@ pub(super) fn has_new_errors(era: &Era) -> bool {
     era.release.look_up(NEW_ERRORS) == Some(&true)
 }
 
-fn expire_by_themselves(era: &Era) -> bool {
-    era.release.look_up(EXPIRE_BY_THEMSELVES) == Some(&true)
+fn has_expire_timestamp(era: &Era) -> bool {
+    era.release.look_up(HAS_EXPIRE_TIMESTAMP) == Some(&true)
 }
 
-/// What who commits is told when the log refuses.
-pub(super) fn of_commit(error: KafkaError, era: &Era) -> KafkaError {
+/// Maps the error of appending an offset commit to the error that the client receives.
+pub(super) fn commit_error(error: KafkaError, era: &Era) -> KafkaError {
     match error {
         KafkaError::RequestTimedOut if has_new_errors(era) => KafkaError::CoordinatorNotAvailable,
         KafkaError::MessageTooLarge | KafkaError::RecordListTooLarge if has_new_errors(era) => {
@@ -218,7 +222,7 @@ pub(super) fn of_commit(error: KafkaError, era: &Era) -> KafkaError {
     }
 }
 
-fn answer_commit(
+fn send_commit_response(
     asker: Asker,
     stored: &[TopicPartition],
     error: Option<KafkaError>,

@@ -1,17 +1,17 @@
-//! From one generation of a group to the next (`prepareRebalance`, `onCompleteJoin`, `DelayedJoin`,
-//! `InitialDelayedJoin`).
+//! Rebalances: the transition from one generation of a group to the next (`prepareRebalance`, `onCompleteJoin`,
+//! `DelayedJoin`, `InitialDelayedJoin`).
 //!
-//! 1. Something has changed: a member has come, gone, fallen silent, or subscribes otherwise. Who waits for an assignment
-//!    is told to join anew.
-//! 2. A group that was empty waits `group.initial.rebalance.delay.ms` (KIP-134), again and again while new members come,
-//!    for as long as the rebalance time-out. Any other waits until all members have asked to join, at most the rebalance
-//!    time-out.
-//! 3. Members that have not asked are out, unless they are static (rule `missing-member`). If only such are left, it
-//!    waits again.
-//! 4. The generation begins. Everybody is answered; the leader is told all subscriptions. With nobody left the group is
-//!    empty, and written so.
+//! 1. A member joins, leaves, times out or changes its subscription. Members that wait for an assignment get
+//!    REBALANCE_IN_PROGRESS and must rejoin.
+//! 2. A group that was empty waits for `group.initial.rebalance.delay.ms` (KIP-134), and repeats the wait while new
+//!    members join, up to the rebalance timeout. Any other group waits until all members have rejoined, at most for the
+//!    rebalance timeout.
+//! 3. Members that have not rejoined are removed, unless they are static (rule `missing-member`). If only absent static
+//!    members remain, the group waits again.
+//! 4. The new generation starts. Every member gets its JoinGroup response, and the leader's has all subscriptions. If
+//!    no members remain, the group becomes Empty, and that state is appended to the log.
 
-use super::coordinator::{Asker, Then, Turn};
+use super::coordinator::{Asker, GroupContext, OnAppend};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
 pub use crate::common::Reason;
@@ -24,116 +24,122 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 
 impl Group {
-    /// Begins a rebalance, unless one has begun.
-    pub(super) fn maybe_prepare_rebalance(&mut self, reason: Reason, turn: &mut Turn<'_, '_>) {
+    /// Starts a rebalance, unless the group is already in PreparingRebalance.
+    pub(super) fn maybe_prepare_rebalance(&mut self, reason: Reason, context: &mut GroupContext<'_, '_>) {
         if self.state != GroupState::PreparingRebalance {
-            self.prepare_rebalance(reason, turn);
+            self.prepare_rebalance(reason, context);
         }
     }
 
-    /// Begins a rebalance.
-    pub(super) fn prepare_rebalance(&mut self, reason: Reason, turn: &mut Turn<'_, '_>) {
+    /// Starts a rebalance: moves the group to PreparingRebalance.
+    pub(super) fn prepare_rebalance(&mut self, reason: Reason, context: &mut GroupContext<'_, '_>) {
         if self.state == GroupState::CompletingRebalance {
-            self.refuse_assignments(KafkaError::RebalanceInProgress, turn);
+            self.fail_sync_requests(KafkaError::RebalanceInProgress, context);
         }
         self.clear_pending_sync();
         let timeout = self.rebalance_timeout();
-        let now = turn.env.now;
-        self.join = Some(match turn.config.group_initial_rebalance_delay {
+        let now = context.env.now;
+        self.join = Some(match context.config.group_initial_rebalance_delay {
             Some(delay) if self.state == GroupState::Empty => {
                 let remaining = Micros(timeout.0.saturating_sub(delay.0));
                 DelayedJoin::Initial { at: now + delay, delay, remaining }
             }
             _ => DelayedJoin::Rebalance { at: now + timeout },
         });
-        self.transition(GroupState::PreparingRebalance, turn.env.wall);
+        self.transition(GroupState::PreparingRebalance, context.env.wall);
         let generation = self.generation;
-        turn.note(self, || GroupNote::RebalanceBegan { generation, reason });
-        self.try_complete_join(turn);
+        context.note(self, || GroupNote::RebalanceBegan { generation, reason });
+        self.try_complete_join(context);
     }
 
-    /// Begins the generation if everybody has asked to join. The first wait of a group is not cut short.
-    pub(super) fn try_complete_join(&mut self, turn: &mut Turn<'_, '_>) {
+    /// Starts the next generation if all members have rejoined. The initial rebalance delay is never shortened.
+    pub(super) fn try_complete_join(&mut self, context: &mut GroupContext<'_, '_>) {
         let waits_for_members = matches!(self.join, Some(DelayedJoin::Rebalance { .. }));
         if self.state == GroupState::PreparingRebalance && waits_for_members && self.have_all_joined() {
-            self.complete_join(turn);
+            self.complete_join(context);
         }
     }
 
-    /// The time to join is over.
-    pub(super) fn on_join_delay_over(&mut self, turn: &mut Turn<'_, '_>) {
+    /// Extends the wait for members to join, or completes the join phase, when that wait times out.
+    pub(super) fn on_join_delay_over(&mut self, context: &mut GroupContext<'_, '_>) {
+        let (name, state) = (&self.name, self.state);
+        assert!(
+            state == GroupState::PreparingRebalance,
+            "group {name} has a join timeout in state {state:?}"
+        );
         match self.join {
             Some(DelayedJoin::Initial { delay, remaining, .. })
                 if self.new_member_added && remaining > Micros::ZERO =>
             {
                 self.new_member_added = false;
-                let configured = turn.config.group_initial_rebalance_delay.unwrap_or(Micros::ZERO);
+                let configured = context.config.group_initial_rebalance_delay.unwrap_or(Micros::ZERO);
                 let next = configured.min(remaining);
                 let remaining = Micros(remaining.0.saturating_sub(delay.0));
-                self.join = Some(DelayedJoin::Initial { at: turn.env.now + next, delay: next, remaining });
+                self.join = Some(DelayedJoin::Initial { at: context.env.now + next, delay: next, remaining });
             }
-            _ if turn.era.rules.missing_member.is_awaited() && !self.have_all_joined() => {
-                self.join = Some(DelayedJoin::Rebalance { at: turn.env.now + self.rebalance_timeout() });
+            _ if context.era.rules.missing_member.is_awaited() && !self.have_all_joined() => {
+                self.join = Some(DelayedJoin::Rebalance { at: context.env.now + self.rebalance_timeout() });
             }
-            _ => self.complete_join(turn),
+            _ => self.complete_join(context),
         }
     }
 
-    fn complete_join(&mut self, turn: &mut Turn<'_, '_>) {
+    fn complete_join(&mut self, context: &mut GroupContext<'_, '_>) {
         self.join = None;
         let is_late = |member: &&Member| member.joins.is_none() && member.instance.is_none();
         let late: Vec<Name> = self.members.iter().filter(is_late).map(|member| member.id.clone()).collect();
         for id in late {
             let removed = self.remove(&id);
-            if turn.era.rules.late_member.has_a_session() {
+            if context.era.rules.late_member.has_a_session() {
                 let ends = removed.and_then(|member| member.expires_at);
                 self.put_out.extend(ends.map(|ends| (id.clone(), ends)));
             }
-            turn.note(self, || GroupNote::MemberRemoved { member: id, late: true });
+            context.note(self, || GroupNote::MemberRemoved { member: id, late: true });
         }
         if !self.elect_joined_leader() && !self.members.is_empty() {
-            // Static members that are away: until their sessions end.
-            self.join = Some(DelayedJoin::Rebalance { at: turn.env.now + self.rebalance_timeout() });
+            // Only absent static members remain: keep waiting until they rejoin or their sessions expire.
+            self.join = Some(DelayedJoin::Rebalance { at: context.env.now + self.rebalance_timeout() });
             return;
         }
-        self.next_generation(turn.era, turn.env.wall);
+        self.next_generation(context.era, context.env.wall);
         self.new_member_added = false;
         let generation = self.generation;
         let members: Vec<Name> = self.members.iter().map(|member| member.id.clone()).collect();
         let (leader, protocol) = (self.leader.clone(), self.protocol.clone());
-        turn.note(self, || GroupNote::GenerationBegan { generation, protocol, leader, members });
+        context.note(self, || GroupNote::GenerationBegan { generation, protocol, leader, members });
         if self.members.is_empty() {
-            return turn.store_group(self, &BTreeMap::new(), Then::Nothing);
+            return context.store_group(self, &BTreeMap::new(), OnAppend::Nothing);
         }
         for index in 0..self.members.len() {
             let id = self.members[index].id.clone();
             if let Some(asker) = self.members[index].joins.take() {
-                self.tell_generation(asker, &id, turn);
+                self.send_join_response(asker, &id, context);
             }
-            self.begin_session(&id, turn);
+            self.start_session(&id, context);
             self.pending_sync.insert(id);
         }
-        if turn.era.rules.sync_timeout.is_measured() {
-            self.sync_expires_at = Some(turn.env.now + self.rebalance_timeout());
+        if context.era.rules.sync_timeout.is_measured() {
+            self.sync_expires_at = Some(context.env.now + self.rebalance_timeout());
         }
     }
 
-    /// Answers a JoinGroup with the generation that is; the leader is told all subscriptions while they are wanted.
-    pub(super) fn tell_generation(&self, asker: Asker, id: &Name, turn: &mut Turn<'_, '_>) {
+    /// Responds to JoinGroup with the current generation. In CompletingRebalance the leader also gets all
+    /// subscriptions.
+    pub(super) fn send_join_response(&self, asker: Asker, id: &Name, context: &mut GroupContext<'_, '_>) {
         let is_wanted = self.state == GroupState::CompletingRebalance && self.is_leader(id);
         let members = if is_wanted { self.joined_members() } else { Vec::new() };
         let leader = self.leader.clone().unwrap_or_else(|| "".into());
-        self.tell_generation_as(asker, id, leader, members, false, turn);
+        self.send_join_response_with(asker, id, leader, members, false, context);
     }
 
-    pub(super) fn tell_generation_as(
+    pub(super) fn send_join_response_with(
         &self,
         asker: Asker,
         id: &Name,
         leader: Name,
         members: Vec<crate::messages::join_group::JoinedMember>,
         skip_assignment: bool,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) {
         let response = JoinGroupResponse {
             error: None,
@@ -145,55 +151,56 @@ impl Group {
             member: id.clone(),
             members,
         };
-        Group::answer(turn, asker, response.for_version(asker.version));
+        Group::respond(context, asker, response.for_version(asker.version));
     }
 
-    /// Takes a member out, and looks at what that means for the others (`removeMemberAndUpdateGroup`).
-    pub(super) fn remove_member(&mut self, id: &Name, reason: Reason, turn: &mut Turn<'_, '_>) {
+    /// Removes a member, and starts or advances a rebalance for the others (`removeMemberAndUpdateGroup`).
+    pub(super) fn remove_member(&mut self, id: &Name, reason: Reason, context: &mut GroupContext<'_, '_>) {
         let Some(removed) = self.remove(id) else { return };
         if let Some(asker) = removed.joins {
             let refused = JoinGroupResponse::refused(join::no_member(), KafkaError::UnknownMemberId);
-            Group::answer(turn, asker, refused.for_version(asker.version));
+            Group::respond(context, asker, refused.for_version(asker.version));
         }
         let left = reason == Reason::Left;
-        turn.note(self, || match left {
+        context.note(self, || match left {
             true => GroupNote::MemberLeft { member: id.clone() },
             false => GroupNote::MemberRemoved { member: id.clone(), late: false },
         });
-        self.rebalance_without(reason, turn);
+        self.rebalance_without(reason, context);
     }
 
-    /// Somebody is out: the others join anew, or are waited for no longer.
-    pub(super) fn rebalance_without(&mut self, reason: Reason, turn: &mut Turn<'_, '_>) {
+    /// Updates the group after a member is removed: starts a rebalance, or tries to complete the one in progress.
+    pub(super) fn rebalance_without(&mut self, reason: Reason, context: &mut GroupContext<'_, '_>) {
         match self.state {
             GroupState::Empty => {}
-            GroupState::PreparingRebalance => self.try_complete_join(turn),
-            GroupState::Stable | GroupState::CompletingRebalance => self.prepare_rebalance(reason, turn),
+            GroupState::PreparingRebalance => self.try_complete_join(context),
+            GroupState::Stable | GroupState::CompletingRebalance => self.prepare_rebalance(reason, context),
         }
     }
 
-    /// Nobody gets anything: who waits for an assignment is told why (`resetAndPropagateAssignmentError`).
-    pub(super) fn refuse_assignments(&mut self, error: KafkaError, turn: &mut Turn<'_, '_>) {
+    /// Clears all assignments, and fails the waiting SyncGroup requests with `error`
+    /// (`resetAndPropagateAssignmentError`).
+    pub(super) fn fail_sync_requests(&mut self, error: KafkaError, context: &mut GroupContext<'_, '_>) {
         self.changes.shares += 1;
         for index in 0..self.members.len() {
             let member = &mut self.members[index];
             member.assignment = Bytes::new();
             if let Some(asker) = member.syncs.take() {
                 let id = member.id.clone();
-                Group::answer(turn, asker, SyncGroupResponse::refused(error));
-                self.heard_of(&id, turn);
+                Group::respond(context, asker, SyncGroupResponse::refused(error));
+                self.restart_session(&id, context);
             }
         }
     }
 
-    /// Nobody is waited for any more to ask for an assignment.
+    /// Stops waiting for SyncGroup requests from the members.
     pub(super) fn clear_pending_sync(&mut self) {
         self.pending_sync.clear();
         self.sync_expires_at = None;
     }
 
-    /// Members have joined and did not ask for their assignment in time (KAFKA-12890).
-    pub(super) fn on_sync_expired(&mut self, turn: &mut Turn<'_, '_>) {
+    /// Removes the members that joined but did not send SyncGroup in time, and starts a rebalance (KAFKA-12890).
+    pub(super) fn on_sync_expired(&mut self, context: &mut GroupContext<'_, '_>) {
         self.sync_expires_at = None;
         let never: Vec<Name> = std::mem::take(&mut self.pending_sync).into_iter().collect();
         if never.is_empty() {
@@ -201,8 +208,8 @@ impl Group {
         }
         for id in never {
             self.remove(&id);
-            turn.note(self, || GroupNote::MemberRemoved { member: id, late: true });
+            context.note(self, || GroupNote::MemberRemoved { member: id, late: true });
         }
-        self.prepare_rebalance(Reason::NeverSynced, turn);
+        self.prepare_rebalance(Reason::NeverSynced, context);
     }
 }

@@ -1,26 +1,26 @@
-//! The records of `__consumer_offsets`, in Kafka's own bytes: who is in a group, and what it has committed.
+//! The records of `__consumer_offsets`, in Kafka's binary format: group metadata and committed offsets.
 //!
-//! Key and value each begin with a version. The key's says what kind of record it is:
+//! The key and the value each start with a version. The key's version is the record type:
 //!
 //! | key  | fields                  | value                                                                 |
 //! |------|-------------------------|-----------------------------------------------------------------------|
-//! | 0, 1 | group, topic, partition | what is committed; none is a tombstone                                |
-//! | 2    | group                   | the group: generation, protocol, leader, members; none is a tombstone |
+//! | 0, 1 | group, topic, partition | the committed offset; null is a tombstone                             |
+//! | 2    | group                   | the group: generation, protocol, leader, members; null is a tombstone |
 //!
-//! | value    | since            | why                                             |
+//! | value    | since            | change                                          |
 //! |----------|------------------|-------------------------------------------------|
-//! | offset 1 | 0.9              | expires at a time of its own (KIP-211 ended it) |
-//! | offset 2 | never by default | no time to expire                               |
+//! | offset 1 | 0.9              | expiration timestamp (removed by KIP-211)       |
+//! | offset 2 | never by default | no expiration timestamp                         |
 //! | offset 3 | 2.1 (KIP-320)    | leader epoch                                    |
-//! | group 1  | 0.10.1 (KIP-62)  | rebalance time-out                              |
-//! | group 2  | 2.1 (KIP-211)    | since when the group is in its state            |
+//! | group 1  | 0.10.1 (KIP-62)  | rebalance timeout                               |
+//! | group 2  | 2.1 (KIP-211)    | time of the group's last state change           |
 //! | group 3  | 2.3 (KIP-345)    | `group.instance.id`                             |
 //!
-//! Version 4 of both is flexible; releases of this ladder read it (KIP-915, from 3.5 on) and never write it. Records of
-//! kinds that a release does not know are passed over from 3.5 on; before, they break the loading.
+//! Version 4 of both values is flexible. The simulated releases read it (KIP-915, from 3.5 on) and never write it. From
+//! 3.5 on, records of an unknown type are skipped; in earlier releases they end the loading.
 //!
-//! Left out: `inter.broker.protocol.version`, which would hold back the version. Members stand in the order they came
-//! in; Kafka's stand as a Scala map has them.
+//! Left out: `inter.broker.protocol.version`, which can force an older version. Members are written in the order in
+//! which they joined; Kafka writes them in the order of a Scala map.
 
 use crate::era::{Era, Release};
 use crate::ids::{LeaderEpoch, Offset, Topic, TopicPartition};
@@ -29,97 +29,97 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// First release and version written, ascending.
+/// The version of the offset commit value that releases write, by first release, in ascending order.
 pub const OFFSET_VERSIONS: &[(Release, i16)] = &[(Release::FIRST, 1), (Release::new(2, 1, 0), 3)];
-/// First release and version written, ascending.
+/// The version of the group metadata value that releases write, by first release, in ascending order.
 pub const GROUP_VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 1), (Release::new(2, 1, 0), 2), (Release::new(2, 3, 0), 3)];
 
 const OFFSET_KEY: i16 = 1;
 const GROUP_KEY: i16 = 2;
-/// The first flexible version of both values.
+/// The first flexible version of the offset commit value and of the group metadata value.
 const FLEXIBLE: i16 = 4;
 
-/// What a record of `__consumer_offsets` is about.
+/// The key of a record in `__consumer_offsets`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Key {
-    /// What a group has committed in a partition.
+    /// The key of a group's committed offset for one partition.
     Offset {
-        /// The group.
+        /// The group id.
         group: Arc<str>,
-        /// The partition.
+        /// The partition that the offset was committed for.
         partition: TopicPartition,
     },
-    /// The group itself.
+    /// The key of a group's metadata.
     Group {
-        /// The group.
+        /// The group id.
         group: Arc<str>,
     },
-    /// A kind of record that this release does not know.
+    /// A record type that this release does not know.
     Unknown {
-        /// Its number.
+        /// The key version, which identifies the record type.
         version: i16,
     },
 }
 
-/// What a group has committed in one partition (`OffsetAndMetadata`).
+/// A group's committed offset for one partition (`OffsetAndMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetAndMetadata {
     /// The next offset to read.
     pub offset: Offset,
-    /// The leader epoch of the record before it, from 2.1 on.
+    /// The leader epoch of the last consumed record, from 2.1 on.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// What the application says of it.
+    /// The metadata string that the application committed with the offset.
     pub metadata: Arc<str>,
-    /// When it was committed.
+    /// The time of the commit.
     pub commit_timestamp: Timestamp,
-    /// When it expires, where the commit itself said so; up to 2.0 always.
+    /// The expiration time, if the commit specified one. Up to 2.0 it is always set.
     pub expire_timestamp: Option<Timestamp>,
 }
 
-/// A group as its record has it.
+/// The value of a group metadata record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GroupMetadataValue {
-    /// `consumer`, or nothing for a group that only commits.
+    /// The protocol type: `consumer`, or empty for a group that only commits offsets.
     pub protocol_type: Arc<str>,
-    /// The generation.
+    /// The generation id.
     pub generation: i32,
-    /// The assignor that all agreed on; none in an empty group.
+    /// The selected assignor, or `None` in an empty group.
     pub protocol: Option<Arc<str>>,
-    /// The member that leads; none in an empty group.
+    /// The member id of the leader, or `None` in an empty group.
     pub leader: Option<Arc<str>>,
-    /// Since when the group is in its state (version 2 on).
+    /// When the group entered its current state (from version 2 on).
     pub state_timestamp: Option<Timestamp>,
-    /// Its members.
+    /// The members of the group.
     pub members: Vec<MemberMetadataValue>,
 }
 
-/// A member as the group's record has it.
+/// A member in a group metadata record.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberMetadataValue {
-    /// Its id.
+    /// The member id.
     pub member: Arc<str>,
     /// `group.instance.id` (version 3 on).
     pub instance: Option<Arc<str>>,
     /// `client.id`.
     pub client: Arc<str>,
-    /// Where it is.
+    /// The client's host address.
     pub host: Arc<str>,
-    /// Its rebalance time-out in milliseconds.
+    /// The rebalance timeout in milliseconds.
     pub rebalance_timeout: i32,
-    /// Its session time-out in milliseconds.
+    /// The session timeout in milliseconds.
     pub session_timeout: i32,
-    /// What it subscribes to, in bytes of the members' own.
+    /// The member's serialized subscription, in a format that the clients define.
     pub subscription: Bytes,
-    /// What it was assigned, likewise.
+    /// The member's serialized assignment, in a format that the clients define.
     pub assignment: Bytes,
 }
 
 impl Key {
-    /// In bytes.
+    /// Serializes the key.
     ///
     /// # Panics
-    /// For an unknown kind: nobody writes that.
+    /// For `Key::Unknown`, which is only read and never written.
     pub fn write(&self) -> Bytes {
         match self {
             Key::Offset { group, partition } => {
@@ -134,14 +134,14 @@ impl Key {
                 writer.string(group);
                 writer.finish()
             }
-            Key::Unknown { version } => unreachable!("a key of kind {version} is only ever read"),
+            Key::Unknown { version } => unreachable!("a key of unknown version {version} cannot be written"),
         }
     }
 
-    /// From bytes.
+    /// Deserializes a key.
     ///
     /// # Errors
-    /// If they are no key.
+    /// If the bytes are not a valid key.
     pub fn read(bytes: &Bytes) -> Result<Key, Malformed> {
         let mut reader = Reader::new(bytes);
         match reader.int16()? {
@@ -157,13 +157,13 @@ impl Key {
 }
 
 impl OffsetAndMetadata {
-    /// In bytes, as a release writes it: one that expires at a time of its own stays in version 1.
+    /// Serializes the value as the given release does. A value with an expiration timestamp always uses version 1.
     pub fn write(&self, era: &Era) -> Bytes {
-        let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table begins before every release");
+        let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
         self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest })
     }
 
-    /// In bytes of a version, 0 to 3.
+    /// Serializes the value in a given version, from 0 to 3.
     pub fn write_version(&self, version: i16) -> Bytes {
         let mut writer = Writer::versioned(version);
         writer.int64(self.offset.0);
@@ -178,10 +178,10 @@ impl OffsetAndMetadata {
         writer.finish()
     }
 
-    /// From bytes of any version.
+    /// Deserializes a value of any supported version.
     ///
     /// # Errors
-    /// If they are no such value.
+    /// If the bytes are not a valid offset commit value.
     pub fn read(bytes: &Bytes) -> Result<OffsetAndMetadata, Malformed> {
         let mut reader = Reader::new(bytes);
         let version = version(&mut reader)?;
@@ -202,14 +202,12 @@ impl OffsetAndMetadata {
 }
 
 impl GroupMetadataValue {
-    /// In bytes, as a release writes it.
+    /// Serializes the value as the given release does.
     pub fn write(&self, era: &Era) -> Bytes {
-        self.write_version(
-            *era.release.look_up(GROUP_VERSIONS).expect("the table begins before every release"),
-        )
+        self.write_version(*era.release.look_up(GROUP_VERSIONS).expect("the table covers every release"))
     }
 
-    /// In bytes of a version, 0 to 3.
+    /// Serializes the value in a given version, from 0 to 3.
     pub fn write_version(&self, version: i16) -> Bytes {
         let mut writer = Writer::versioned(version);
         writer.string(&self.protocol_type);
@@ -237,10 +235,10 @@ impl GroupMetadataValue {
         writer.finish()
     }
 
-    /// From bytes of any version.
+    /// Deserializes a value of any supported version.
     ///
     /// # Errors
-    /// If they are no such value.
+    /// If the bytes are not a valid group metadata value.
     pub fn read(bytes: &Bytes) -> Result<GroupMetadataValue, Malformed> {
         let mut reader = Reader::new(bytes);
         let version = version(&mut reader)?;
@@ -261,7 +259,7 @@ fn read_member(reader: &mut Reader, version: i16) -> Result<MemberMetadataValue,
     let instance = if version >= 3 { reader.nullable_string()? } else { None };
     let (client, host) = (reader.string()?, reader.string()?);
     let first = reader.int32()?;
-    // Before version 1 the session time-out is both.
+    // Version 0 has only the session timeout, which also serves as the rebalance timeout.
     let session_timeout = if version >= 1 { reader.int32()? } else { first };
     let (subscription, assignment) = (reader.bytes()?, reader.bytes()?);
     reader.end_of_struct()?;
@@ -277,7 +275,7 @@ fn read_member(reader: &mut Reader, version: i16) -> Result<MemberMetadataValue,
     })
 }
 
-/// The version that a value begins with; from then on the reader reads as that version writes.
+/// Reads the version at the start of a value, and switches the reader to flexible encoding if that version uses it.
 fn version(reader: &mut Reader) -> Result<i16, Malformed> {
     let version = reader.int16()?;
     reader.flexible = version >= FLEXIBLE;
@@ -320,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_say_what_a_record_is() {
+    fn the_key_version_identifies_the_record_type() {
         let offset = Key::Offset { group: "g".into(), partition: TopicPartition::new("t", 2) };
         assert_eq!(&offset.write()[..], b"\0\x01\0\x01g\0\x01t\0\0\0\x02");
         let group = Key::Group { group: "g".into() };
@@ -333,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn each_version_keeps_what_it_has_a_field_for() {
+    fn each_version_round_trips_the_fields_that_it_has() {
         for version in 0..=3 {
             let read = OffsetAndMetadata::read(&committed().write_version(version)).expect("a value");
             assert_eq!(read.leader_epoch.is_some(), version >= 3, "offset {version}");
@@ -367,7 +365,11 @@ mod tests {
             assert_eq!(versions(committed().write(&era)), offset, "{release}");
             assert_eq!(versions(group().write(&era)), group_value, "{release}");
             let expiring = OffsetAndMetadata { expire_timestamp: Some(Timestamp(7)), ..committed() };
-            assert_eq!(versions(expiring.write(&era)), 1, "{release}: it says itself when it expires");
+            assert_eq!(
+                versions(expiring.write(&era)),
+                1,
+                "{release}: an expiration timestamp needs version 1"
+            );
             let read = OffsetAndMetadata::read(&expiring.write(&era)).expect("a value");
             assert_eq!(read.expire_timestamp, Some(Timestamp(7)));
         }

@@ -1,16 +1,16 @@
-//! SyncGroup (`handleSyncGroup`): the leader brings the assignment, everybody is given a part of it.
+//! Handles SyncGroup (`handleSyncGroup`). The leader sends the assignment, and each member receives its own part.
 //!
-//! | state               | what happens                                                                      |
+//! | state               | result                                                                            |
 //! |---------------------|-----------------------------------------------------------------------------------|
 //! | PreparingRebalance  | REBALANCE_IN_PROGRESS                                                             |
-//! | CompletingRebalance | waits; the leader's assignment goes into the log, and then all are answered       |
-//! | Stable              | its assignment, at once                                                           |
+//! | CompletingRebalance | waits until the leader's assignment is committed in the log                       |
+//! | Stable              | the member's assignment, at once                                                    |
 //!
-//! What the log's refusal becomes for members: too few replicas, COORDINATOR_NOT_AVAILABLE; no longer leader,
-//! NOT_COORDINATOR; out of time, REBALANCE_IN_PROGRESS.
+//! If the append fails, members get COORDINATOR_NOT_AVAILABLE for too few replicas, NOT_COORDINATOR for lost
+//! leadership, and REBALANCE_IN_PROGRESS for a timeout.
 
 use super::Name;
-use super::coordinator::{Asker, GroupCoordinator, Then, Turn};
+use super::coordinator::{Asker, GroupContext, GroupCoordinator, OnAppend};
 use super::metadata::{Group, GroupState};
 use super::rebalance::Reason;
 use crate::error::KafkaError;
@@ -23,17 +23,17 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 
 impl GroupCoordinator {
-    /// A member asks for its assignment. Replies itself, now or later.
+    /// Handles SyncGroup. The response is sent at once, or when the leader's assignment is committed.
     pub fn on_sync(&mut self, asker: Asker, request: SyncGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
-            self.refuse(&request.group, Asks::Sync)
+            self.check_ownership(&request.group, Asks::Sync)
         };
         let synced = match refused {
             Err(error) => Err(error.unwrap_or(KafkaError::RebalanceInProgress)),
-            Ok(()) => match self.turn(&request.group, env) {
-                Some((group, mut turn)) => group.sync(asker, request, &mut turn),
+            Ok(()) => match self.group_with_context(&request.group, env) {
+                Some((group, mut context)) => group.sync(asker, request, &mut context),
                 None => Err(KafkaError::UnknownMemberId),
             },
         };
@@ -43,8 +43,8 @@ impl GroupCoordinator {
     }
 }
 
-/// What members are told when the log refuses their group.
-pub(super) fn of_group(error: KafkaError) -> KafkaError {
+/// Maps the error of appending a group metadata record to the error that the members receive.
+pub(super) fn group_write_error(error: KafkaError) -> KafkaError {
     match error {
         KafkaError::UnknownTopicOrPartition
         | KafkaError::NotEnoughReplicas
@@ -61,7 +61,7 @@ impl Group {
         &mut self,
         asker: Asker,
         request: SyncGroupRequest,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
         let id = request.member;
         let other = |named: &Option<Name>, own: &Option<Name>| named.is_some() && named != own;
@@ -83,46 +83,48 @@ impl Group {
             self.sync_expires_at = None;
         }
         if self.state == GroupState::Stable {
-            self.tell_assignment(asker, &id, turn);
-            self.heard_of(&id, turn);
+            self.send_sync_response(asker, &id, context);
+            self.restart_session(&id, context);
             return Ok(());
         }
-        self.member_mut(&id).expect("it is a member").syncs = Some(asker);
+        self.member_mut(&id).expect("the membership was checked above").syncs = Some(asker);
         if self.is_leader(&id) {
             let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect();
             for member in &self.members {
                 assignments.entry(member.id.clone()).or_default();
             }
-            let then = Then::Assign { generation: self.generation, assignments: assignments.clone() };
-            turn.store_group(self, &assignments, then);
+            let on_append =
+                OnAppend::Assign { generation: self.generation, assignments: assignments.clone() };
+            context.store_group(self, &assignments, on_append);
         }
         Ok(())
     }
 
-    fn tell_assignment(&self, asker: Asker, id: &Name, turn: &mut Turn<'_, '_>) {
+    fn send_sync_response(&self, asker: Asker, id: &Name, context: &mut GroupContext<'_, '_>) {
         let response = SyncGroupResponse {
             error: None,
             protocol_type: self.protocol_type.clone(),
             protocol: self.protocol.clone(),
             assignment: self.member(id).map(|member| member.assignment.clone()).unwrap_or_default(),
         };
-        Group::answer(turn, asker, response.for_version(asker.version));
+        Group::respond(context, asker, response.for_version(asker.version));
     }
 
-    /// The assignment of a generation stands in the log, or does not. Of a generation that is over it means nothing.
-    pub(super) fn assigned(
+    /// Handles the result of appending a generation's assignment. The result is ignored if another rebalance has
+    /// started.
+    pub(super) fn on_assignment_stored(
         &mut self,
         generation: i32,
         mut assignments: BTreeMap<Name, Bytes>,
         stored: Result<Offset, KafkaError>,
-        turn: &mut Turn<'_, '_>,
+        context: &mut GroupContext<'_, '_>,
     ) {
         if self.state != GroupState::CompletingRebalance || self.generation != generation {
             return;
         }
         if let Err(error) = stored {
-            self.refuse_assignments(of_group(error), turn);
-            return self.prepare_rebalance(Reason::NotStored, turn);
+            self.fail_sync_requests(group_write_error(error), context);
+            return self.prepare_rebalance(Reason::NotStored, context);
         }
         for member in &mut self.members {
             member.assignment = assignments.remove(&member.id).unwrap_or_default();
@@ -131,11 +133,11 @@ impl Group {
         for index in 0..self.members.len() {
             let id = self.members[index].id.clone();
             if let Some(asker) = self.members[index].syncs.take() {
-                self.tell_assignment(asker, &id, turn);
-                self.heard_of(&id, turn);
+                self.send_sync_response(asker, &id, context);
+                self.restart_session(&id, context);
             }
         }
-        self.transition(GroupState::Stable, turn.env.wall);
-        turn.note(self, || GroupNote::Stable { generation });
+        self.transition(GroupState::Stable, context.env.wall);
+        context.note(self, || GroupNote::Stable { generation });
     }
 }

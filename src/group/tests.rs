@@ -1,5 +1,6 @@
-//! The coordinator by itself: a bench with a log, and a situation table for each release that differs.
+//! Tests of the group coordinator in isolation, with an in-memory log and a table of cases for releases that differ.
 
+mod commits;
 mod expiry;
 mod loading;
 mod sessions;
@@ -32,17 +33,17 @@ use bytes::Bytes;
 use std::sync::Arc;
 
 pub(crate) const GROUP: &str = "g";
-/// `session.timeout.ms` and `max.poll.interval.ms` of everybody here.
+/// `session.timeout.ms` and `max.poll.interval.ms` of every member in these tests.
 const SESSION: i64 = 10_000;
 const REBALANCE: i64 = 60_000;
 
-/// A coordinator that owns every partition, and its log.
+/// A coordinator that owns the partition of the test group, and its log.
 pub(crate) struct Bench {
     pub(crate) coordinator: GroupCoordinator,
     pub(crate) era: Era,
     pub(crate) env: TestEnv,
     asked: u32,
-    /// What was to be written; completed by hand.
+    /// The coordinator's queued writes, which a test completes explicitly.
     stores: Vec<Store>,
     log: Vec<RecordBatch>,
 }
@@ -66,7 +67,7 @@ impl Bench {
         bench
     }
 
-    /// Asks, in the newest version; what is answered at once is for this request or for others.
+    /// Sends a request in its newest version and returns its number. The request may also complete earlier requests.
     pub(crate) fn ask(&mut self, request: impl Into<Request>) -> u32 {
         let request = request.into();
         let version = request.api().newest_version(self.era.release).expect("known");
@@ -99,7 +100,7 @@ impl Bench {
         self.asked
     }
 
-    /// The answers since this was asked last, by request.
+    /// Takes the responses sent since the last call, each with the number of its request.
     pub(crate) fn answers(&mut self) -> Vec<(u32, Response)> {
         let answer = |effect| match effect {
             Effect::Reply { to, response } => Some((to.ordinal, response)),
@@ -124,7 +125,7 @@ impl Bench {
         self.answers().into_iter().filter_map(sync).collect()
     }
 
-    /// Lets time pass, stopping where the coordinator wants to be woken.
+    /// Advances the clock, and wakes the coordinator at each of its deadlines.
     pub(crate) fn wait(&mut self, millis: i64) {
         let until = self.env.now + Micros::from_millis(millis);
         while let Some(deadline) = self.coordinator.deadline().filter(|deadline| *deadline <= until) {
@@ -140,7 +141,7 @@ impl Bench {
         self.env.wall = Timestamp(1_000_000 + now.millis() as i64);
     }
 
-    /// All that was to be written is, or is refused.
+    /// Appends all queued writes to the log, or fails them all with the given error.
     pub(crate) fn complete_stores(&mut self, refused: Option<KafkaError>) {
         for store in std::mem::take(&mut self.stores) {
             let offset = self.log.last().map_or(Offset(0), |last| last.header.next_offset());
@@ -158,7 +159,7 @@ impl Bench {
         }
     }
 
-    /// Somebody new asks to join, and goes on with the id it is told, if it is told one.
+    /// Joins as a new member, and joins again after MEMBER_ID_REQUIRED. Returns the id from that error response.
     fn join_new(&mut self, client: &str) -> Option<Arc<str>> {
         self.ask(join("", client));
         let refused =
@@ -170,7 +171,7 @@ impl Bench {
         id
     }
 
-    /// A stable group of these clients, in the order of their ids' appearance: the leader is first.
+    /// Forms a stable group of these clients. Returns the member ids in join order, with the leader first.
     fn stable(&mut self, clients: &[&str]) -> Vec<Arc<str>> {
         clients.iter().for_each(|client| {
             self.join_new(client);
@@ -297,14 +298,14 @@ fn commit(member: &str, generation: i32, offset: i64) -> OffsetCommitRequest {
 }
 
 #[test]
-fn a_group_belongs_to_a_partition_by_the_hash_of_its_name() {
+fn a_group_maps_to_a_partition_by_the_hash_of_its_id() {
     for (group, partition) in [("", 0), ("a", 47), ("hello", 22), ("polygenelubricants", 0)] {
         assert_eq!(partition_for(group, 50), partition, "{group}");
     }
 }
 
 #[test]
-fn the_handshake_in_every_release() {
+fn join_and_sync_in_every_release() {
     for release in ["0.10.2", "0.11.0", "1.1", "2.1", "2.2", "2.3", "2.5", "2.8", "3.2", "3.9"] {
         let mut bench = Bench::of(release);
         let asks_first = bench.join_new("a").is_some();
@@ -313,17 +314,18 @@ fn the_handshake_in_every_release() {
         assert_eq!(asks_first, version >= 4, "{release}: KIP-394");
         let delayed = bench.joined();
         if release == "0.10.2" {
-            // KIP-134 is not there yet: the first is a generation of its own, and asked to join again.
+            // Before KIP-134 the first member gets a generation of its own, and must rejoin for the second member.
             assert_eq!((bench.generation(), bench.state()), (1, GroupState::PreparingRebalance));
             let first = bench.members()[0].clone();
             bench.ask(join(&first, "a"));
         } else {
-            assert!(delayed.is_empty(), "{release}: the first of a group waits for others");
+            assert!(delayed.is_empty(), "{release}: the first member waits for others");
             bench.wait(3_000 + 3_000);
         }
         let joined = bench.joined();
         assert_eq!(joined.len(), 2, "{release}");
-        let leader = joined.iter().find(|answer| !answer.members.is_empty()).expect("somebody leads");
+        let leader =
+            joined.iter().find(|answer| !answer.members.is_empty()).expect("one member is the leader");
         assert_eq!(leader.members.len(), 2, "{release}");
         assert!(joined.iter().all(|answer| answer.leader == leader.member), "{release}");
         assert_eq!(leader.members[1].subscription, "wishes of b", "{release}");
@@ -331,7 +333,7 @@ fn the_handshake_in_every_release() {
         assert_eq!(bench.state(), GroupState::CompletingRebalance);
         assert_eq!(leader.protocol_type.is_some(), version >= 7, "{release}: KIP-559");
 
-        // The other asks first and waits; the leader's assignment has to be written before anybody hears of it.
+        // The follower sends SyncGroup first and waits. No member gets the assignment before it is written.
         let members = bench.members();
         bench.ask(sync(&members[1], generation, Vec::new()));
         let parts = vec![(members[1].clone(), Bytes::from_static(b"all"))];
@@ -348,16 +350,16 @@ fn the_handshake_in_every_release() {
 }
 
 #[test]
-fn a_group_that_was_empty_waits_again_while_members_come() {
+fn the_initial_rebalance_delay_is_extended_while_members_join() {
     let mut bench = Bench::of("2.8");
     bench.join_new("a");
     bench.wait(2_999);
     bench.join_new("b");
     bench.wait(2_000);
-    assert!(bench.joined().is_empty(), "b came: another 3 s");
+    assert!(bench.joined().is_empty(), "b joined, so the delay is extended by 3 s");
     bench.wait(1_002);
     assert_eq!(bench.joined().len(), 2);
-    // One that has had a generation waits once.
+    // A group that has already had a generation does not extend the delay.
     let members = bench.members();
     for member in members {
         let leaving = LeavingMember { member, instance: None, reason: None };
@@ -373,7 +375,7 @@ fn a_group_that_was_empty_waits_again_while_members_come() {
 }
 
 #[test]
-fn who_is_silent_is_out_and_the_others_are_told() {
+fn a_member_without_heartbeats_is_removed_and_the_group_rebalances() {
     let mut bench = Bench::of("2.8");
     let members = bench.stable(&["a", "b"]);
     let generation = bench.generation();
@@ -388,12 +390,12 @@ fn who_is_silent_is_out_and_the_others_are_told() {
     assert_eq!(
         (joined[0].generation, joined[0].members.len()),
         (generation + 1, 1),
-        "nobody else is waited for"
+        "the group waits for no other member"
     );
 }
 
 #[test]
-fn who_does_not_join_in_time_is_out_though_it_sends_heartbeats() {
+fn a_member_that_does_not_rejoin_in_time_is_removed_despite_heartbeats() {
     let mut bench = Bench::of("2.8");
     let members = bench.stable(&["a", "b"]);
     let generation = bench.generation();
@@ -408,8 +410,8 @@ fn who_does_not_join_in_time_is_out_though_it_sends_heartbeats() {
 }
 
 #[test]
-fn what_joining_again_does_hangs_on_the_state() {
-    // Who, with what, and whether a rebalance begins.
+fn the_result_of_a_join_depends_on_the_member_and_the_group() {
+    // Each case: the index of the rejoining member, its subscription, and whether a rebalance starts.
     for (who, client, rebalances) in [(0, "a", true), (1, "b", false), (1, "other wishes", true)] {
         let mut bench = Bench::of("2.8");
         let members = bench.stable(&["a", "b"]);
@@ -432,8 +434,8 @@ fn what_joining_again_does_hangs_on_the_state() {
 }
 
 #[test]
-fn a_ghost_delays_a_rebalance_until_it_is_given_up() {
-    // G4: one asks to join while b does not, gives up, and asks again without an id.
+fn an_abandoned_join_delays_a_rebalance_until_it_expires() {
+    // A new client sends JoinGroup while b does not rejoin. The client gives up, and retries without a member id.
     for (release, ghosts) in [("2.1.0", 3), ("2.1.1", 3), ("2.2", 1)] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["b"]);
@@ -446,16 +448,20 @@ fn a_ghost_delays_a_rebalance_until_it_is_given_up() {
         let known = bench.members().len() - 1;
         let pending = bench.coordinator.group(GROUP).expect("a group").pending.len();
         assert_eq!(known + pending, 3, "{release}");
-        assert_eq!(known, if ghosts == 1 { 0 } else { 3 }, "{release}: an id costs nothing until it is used");
+        assert_eq!(known, if ghosts == 1 { 0 } else { 3 }, "{release}: a pending member id is not a member");
         if release == "2.2" {
             assert_eq!(bench.heartbeat(&members[0], generation), None, "no rebalance yet");
             bench.wait(SESSION / 2);
             assert_eq!(bench.heartbeat(&members[0], generation), None);
             bench.wait(SESSION / 2);
-            assert_eq!(bench.coordinator.group(GROUP).expect("a group").pending.len(), 0, "ids lapse");
+            assert_eq!(
+                bench.coordinator.group(GROUP).expect("a group").pending.len(),
+                0,
+                "pending member ids expire"
+            );
         }
     }
-    // b stays away from the rebalance for longer than five minutes.
+    // Member b does not rejoin for more than five minutes, which is the join timeout of a new member.
     for (release, left) in [("2.1.0", 1), ("2.1.1", 0)] {
         let mut bench = Bench::of(release);
         let slow = JoinGroupRequest { rebalance_timeout: Micros::from_millis(3_600_000), ..join("", "b") };
@@ -474,7 +480,7 @@ fn a_ghost_delays_a_rebalance_until_it_is_given_up() {
 }
 
 #[test]
-fn heartbeats_while_the_leader_deals_out() {
+fn heartbeats_in_completing_rebalance() {
     for (release, error, alive) in [
         ("2.6.0", Some(KafkaError::RebalanceInProgress), false),
         ("2.6.1", None, true),
@@ -495,8 +501,8 @@ fn heartbeats_while_the_leader_deals_out() {
             }
             bench.wait(SESSION / 4);
         }
-        assert_eq!(bench.members().len() == 2, alive, "{release}: nobody synced");
-        // G8: nobody gives up on a leader that never hands anything in, up to 2.8.0.
+        assert_eq!(bench.members().len() == 2, alive, "{release}: no member sent SyncGroup");
+        // Up to 2.8.0 the coordinator waits forever for a leader that sends heartbeats but no SyncGroup.
         if release == "2.8.0" {
             assert_eq!(bench.state(), GroupState::CompletingRebalance);
         }
@@ -504,7 +510,7 @@ fn heartbeats_while_the_leader_deals_out() {
 }
 
 #[test]
-fn who_never_asks_for_its_assignment_is_out_from_2_8_1_on() {
+fn a_member_that_never_syncs_is_removed_from_2_8_1_on() {
     for (release, members, state) in [
         ("2.8.0", 2, GroupState::CompletingRebalance),
         ("2.8.1", 1, GroupState::PreparingRebalance),
@@ -516,7 +522,7 @@ fn who_never_asks_for_its_assignment_is_out_from_2_8_1_on() {
         bench.wait(6_000);
         let (ids, generation) = (bench.members(), bench.generation());
         bench.answers();
-        // The leader never syncs; the other does, and waits.
+        // The leader never sends SyncGroup. The follower does, and waits.
         bench.ask(sync(&ids[1], generation, Vec::new()));
         for _ in 0..(REBALANCE / 5_000) {
             bench.heartbeat_quietly(&ids[0], generation);
@@ -530,7 +536,7 @@ fn who_never_asks_for_its_assignment_is_out_from_2_8_1_on() {
 }
 
 impl Bench {
-    /// A heartbeat whose answer is nobody's concern; others stay.
+    /// Sends a heartbeat and discards its response. Other responses are kept.
     fn heartbeat_quietly(&mut self, id: &Arc<str>, generation: i32) {
         self.ask(HeartbeatRequest { group: GROUP.into(), generation, member: id.clone(), instance: None });
         let is_heartbeat =
@@ -540,122 +546,7 @@ impl Bench {
 }
 
 #[test]
-fn commits_by_who_and_when() {
-    let mut bench = Bench::of("2.8");
-    assert_eq!(bench.fetch(), Ok(-1), "nobody committed");
-    assert_eq!(bench.commit("a", 3, 5), Some(KafkaError::IllegalGeneration), "no such group");
-    assert_eq!(bench.commit("", -1, 5), None, "who is no member only keeps its offsets here");
-    assert_eq!(bench.fetch(), Ok(5));
-    let members = bench.stable(&["a"]);
-    let generation = bench.generation();
-    bench.answers();
-    assert_eq!(bench.commit("", -1, 6), Some(KafkaError::UnknownMemberId), "the group has members now");
-    assert_eq!(bench.commit("stranger", generation, 6), Some(KafkaError::UnknownMemberId));
-    assert_eq!(bench.commit(&members[0], generation - 1, 6), Some(KafkaError::IllegalGeneration));
-    assert_eq!(bench.commit(&members[0], generation, 6), None);
-    assert_eq!(bench.fetch(), Ok(6));
-    // Not seen before it is written.
-    bench.ask(commit(&members[0], generation, 7));
-    assert_eq!((bench.fetch(), bench.answers().len()), (Ok(6), 0));
-    bench.complete_stores(Some(KafkaError::NotEnoughReplicas));
-    let Some((_, Response::OffsetCommit(answer))) = bench.answers().pop() else { panic!("answered") };
-    assert_eq!(answer.partitions[0].1, Some(KafkaError::CoordinatorNotAvailable));
-    assert_eq!(bench.fetch(), Ok(6));
-    // The rebalance has begun: still taken. The generation has: not any more.
-    bench.ask(join("", "b"));
-    bench.join_new("b");
-    bench.answers();
-    assert_eq!(bench.state(), GroupState::PreparingRebalance);
-    assert_eq!(bench.commit(&members[0], generation, 8), None);
-    bench.ask(join(&members[0], "a"));
-    bench.wait(SESSION);
-    assert_eq!(bench.state(), GroupState::CompletingRebalance);
-    bench.answers();
-    assert_eq!(bench.commit(&members[0], generation + 1, 9), Some(KafkaError::RebalanceInProgress));
-    assert_eq!(bench.commit(&members[0], generation, 9), Some(KafkaError::IllegalGeneration));
-}
-
-#[test]
-fn commits_of_strangers_while_the_leader_deals_out() {
-    for (release, error) in [("2.3", KafkaError::RebalanceInProgress), ("2.4", KafkaError::UnknownMemberId)] {
-        let mut bench = Bench::of(release);
-        bench.join_new("a");
-        bench.wait(3_000);
-        bench.answers();
-        assert_eq!(bench.commit("stranger", 1, 9), Some(error), "{release}");
-    }
-}
-
-#[test]
-fn a_new_coordinator_knows_what_stands_in_the_log() {
-    let mut bench = Bench::of("2.8");
-    let members = bench.stable(&["a", "b"]);
-    let generation = bench.generation();
-    bench.answers();
-    assert_eq!(bench.commit(&members[0], generation, 6), None);
-    assert_eq!(bench.commit(&members[0], generation, 7), None);
-
-    let partition = bench.coordinator.partition_of(GROUP);
-    let log = std::mem::take(&mut bench.log);
-    bench.ask(join(&members[1], "other wishes"));
-    bench.coordinator.on_resignation(partition, &mut bench.env.env());
-    assert_eq!(bench.joined()[0].error, Some(KafkaError::NotCoordinator), "who waits is told");
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
-    assert_eq!(bench.heartbeat(&members[0], generation), Some(KafkaError::NotCoordinator));
-
-    bench.coordinator.on_election(partition, bench.env.now);
-    assert_eq!(bench.coordinator.deadline(), Some(bench.env.now), "it is read in the next turn");
-    assert_eq!(bench.coordinator.to_load().map(|partition| partition.partition), Some(partition));
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::CoordinatorLoadInProgress)));
-    assert_eq!(bench.heartbeat(&members[0], generation), None, "blindly");
-    bench.ask(sync(&members[0], generation, Vec::new()));
-    assert_eq!(bench.synced()[0].error, Some(KafkaError::RebalanceInProgress));
-    let reading = Reading { buffers: vec![log], end: End::Reached };
-    bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
-
-    assert_eq!(
-        (bench.state(), bench.generation(), bench.members()),
-        (GroupState::Stable, generation, members.clone())
-    );
-    assert_eq!(bench.fetch(), Ok(7), "the last word counts");
-    bench.ask(sync(&members[1], generation, Vec::new()));
-    assert_eq!(bench.synced()[0].assignment, "part of b");
-    bench.wait(SESSION);
-    assert_eq!(bench.state(), GroupState::Empty, "who is not heard of is out, as ever");
-}
-
-#[test]
-fn a_tombstone_takes_an_offset_away() {
-    let mut bench = Bench::of("2.8");
-    assert_eq!(bench.commit("", -1, 5), None);
-    let key = Key::Offset { group: GROUP.into(), partition: TopicPartition::new("t", 0) }.write();
-    let tombstone = ProducerRecord { key: Some(key), value: None, headers: Vec::new() };
-    let set = RecordSet::build_at(MessageFormat::V2, bench.env.wall, &[tombstone]);
-    let mut log = std::mem::take(&mut bench.log);
-    let partition = bench.coordinator.partition_of(GROUP);
-    for (with_tombstone, offset) in [(false, 5), (true, -1)] {
-        if with_tombstone {
-            log.push(set.entries()[0].clone());
-        }
-        bench.coordinator.on_resignation(partition, &mut bench.env.env());
-        bench.coordinator.on_election(partition, bench.env.now);
-        let reading = Reading { buffers: vec![log.clone()], end: End::Reached };
-        bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
-        assert_eq!(bench.fetch(), Ok(offset));
-    }
-}
-
-#[test]
-fn while_a_group_is_loaded_an_old_coordinator_denies_it() {
-    let mut bench = Bench::of("1.1");
-    let partition = bench.coordinator.partition_of(GROUP);
-    bench.coordinator.on_resignation(partition, &mut bench.env.env());
-    bench.coordinator.on_election(partition, bench.env.now);
-    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
-}
-
-#[test]
-fn an_assignment_that_cannot_be_written_is_dealt_out_anew() {
+fn a_failed_write_of_the_assignment_starts_a_rebalance() {
     let mut bench = Bench::of("2.8");
     bench.join_new("a");
     bench.wait(3_000);
@@ -668,7 +559,7 @@ fn an_assignment_that_cannot_be_written_is_dealt_out_anew() {
 }
 
 #[test]
-fn the_assignor_that_most_like_best_of_those_all_know() {
+fn the_common_assignor_with_the_most_votes_is_selected() {
     let mut bench = Bench::of("2.8");
     let wishes =
         |names: &[&str]| names.iter().map(|name| (Arc::from(*name), Bytes::new())).collect::<Vec<_>>();

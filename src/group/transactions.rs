@@ -1,16 +1,17 @@
-//! Offsets that are committed with a transaction (`handleTxnCommitOffsets`, `scheduleHandleTxnCompletion`).
+//! Offsets that are committed in a transaction (`handleTxnCommitOffsets`, `scheduleHandleTxnCompletion`).
 //!
-//! 1. They are appended to the group's partition under the producer's id and epoch, and stay *pending* until the transaction ends.
-//! 2. The marker of the transaction decides: they count, unless something newer was committed meanwhile, or they are forgotten.
-//! 3. Whoever asks for offsets that are stable waits for that (KIP-447).
+//! 1. The offsets are appended to the group's partition with the producer's id and epoch, and stay *pending* until the
+//!    transaction ends.
+//! 2. A commit marker applies them, unless a newer offset was committed meanwhile. An abort marker drops them.
+//! 3. An OffsetFetch that requires stable offsets must be retried until the marker is written (KIP-447).
 //!
-//! Who commits need not be a member, unless it says which one it is (rule `offsets-of-members`). A commit without a generation
-//! to a group without members follows rule `simple-commit`, as in OffsetCommit.
+//! Group membership is checked only if the request identifies a member (rule `offsets-of-members`). A commit without a
+//! generation to a group without members follows rule `simple-commit`, as in OffsetCommit.
 //!
-//! In some releases the decision is taken on the thread that also loads groups, after the marker was answered (KAFKA-17507). Here a
-//! step is atomic: it is taken with the marker.
+//! Some releases apply the marker on the thread that also loads groups, after the WriteTxnMarkers response
+//! (KAFKA-17507). Here it is applied in the same step that writes the marker.
 
-use super::coordinator::{Asker, GroupCoordinator, Then};
+use super::coordinator::{Asker, GroupCoordinator, OnAppend};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use super::{Name, offsets};
@@ -23,10 +24,10 @@ use crate::messages::txn_offset_commit::{
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 
-/// Whether a `group.instance.id` that the group does not know makes a commit one of an unknown member (PR 9958).
+/// Whether a commit with an unknown `group.instance.id` is treated as a commit from an unknown member (PR 9958).
 const INSTANCE_NAMES_MEMBER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
-/// A commit on its way into the log.
+/// A transactional offset commit whose append has not completed.
 #[derive(Clone, Debug)]
 pub(super) struct TxnCommit {
     asker: Asker,
@@ -37,7 +38,8 @@ pub(super) struct TxnCommit {
 }
 
 impl GroupCoordinator {
-    /// Offsets are committed with a transaction. `refused`: why its coordinator does not know of them. Replies, now or later.
+    /// Handles TxnOffsetCommit. `refused` is the error from verifying the transaction with its coordinator, if any. The
+    /// response is sent at once, or when the append completes.
     pub fn on_txn_offset_commit(
         &mut self,
         asker: Asker,
@@ -59,7 +61,7 @@ impl GroupCoordinator {
         env: &mut Env<'_>,
     ) {
         if request.partitions.is_empty() {
-            return answer(asker, &[], None, refused, env);
+            return send_txn_commit_response(asker, &[], None, refused, env);
         }
         let accepted = unverified.map_or_else(|| self.accept_txn_commit(&request.group, env), Err);
         let accepted = accepted.map_err(|error| {
@@ -73,65 +75,66 @@ impl GroupCoordinator {
                 Ok(()) if self.is_metadata_too_large(&committed) => {
                     refused.push((partition, KafkaError::OffsetMetadataTooLarge));
                 }
-                Ok(()) => offsets.push((partition, self.committed(committed, None, env.wall))),
+                Ok(()) => offsets.push((partition, self.to_offset_and_metadata(committed, None, env.wall))),
             }
         }
         if offsets.is_empty() {
-            return answer(asker, &[], None, refused, env);
+            return send_txn_commit_response(asker, &[], None, refused, env);
         }
         let (group, producer) = (request.group.group, request.producer);
         let key = |partition| Key::Offset { group: group.clone(), partition }.write();
         let records =
             offsets.iter().map(|(partition, of)| (key(*partition), Some(of.write(&self.era)))).collect();
-        let Some((known, mut turn)) = self.turn(&group, env) else { return };
+        let Some((known, mut context)) = self.group_with_context(&group, env) else { return };
         let pending = known.pending_txn_offsets.entry(producer.0).or_default();
         for (partition, committed) in &offsets {
-            // Where it stands is known when it does.
+            // The offset of the record is filled in when the append completes.
             let record = CommittedRecord { appended_at: Offset::NONE, committed: committed.clone() };
             pending.insert(*partition, record);
         }
-        let then = Then::TxnCommit(TxnCommit { asker, producer_id: producer.0, offsets, refused });
-        turn.store_in_transaction(&group, records, producer, then);
+        let on_append = OnAppend::TxnCommit(TxnCommit { asker, producer_id: producer.0, offsets, refused });
+        context.store_in_transaction(&group, records, producer, on_append);
     }
 
     fn accept_txn_commit(
         &mut self,
-        who: &ConsumerGroupMetadata,
+        consumer: &ConsumerGroupMetadata,
         env: &mut Env<'_>,
     ) -> Result<(), KafkaError> {
-        self.check_status(&who.group)?;
-        let is_unknown = !self.groups.contains_key(&who.group);
-        if is_unknown && who.generation >= 0 && offsets::has_new_errors(&self.era) {
+        self.check_status(&consumer.group)?;
+        let is_unknown = !self.groups.contains_key(&consumer.group);
+        if is_unknown && consumer.generation >= 0 && offsets::has_new_errors(&self.era) {
             return Err(KafkaError::IllegalGeneration);
         }
-        self.get_or_add(&who.group, env);
-        let (group, rules) = (&self.groups[&who.group], &self.era.rules);
-        let names_member = !who.member.is_empty() || who.instance.is_some();
-        if who.generation < 0
+        self.get_or_add(&consumer.group, env);
+        let (group, rules) = (&self.groups[&consumer.group], &self.era.rules);
+        let names_member = !consumer.member.is_empty() || consumer.instance.is_some();
+        if consumer.generation < 0
             && group.state == GroupState::Empty
             && env.decide(rules.simple_commit, |rule| rule.is_taken(names_member))
         {
             return Ok(());
         }
-        let is_fenced = group.is_fenced(&who.member, who.instance.as_ref());
+        let is_fenced = group.is_fenced(&consumer.member, consumer.instance.as_ref());
         let instance_counts = is_fenced || self.era.release.look_up(INSTANCE_NAMES_MEMBER) == Some(&true);
-        let says_who =
-            who.generation >= 0 || !who.member.is_empty() || who.instance.is_some() && instance_counts;
-        let is_checked = says_who && env.decide(rules.offsets_of_members, |rule| rule.is_checked());
+        let identifies_member = consumer.generation >= 0
+            || !consumer.member.is_empty()
+            || consumer.instance.is_some() && instance_counts;
+        let is_checked = identifies_member && env.decide(rules.offsets_of_members, |rule| rule.is_checked());
         if !is_checked {
             Ok(())
         } else if is_fenced {
             Err(KafkaError::FencedInstanceId)
-        } else if !group.has(&who.member) {
+        } else if !group.has(&consumer.member) {
             Err(KafkaError::UnknownMemberId)
-        } else if who.generation != group.generation {
+        } else if consumer.generation != group.generation {
             Err(KafkaError::IllegalGeneration)
         } else {
             Ok(())
         }
     }
 
-    /// What was to be written stands in the log, or does not.
+    /// Applies the result of appending a transactional offset commit, and responds to the request.
     pub(super) fn on_txn_commit_stored(
         &mut self,
         name: &Name,
@@ -155,11 +158,12 @@ impl GroupCoordinator {
             }
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        let error = stored.err().map(|error| offsets::of_commit(error, &self.era));
-        answer(asker, &partitions, error, refused, env);
+        let error = stored.err().map(|error| offsets::commit_error(error, &self.era));
+        send_txn_commit_response(asker, &partitions, error, refused, env);
     }
 
-    /// The transaction of a producer has ended in a partition of groups.
+    /// Applies or drops a producer's pending offsets after its marker is written to a partition of
+    /// `__consumer_offsets`.
     pub fn on_transaction_completed(
         &mut self,
         partition: i32,
@@ -171,7 +175,7 @@ impl GroupCoordinator {
         let of_partition = |name: &Name| super::partition_for(name, partitions) == partition;
         for (name, group) in self.groups.iter_mut().filter(|(name, _)| of_partition(name)) {
             let Some(pending) = group.pending_txn_offsets.remove(&producer_id) else { continue };
-            let offsets = if committed { group.take_over(pending) } else { Vec::new() };
+            let offsets = if committed { group.apply_txn_offsets(pending) } else { Vec::new() };
             if committed {
                 env.note(|| Note::Group(name.clone(), GroupNote::Committed { offsets }));
             }
@@ -180,13 +184,14 @@ impl GroupCoordinator {
 }
 
 impl Group {
-    /// Whether an open transaction may move a committed offset.
+    /// Returns whether an open transaction has a pending offset for this partition.
     pub(super) fn is_unstable(&self, partition: TopicPartition) -> bool {
         self.pending_txn_offsets.values().any(|pending| pending.contains_key(&partition))
     }
 
-    /// Offsets of a transaction that was committed count, unless newer ones are known. Returns them.
-    pub(super) fn take_over(
+    /// Applies the offsets of a committed transaction, except where a newer offset is known. Returns the applied
+    /// offsets.
+    pub(super) fn apply_txn_offsets(
         &mut self,
         pending: impl IntoIterator<Item = (TopicPartition, CommittedRecord)>,
     ) -> Vec<(TopicPartition, Offset)> {
@@ -203,7 +208,7 @@ impl Group {
     }
 }
 
-fn answer(
+fn send_txn_commit_response(
     asker: Asker,
     stored: &[TopicPartition],
     error: Option<KafkaError>,

@@ -1,51 +1,51 @@
-//! Facts about a broker as a process.
+//! Notes about a broker process.
 
 use super::notes;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch};
 use crate::messages::ApiKey;
 
 notes! {
-    /// A fact about a broker.
+    /// A note about a broker process.
     BrokerNote {
-        /// It has started and read its log directory.
+        /// The broker started and read its log directory.
         Started {
-            /// Whether its last life stopped in order.
+            /// Whether the previous incarnation shut down cleanly.
             clean: bool,
-            /// How many partitions it found.
+            /// The number of partitions found in the log directory.
             partitions: usize,
         },
-        /// Its znode under `/brokers/ids` stands.
+        /// The broker created its znode under `/brokers/ids`.
         Registered {
-            /// The life it thereby has.
+            /// The broker epoch of this registration.
             epoch: BrokerEpoch,
         },
-        /// Its session with ZooKeeper has expired.
+        /// The broker's ZooKeeper session expired.
         SessionExpired,
-        /// Its connection to ZooKeeper is lost; its session may live.
+        /// The broker lost its connection to ZooKeeper. The session may still be alive.
         ZooKeeperLost,
-        /// Its connection to ZooKeeper is back, in the same session.
+        /// The broker reconnected to ZooKeeper in the same session.
         ZooKeeperBack,
-        /// It began a controlled shutdown.
+        /// The broker started a controlled shutdown.
         ShutdownStarted,
-        /// The controller has moved its leaders away, or refused.
+        /// The controller responded to the broker's controlled shutdown request.
         ShutdownAnswered {
-            /// How many partitions it still leads.
+            /// The number of partitions that the broker still leads.
             remaining: usize,
         },
-        /// It refused a control request of a deposed controller or for an earlier life.
+        /// The broker rejected a control request with a stale controller epoch or broker epoch.
         ControlRequestRefused {
-            /// Which API.
+            /// The API of the rejected request.
             api: ApiKey,
-            /// The sender.
+            /// The controller that sent the request.
             controller: BrokerId,
-            /// The sender's epoch.
+            /// The controller epoch in the request.
             controller_epoch: ControllerEpoch,
-            /// Why, by Kafka's name.
+            /// The error that the broker returned.
             error: crate::error::KafkaError,
         },
-        /// Its ports are closed, and its shutdown never ends.
+        /// The broker has closed its ports, but its shutdown never finishes.
         ShutdownHangs,
-        /// Its log directory failed.
+        /// The broker's log directory failed.
         LogDirectoryFailed,
     }
 }

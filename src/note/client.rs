@@ -1,4 +1,4 @@
-//! Facts about producers, consumers and operators' tools.
+//! Notes about producers, consumers and admin clients.
 
 use super::{Decided, notes};
 use crate::command::{ClientError, SendId};
@@ -7,129 +7,129 @@ use crate::time::Micros;
 use std::sync::Arc;
 
 notes! {
-    /// A fact about a client.
+    /// A note about a client.
     ClientNote {
-        /// It asked for metadata and was answered.
+        /// The client received a Metadata response.
         MetadataRefreshed {
-            /// By whom.
+            /// The broker that responded.
             broker: NodeId,
-            /// Leaders that are other than before: partition, leader, epoch.
+            /// The leadership changes: each with the partition, the new leader and its epoch.
             changes: Vec<(TopicPartition, Option<BrokerId>, Option<LeaderEpoch>)>,
         },
-        /// A producer will send a batch again.
+        /// A producer will retry a batch.
         Retries {
-            /// Which send.
+            /// The id of the send that is retried.
             send: SendId,
-            /// Where.
+            /// The partition of the batch.
             partition: TopicPartition,
-            /// Why.
+            /// The error that caused the retry.
             error: ClientError,
-            /// Whom it had asked.
+            /// The broker that the failed attempt was sent to.
             broker: BrokerId,
         },
-        /// A producer splits a batch that was refused as too large.
+        /// A producer splits a batch that the broker rejected as too large.
         BatchSplit {
-            /// Which partition.
+            /// The partition of the batch.
             partition: TopicPartition,
-            /// Into how many.
+            /// The number of resulting batches.
             parts: u32,
         },
-        /// The sender thread of a producer ends, since a batch was split too often.
+        /// A producer's sender thread dies because a batch was split too often.
         SenderDies,
-        /// A producer cannot send a batch again, since it has lost track of it.
+        /// A producer cannot retry a batch because it has lost track of the batch.
         BatchForgotten {
-            /// Which partition.
+            /// The partition of the batch.
             partition: TopicPartition,
         },
-        /// A consumer throws away records that it has fetched and not returned.
+        /// A consumer discards records that it has fetched but not returned to the application.
         FetchedInVain {
-            /// Which partition.
+            /// The partition of the discarded records.
             partition: TopicPartition,
-            /// Whether the partition is paused; else its position is in doubt.
+            /// True if the partition is paused; false if the consumer has no valid position in it.
             is_paused: bool,
         },
-        /// An idempotent producer was given an id.
+        /// An idempotent producer received a producer id.
         ProducerIdGiven {
-            /// The id.
+            /// The producer id.
             id: i64,
-            /// The epoch that it begins with.
+            /// The initial producer epoch.
             epoch: i16,
         },
-        /// An idempotent producer gives up its id, to begin as another.
+        /// An idempotent producer resets its producer id, and will request a new one.
         ProducerIdGivenUp {
-            /// The rule.
+            /// The rule that decided the reset.
             decided: Decided,
         },
-        /// An idempotent producer numbers the records of a partition from 0 again.
+        /// An idempotent producer restarts the sequence numbers of a partition at 0.
         NumbersFromZero {
-            /// Which partition.
+            /// The partition whose sequence restarts.
             partition: TopicPartition,
-            /// In which of its epochs.
+            /// The producer epoch of the new sequence.
             epoch: i16,
-            /// The rule.
+            /// The rule that decided the restart.
             decided: Decided,
         },
-        /// A producer asks its coordinator for its id, or for its next epoch.
+        /// A producer sends InitProducerId to its transaction coordinator, for a producer id or an epoch bump.
         AsksForEpoch {
             /// `transactional.id`.
             transactional_id: Arc<str>,
         },
-        /// A producer knows the coordinator of its transactions.
+        /// A producer discovered its transaction coordinator.
         TransactionCoordinatorFound {
             /// `transactional.id`.
             transactional_id: Arc<str>,
-            /// The broker.
+            /// The broker that is the transaction coordinator.
             broker: BrokerId,
         },
-        /// A coordinator has given a producer its id and epoch for the next transactions.
+        /// A producer received the producer id and epoch for its next transactions from the coordinator.
         TransactionsReady {
-            /// The id.
+            /// The producer id.
             id: i64,
-            /// The epoch.
+            /// The producer epoch.
             epoch: i16,
         },
-        /// A producer tells its coordinator of partitions that it will send to.
+        /// A producer sends AddPartitionsToTxn for partitions that it will write to.
         AddsToTransaction {
-            /// Which.
+            /// The partitions to add to the transaction.
             partitions: Vec<TopicPartition>,
         },
-        /// A producer has to wait: its coordinator is busy with its last transaction.
+        /// A producer must wait because the coordinator is still completing its previous transaction.
         CoordinatorBusy,
-        /// A producer has lost its `transactional.id` to another, or to the coordinator's clock.
+        /// A producer is fenced: another producer took its `transactional.id`, or its transaction timed out.
         Fenced {
-            /// The rule, if it mattered.
+            /// The rule that decided, if a rule affected the outcome.
             decided: Option<Decided>,
         },
-        /// A transaction can only be aborted.
+        /// A producer has an abortable error: its transaction can only be aborted.
         CanOnlyAbort {
-            /// Why.
+            /// The abortable error.
             error: crate::error::KafkaError,
-            /// The rule, if it mattered.
+            /// The rule that decided, if a rule affected the outcome.
             decided: Option<Decided>,
         },
-        /// A producer can have no transactions any more.
+        /// A producer has a fatal error, and cannot run any more transactions.
         TransactionsEnd {
-            /// Why.
+            /// The fatal error.
             error: crate::error::KafkaError,
-            /// The rule, if it mattered.
+            /// The rule that decided, if a rule affected the outcome.
             decided: Option<Decided>,
         },
-        /// An application waits in `send()`: `buffer.memory` is used up.
+        /// An application blocks in `send()` because `buffer.memory` is exhausted.
         BufferFull {
-            /// Which send.
+            /// The id of the blocked send.
             send: SendId,
         },
         /// An application calls `send()`, which never returns (rule `empty-batch-size`).
         SendHangs {
-            /// Which send.
+            /// The id of the send that never returns.
             send: SendId,
         },
         /// The client cannot get metadata from any known broker. It discards its metadata and uses `bootstrap.servers`
         /// again.
         Rebootstraps,
-        /// A producer has forgotten the metadata of a topic that it has not sent to for a while.
+        /// A producer expired the metadata of a topic that it has not sent to for a while.
         TopicForgotten {
-            /// The topic.
+            /// The topic whose metadata expired.
             topic: crate::ids::Topic,
         },
         /// The client has closed a connection after `connections.max.idle.ms`.
@@ -137,78 +137,78 @@ notes! {
             /// The broker at the other end.
             node: NodeId,
         },
-        /// A connection to a broker was lost.
+        /// The client lost its connection to a broker.
         ConnectionLost {
-            /// Which broker's.
+            /// The broker at the other end.
             node: NodeId,
-            /// Whether it closed it itself, after `request.timeout.ms`.
+            /// Whether the client closed the connection itself, after `request.timeout.ms`.
             timed_out: bool,
         },
-        /// A consumer checks its position with a new leader (KIP-320).
+        /// A consumer validates its position with a new leader (KIP-320).
         PositionChecked {
-            /// Which partition.
+            /// The partition whose position is validated.
             partition: TopicPartition,
-            /// The epoch of its last record.
+            /// The leader epoch of the last consumed record.
             epoch: LeaderEpoch,
-            /// Where that epoch ended.
+            /// The end offset of that epoch, according to the leader.
             end_offset: Offset,
-            /// Its position.
+            /// The consumer's position.
             position: Offset,
         },
-        /// A consumer has a position now.
+        /// A consumer reset its position in a partition.
         PositionReset {
-            /// Which partition.
+            /// The partition whose position is reset.
             partition: TopicPartition,
-            /// Where.
+            /// The new position.
             offset: Offset,
         },
-        /// A consumer knows the coordinator of its group.
+        /// A consumer discovered its group coordinator.
         CoordinatorFound {
-            /// The group.
+            /// The group id.
             group: Arc<str>,
-            /// The broker.
+            /// The broker that is the group coordinator.
             broker: BrokerId,
         },
-        /// A consumer asks to be in the next generation of its group.
+        /// A consumer sends JoinGroup to join the next generation of its group.
         Joins {
-            /// The group.
+            /// The group id.
             group: Arc<str>,
-            /// What it keeps reading meanwhile.
+            /// The partitions that the consumer keeps reading during the rebalance.
             keeps: Vec<TopicPartition>,
         },
-        /// A consumer leads its group, and has dealt out the partitions.
+        /// A consumer, as the group leader, assigned the partitions to the members.
         DealsOut {
-            /// The assignor.
+            /// The name of the assignor.
             assignor: Option<Arc<str>>,
-            /// Member by member.
+            /// The partitions assigned to each member.
             assignment: Vec<(Arc<str>, Vec<TopicPartition>)>,
         },
         /// The application of a consumer in a group calls `poll`.
         Polls,
-        /// `poll` has returned.
+        /// A consumer's `poll` returned.
         PollReturned {
-            /// With so many records.
+            /// The number of records that `poll` returned.
             records: u32,
         },
-        /// The application of a consumer has not polled for too long: it leaves its group.
+        /// A consumer leaves its group because its application has not polled within `max.poll.interval.ms`.
         PollTimedOut {
             /// `max.poll.interval.ms`.
             interval: Micros,
         },
-        /// A fetch was refused; a refusal that is only repeated is noted once.
+        /// A consumer's fetch failed. An error that only repeats is noted once.
         FetchRefused {
-            /// Which partition.
+            /// The partition that the consumer fetched.
             partition: TopicPartition,
-            /// Its position.
+            /// The consumer's position.
             offset: Offset,
-            /// Why.
+            /// The error in the fetch response.
             error: crate::error::KafkaError,
         },
     }
 }
 
 impl ClientNote {
-    /// The rule that decided, if one did.
+    /// Returns the rule that decided the noted event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             ClientNote::ProducerIdGivenUp { decided } | ClientNote::NumbersFromZero { decided, .. } => {

@@ -1,4 +1,4 @@
-//! Facts about the controller.
+//! Notes about the ZooKeeper controller.
 
 use super::notes;
 use crate::common::{PartitionState, ReplicaState};
@@ -11,22 +11,22 @@ use std::fmt;
 pub enum LeadershipReason {
     /// The partition is new.
     NewPartition,
-    /// Its leader had gone.
+    /// The partition's leader went offline.
     Offline,
-    /// An operator has asked for any leader there is.
+    /// An operator requested an unclean leader election.
     Unclean,
-    /// It moves to other replicas.
+    /// The partition is being reassigned to other replicas.
     Reassignment,
-    /// The preferred leader takes over.
+    /// The preferred replica becomes the leader.
     Preferred,
-    /// Its leader is about to stop.
+    /// The partition's leader is in a controlled shutdown.
     ControlledShutdown,
-    /// A replica had gone.
+    /// A replica of the partition went offline.
     ReplicaOffline,
 }
 
 impl LeadershipReason {
-    /// The reason in a word or two.
+    /// Returns the reason as a short phrase.
     pub fn name(self) -> &'static str {
         match self {
             LeadershipReason::NewPartition => "new partition",
@@ -47,132 +47,134 @@ impl fmt::Display for LeadershipReason {
 }
 
 notes! {
-    /// A fact about the controller.
+    /// A note about the ZooKeeper controller.
     ControllerNote {
-        /// It won `/controller`.
+        /// The broker created `/controller` and became the controller.
         Elected {
-            /// Its epoch.
+            /// The new controller epoch.
             epoch: ControllerEpoch,
         },
-        /// It lost the race for `/controller`, or saw another win.
+        /// The broker lost the race for `/controller`, or saw another broker win it.
         Follows {
-            /// The controller.
+            /// The broker that is the controller.
             controller: BrokerId,
         },
-        /// It has registered its watches and read everything back.
+        /// The controller registered its watches and read the cluster state from ZooKeeper.
         Initialized {
-            /// Live brokers.
+            /// The live brokers.
             brokers: Vec<BrokerId>,
-            /// How many partitions.
+            /// The number of partitions in the cluster.
             partitions: usize,
         },
-        /// It is controller no more.
+        /// The broker resigned as controller.
         Resigned {
-            /// The epoch it had.
+            /// The controller epoch that the broker had.
             epoch: ControllerEpoch,
         },
-        /// It takes an event from its queue: `BrokerChange`, `TopicChange`, `IsrChangeNotification`, `Reelect`, ...
+        /// The controller takes an event from its queue: `BrokerChange`, `TopicChange`, `IsrChangeNotification`,
+        /// `Reelect`, ...
         Event {
-            /// Kafka's name of the event in this era.
+            /// Kafka's name for the event in this release.
             name: &'static str,
-            /// Whether it only keeps the books: an ISR that changed, an answer that came.
+            /// Whether the event is only bookkeeping, such as an ISR change notification or a received response.
             routine: bool,
         },
-        /// Brokers came or went.
+        /// The controller saw brokers start or fail.
         BrokersChanged {
-            /// The event that made it look, by its name of the release.
+            /// The event that triggered the check, by its name in this release.
             event: &'static str,
-            /// New ones.
+            /// The brokers that started.
             started: Vec<BrokerId>,
-            /// Lost ones.
+            /// The brokers that failed.
             failed: Vec<BrokerId>,
-            /// Ones that came back in another life before anybody looked (KIP-380).
+            /// The brokers that restarted before the controller noticed their failure (KIP-380).
             bounced: Vec<BrokerId>,
         },
-        /// `onBrokerFailure` begins.
+        /// The controller starts `onBrokerFailure`.
         BrokerFailure {
-            /// Whose.
+            /// The brokers that failed.
             brokers: Vec<BrokerId>,
         },
-        /// `onBrokerStartup` begins.
+        /// The controller starts `onBrokerStartup`.
         BrokerStartup {
-            /// Whose.
+            /// The brokers that started.
             brokers: Vec<BrokerId>,
         },
         /// A partition changed state: `NewPartition`, `OnlinePartition`, `OfflinePartition`, `NonExistentPartition`.
         PartitionState {
-            /// Which.
+            /// The partition that changed state.
             partition: TopicPartition,
-            /// Before.
+            /// The previous partition state.
             from: PartitionState,
-            /// After.
+            /// The new partition state.
             to: PartitionState,
         },
         /// A replica changed state: `NewReplica`, `OnlineReplica`, `OfflineReplica`, ...
         ReplicaState {
-            /// Which partition.
+            /// The partition of the replica.
             partition: TopicPartition,
-            /// On which broker.
+            /// The broker that hosts the replica.
             broker: BrokerId,
-            /// Before.
+            /// The previous replica state.
             from: ReplicaState,
-            /// After.
+            /// The new replica state.
             to: ReplicaState,
         },
-        /// It wrote a partition's leader and ISR.
+        /// The controller wrote a partition's leader and ISR to ZooKeeper.
         LeaderAndIsrWritten {
-            /// Which.
+            /// The partition whose state was written.
             partition: TopicPartition,
             /// The leader; [`BrokerId::NONE`] for none.
             leader: BrokerId,
-            /// Its epoch.
+            /// The leader epoch.
             epoch: LeaderEpoch,
-            /// The ISR.
+            /// The new ISR.
             isr: Vec<BrokerId>,
-            /// Why.
+            /// The reason for the change.
             reason: LeadershipReason,
-            /// Whether the leader is outside the ISR: a declared loss.
+            /// Whether the leader was elected from outside the ISR, which accepts data loss.
             unclean: bool,
         },
-        /// It looked at the balance of leaders: not all that prefer this broker are led by it.
+        /// The leader balance check found that a broker does not lead all partitions for which it is the preferred
+        /// replica.
         Imbalance {
-            /// The preferred leader.
+            /// The broker that is the preferred replica.
             broker: BrokerId,
-            /// How many of the partitions that prefer it others lead.
+            /// The number of partitions that prefer this broker but have another leader.
             led_elsewhere: usize,
-            /// How many prefer it.
+            /// The number of partitions that prefer this broker.
             preferred_of: usize,
-            /// `leader.imbalance.per.broker.percentage`: elections are held if it is more than that.
+            /// `leader.imbalance.per.broker.percentage`: a higher imbalance triggers preferred leader elections.
             allowed_percentage: u32,
         },
-        /// Nobody could be elected.
+        /// The controller could not elect a leader for a partition.
         NotElected {
-            /// Which partition.
+            /// The partition whose election failed.
             partition: TopicPartition,
-            /// Kafka's reason, in words.
+            /// Kafka's reason for the failure, as text.
             reason: &'static str,
         },
-        /// A write to ZooKeeper was refused: another version, or another controller epoch.
+        /// ZooKeeper rejected the controller's write because the znode version or the controller epoch has changed.
         WriteRefused {
-            /// Which znode.
+            /// The path of the znode.
             path: String,
-            /// Why.
+            /// The error that ZooKeeper returned.
             error: crate::messages::zookeeper::ZkError,
         },
-        /// It refused a broker's ControlledShutdown.
+        /// The controller rejected a broker's ControlledShutdown request.
         ShutdownRefused {
-            /// Whose.
+            /// The broker that sent the request.
             broker: BrokerId,
-            /// Why.
+            /// The error that the controller returned.
             error: crate::error::KafkaError,
         },
-        /// It sent a control request.
+        /// The controller sent a control request to a broker.
         Sent {
             /// LeaderAndIsr, StopReplica or UpdateMetadata.
             api: ApiKey,
-            /// To whom.
+            /// The broker that the request was sent to.
             to: BrokerId,
-            /// About which partitions; the leader it names and its epoch, unless it stops replicas.
+            /// The partitions in the request, each with its leader and leader epoch, except in StopReplica.
             partitions: Vec<(TopicPartition, Option<(BrokerId, LeaderEpoch)>)>,
         },
     }

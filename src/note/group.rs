@@ -1,4 +1,4 @@
-//! Facts about a consumer group, as its coordinator has them.
+//! Notes that a group coordinator emits about a consumer group.
 
 use super::notes;
 use crate::common::Reason;
@@ -6,70 +6,70 @@ use crate::ids::{Offset, TopicPartition};
 use std::sync::Arc;
 
 notes! {
-    /// A fact about a group.
+    /// A note about a consumer group.
     GroupNote {
-        /// A new member was added.
+        /// A new member was added to the group.
         MemberJoined {
-            /// Its id.
+            /// The member id.
             member: Arc<str>,
         },
-        /// A member has left.
+        /// A member left the group.
         MemberLeft {
-            /// Its id.
+            /// The member id.
             member: Arc<str>,
         },
-        /// A member was put out.
+        /// The coordinator removed a member from the group.
         MemberRemoved {
-            /// Its id.
+            /// The member id.
             member: Arc<str>,
-            /// It did not join, or did not sync, in time; else it was silent.
+            /// True if the member did not send JoinGroup or SyncGroup in time; false if its session expired.
             late: bool,
         },
-        /// The members are asked to join anew.
+        /// A rebalance started: the members must rejoin.
         RebalanceBegan {
             /// The generation that ends.
             generation: i32,
-            /// Why.
+            /// The reason for the rebalance.
             reason: Reason,
         },
-        /// A generation has begun.
+        /// A new generation of the group started.
         GenerationBegan {
-            /// Which.
+            /// The generation id.
             generation: i32,
-            /// Its assignor.
+            /// The selected assignor.
             protocol: Option<Arc<str>>,
-            /// Who leads.
+            /// The member id of the group leader.
             leader: Option<Arc<str>>,
-            /// Who is in it.
+            /// The member ids of the generation.
             members: Vec<Arc<str>>,
         },
-        /// Everybody has an assignment.
+        /// The group is stable: every member has an assignment.
         Stable {
-            /// The generation.
+            /// The generation id.
             generation: i32,
         },
-        /// Offsets stand in the log.
+        /// Committed offsets were written to `__consumer_offsets` and took effect.
         Committed {
-            /// Which.
+            /// The committed offset of each partition.
             offsets: Vec<(TopicPartition, Offset)>,
         },
-        /// Committed offsets are forgotten: they have expired, or their topic is deleted.
+        /// Committed offsets were removed, because they expired or their topic was deleted.
         OffsetsForgotten {
-            /// Where.
+            /// The partitions whose offsets were removed.
             partitions: Vec<TopicPartition>,
         },
-        /// The group is forgotten: it had neither members nor offsets.
+        /// The group was removed because it had neither members nor offsets.
         Forgotten,
-        /// A new coordinator has read the group.
+        /// A new coordinator loaded the group from `__consumer_offsets`.
         Loaded {
-            /// Its generation.
+            /// The group's generation id.
             generation: i32,
-            /// How many members it has.
+            /// The number of members in the group.
             members: usize,
-            /// In how many partitions it has committed.
+            /// The number of partitions with a committed offset.
             offsets: usize,
         },
-        /// The coordinator has forgotten the group.
+        /// The broker stopped coordinating the group, and unloaded it.
         Unloaded,
     }
 }

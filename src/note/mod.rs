@@ -1,7 +1,8 @@
-//! Notes: protocol facts that a node reports, in Kafka's and TLA+'s terms, for stories, `sees` and coverage.
+//! Notes: protocol events that a node reports, in the terms of Kafka and its TLA+ specifications. Stories, `sees` and
+//! coverage use them.
 //!
-//! A note explains; it decides nothing. Checkers never read one. One file per kind of node; each variant has a stable
-//! name ([`Note::name`]) by which a scenario's `"sees"` asks for it.
+//! A note only explains a run and never affects it. Checkers never read notes. There is one file for each kind of node.
+//! Each variant has a stable name ([`Note::name`]) that a scenario can use in `"sees"`.
 
 pub mod broker;
 pub mod client;
@@ -26,47 +27,47 @@ use crate::ids::TopicPartition;
 use std::sync::Arc;
 use value::{Fields, Naming};
 
-/// A rule that decided: its name and its value.
+/// A rule that decided an outcome, with its value.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Decided {
-    /// The rule.
+    /// The name of the rule.
     pub rule: &'static str,
-    /// Its value.
+    /// The name of the rule's value.
     pub value: &'static str,
 }
 
 impl Decided {
-    /// What `rule` says.
+    /// Returns the name and the value of `rule`.
     pub fn by<R: crate::rules::Rule>(rule: R) -> Decided {
         Decided { rule: R::NAME, value: rule.name() }
     }
 }
 
-/// A protocol fact.
+/// A protocol event that a node reports.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Note {
-    /// About one replica of one partition.
+    /// A note about one replica of one partition.
     Replica(TopicPartition, ReplicaNote),
-    /// About a broker as a process.
+    /// A note about a broker process.
     Broker(BrokerNote),
-    /// About the controller.
+    /// A note about the ZooKeeper controller.
     Controller(ControllerNote),
-    /// About ZooKeeper.
+    /// A note about the ZooKeeper server.
     ZooKeeper(ZooKeeperNote),
-    /// About the metadata quorum and its controller.
+    /// A note about the metadata quorum and the KRaft controller.
     Quorum(QuorumNote),
-    /// About a consumer group, by its coordinator.
+    /// A group coordinator's note about a consumer group.
     Group(Arc<str>, GroupNote),
-    /// About a transactional id, by its coordinator.
+    /// A transaction coordinator's note about a transactional id.
     Transaction(Arc<str>, TransactionNote),
-    /// About a producer, a consumer or an operator's tool.
+    /// A note about a producer, a consumer or an admin client.
     Client(ClientNote),
-    /// A rule has decided, and no other note says so.
+    /// A rule decided an outcome that no other note reports.
     Ruled(Decided),
 }
 
 impl Note {
-    /// A stable name, such as `Truncated`.
+    /// Returns the stable name of the note, such as `Truncated`.
     #[inline]
     pub fn name(&self) -> &'static str {
         match self {
@@ -82,7 +83,7 @@ impl Note {
         }
     }
 
-    /// What it says, field by field; the replica's partition and the group stand outside.
+    /// Returns the fields of the note. They exclude its subject: the partition, the group or the transactional id.
     pub fn fields(&self, naming: &Naming<'_>) -> Fields {
         match self {
             Note::Replica(_, note) => note.fields(naming),
@@ -97,7 +98,7 @@ impl Note {
         }
     }
 
-    /// The rule that decided, if one did.
+    /// Returns the rule that decided the noted event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             Note::Replica(_, note) => note.decided(),
@@ -109,7 +110,7 @@ impl Note {
     }
 }
 
-/// Declares an enum of notes, each variant with its name as text.
+/// Declares an enum of notes, with methods that return the name and the fields of each variant.
 macro_rules! notes {
     ($(#[$doc:meta])* $kind:ident {
         $($(#[$variant_doc:meta])* $variant:ident $({ $($(#[$field_doc:meta])* $field:ident: $type:ty),* $(,)? })?,)*
@@ -119,15 +120,15 @@ macro_rules! notes {
         pub enum $kind { $($(#[$variant_doc])* $variant $({ $($(#[$field_doc])* $field: $type,)* })?,)* }
 
         impl $kind {
-            /// Every name.
+            /// The names of all notes of this kind.
             pub const NAMES: &'static [&'static str] = &[$(stringify!($variant),)*];
 
-            /// A stable name.
+            /// Returns the stable name of the note.
             pub fn name(&self) -> &'static str {
                 match self { $($kind::$variant { .. } => stringify!($variant),)* }
             }
 
-            /// What it says, field by field.
+            /// Returns the fields of the note, with their names.
             #[allow(unused_variables, reason = "some notes have no fields")]
             pub fn fields(&self, naming: &$crate::note::value::Naming<'_>) -> $crate::note::value::Fields {
                 match self {$(

@@ -1,4 +1,4 @@
-//! Facts about the metadata quorum, and what its controller decides.
+//! Notes about the metadata quorum and the decisions of the KRaft controller.
 
 use super::{Decided, notes};
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Topic, TopicPartition};
@@ -6,117 +6,118 @@ use crate::metadata::image::{Change, MetadataImage};
 use crate::metadata::records::{MetadataRecord, PartitionChangeRecord};
 
 notes! {
-    /// A fact about the quorum.
+    /// A note about the metadata quorum or the KRaft controller.
     QuorumNote {
-        /// This member has another role, another epoch, or believes in another leader.
+        /// The role, the epoch or the known leader of this quorum member changed.
         BecameMember {
-            /// Its role: `Leader`, `Follower`, `Candidate` …
+            /// The member's role: `Leader`, `Follower`, `Candidate` …
             role: &'static str,
-            /// The epoch.
+            /// The member's current epoch.
             epoch: LeaderEpoch,
-            /// Who leads, if it knows.
+            /// The quorum leader, if the member knows it.
             leader: Option<BrokerId>,
         },
-        /// Its controller is the active one.
+        /// This node became the active controller.
         BecameController {
-            /// In this epoch.
+            /// The epoch in which the controller is active.
             epoch: LeaderEpoch,
         },
-        /// It is not, any more.
+        /// This node stopped being the active controller.
         Resigned,
-        /// It leads, and the metadata log says that others vote from now on.
+        /// This node is the leader, and the voter set in the metadata log changed.
         VotersChanged {
-            /// All voters.
+            /// All voters of the new voter set.
             voters: Vec<BrokerId>,
         },
-        /// It has written down what the metadata log adds up to.
+        /// The node wrote a snapshot of the metadata log.
         SnapshotMade {
-            /// The offset of the first record that it does not stand for.
+            /// The offset of the first record that the snapshot does not cover.
             end: Offset,
         },
-        /// The leader's log begins behind its own end: it copies a snapshot.
+        /// The leader's log starts after this node's log end offset, so the node fetches a snapshot.
         SnapshotNeeded {
-            /// The offset of the first record that the snapshot does not stand for.
+            /// The offset of the first record that the snapshot does not cover.
             end: Offset,
         },
-        /// A snapshot on its disk is not whole.
+        /// A snapshot on the node's disk is incomplete.
         SnapshotUnreadable {
-            /// The offset of the first record that it should not stand for.
+            /// The end offset (exclusive) of the unreadable snapshot.
             end: Offset,
         },
-        /// The leader tells it to truncate its metadata log below what it knows to be committed.
+        /// The leader's response would make this node truncate its metadata log below its high watermark.
         TruncationRefused {
-            /// Where the leader's log diverges from its own.
+            /// The offset at which the leader's log diverges from this node's log.
             to: Offset,
-            /// Its high watermark.
+            /// This node's high watermark.
             committed: Offset,
         },
-        /// Its metadata log was cut at the start.
+        /// The node deleted the oldest records of its metadata log.
         LogCut {
-            /// Its first offset now.
+            /// The new log start offset.
             start: Offset,
         },
-        /// The controller writes that a broker is registered.
+        /// The controller writes a broker's registration.
         BrokerRegistered {
-            /// Which.
+            /// The registered broker.
             broker: BrokerId,
-            /// Its epoch.
+            /// The new broker epoch.
             epoch: BrokerEpoch,
         },
-        /// The controller does not take in a broker that has started, since an old process of it counts as alive.
+        /// The controller rejects the registration of a restarted broker, because its previous incarnation still counts
+        /// as alive.
         RegistrationRefused {
-            /// Which.
+            /// The broker that tried to register.
             broker: BrokerId,
-            /// Whether the old process is fenced.
+            /// Whether the previous incarnation is fenced.
             fenced: bool,
-            /// The rule.
+            /// The rule that decided the rejection.
             decided: Decided,
         },
-        /// The controller writes that a broker may lead nothing (`true`), or may again.
+        /// The controller fences or unfences a broker. A fenced broker cannot lead partitions.
         BrokerFenced {
-            /// Which.
+            /// The broker that is fenced or unfenced.
             broker: BrokerId,
-            /// Whether it is fenced.
+            /// True if the broker is fenced, false if it is unfenced.
             fenced: bool,
         },
-        /// The controller writes that a broker is leaving.
+        /// The controller writes that a broker is in controlled shutdown.
         BrokerLeaves {
-            /// Which.
+            /// The broker that is shutting down.
             broker: BrokerId,
         },
         /// The controller writes a partition's new state.
         PartitionChanged {
-            /// Which.
+            /// The partition that changed.
             partition: TopicPartition,
-            /// Who leads.
+            /// The partition's leader.
             leader: BrokerId,
             /// The leader's epoch.
             leader_epoch: LeaderEpoch,
-            /// Who is in sync.
+            /// The partition's ISR.
             isr: Vec<BrokerId>,
-            /// At this offset of the metadata log.
+            /// The offset of the record in the metadata log.
             at: Offset,
         },
-        /// The controller writes in which log directories replicas are.
+        /// The controller writes the log directories of a partition's replicas.
         ReplicasPlaced {
-            /// Whose.
+            /// The partition whose replicas were assigned to directories.
             partition: TopicPartition,
         },
-        /// The controller writes that a topic is there.
+        /// The controller writes the creation of a topic.
         TopicCreated {
-            /// Which.
+            /// The created topic.
             topic: Topic,
         },
-        /// The controller writes that a topic is gone.
+        /// The controller writes the deletion of a topic.
         TopicDeleted {
-            /// Which.
+            /// The deleted topic.
             topic: Topic,
         },
     }
 }
 
 impl QuorumNote {
-    /// The rule that decided, if one did.
+    /// Returns the rule that decided the noted event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             QuorumNote::RegistrationRefused { decided, .. } => Some(*decided),
@@ -124,7 +125,7 @@ impl QuorumNote {
         }
     }
 
-    /// What a record says that has just been taken in, if it is worth telling.
+    /// Returns the note for a metadata record that has just been applied, or `None` if the record needs no note.
     pub fn of(
         record: &MetadataRecord,
         change: &Change,
@@ -156,7 +157,7 @@ impl QuorumNote {
     }
 }
 
-/// Whether a change says where replicas are, and nothing else.
+/// Returns whether a partition change sets only the log directories of the replicas.
 fn only_places(change: &PartitionChangeRecord) -> bool {
     let PartitionChangeRecord { partition_id, topic_id, directories, .. } = change.clone();
     let only = PartitionChangeRecord { partition_id, topic_id, directories, ..Default::default() };

@@ -1,4 +1,4 @@
-//! Facts about one replica of one partition.
+//! Notes about one replica of one partition.
 
 use super::{Decided, notes};
 use crate::error::KafkaError;
@@ -7,241 +7,244 @@ use crate::log::batch::{RecordBatch, RecordSet};
 use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
 
 notes! {
-    /// A fact about one replica.
+    /// A note about one replica.
     ReplicaNote {
-        /// It leads now.
+        /// The replica became the leader.
         BecameLeader {
-            /// Its epoch.
+            /// The new leader epoch.
             epoch: LeaderEpoch,
-            /// The ISR it was given.
+            /// The ISR that the controller sent.
             isr: Vec<BrokerId>,
-            /// Its log end offset: where its epoch starts.
+            /// The replica's log end offset, which is the start offset of the new epoch.
             log_end_offset: Offset,
-            /// Its high watermark.
+            /// The replica's high watermark.
             high_watermark: Offset,
         },
-        /// It follows now.
+        /// The replica became a follower.
         BecameFollower {
             /// The leader's epoch.
             epoch: LeaderEpoch,
             /// The leader; [`BrokerId::NONE`] if there is none.
             leader: BrokerId,
-            /// Its log end offset.
+            /// The replica's log end offset.
             log_end_offset: Offset,
-            /// Its high watermark.
+            /// The replica's high watermark.
             high_watermark: Offset,
         },
-        /// It was told to follow the leader it follows already, and did nothing.
+        /// The controller named the leader that the replica already follows, and the replica did nothing.
         KeptFollowing {
             /// The leader's new epoch.
             epoch: LeaderEpoch,
-            /// The leader.
+            /// The unchanged leader.
             leader: BrokerId,
-            /// Rule `same-leader`.
+            /// The value of the rule `same-leader`.
             decided: Decided,
         },
-        /// A control request for it was refused.
+        /// The replica rejected a control request.
         ControlRefused {
-            /// The epoch that came.
+            /// The leader epoch in the request.
             epoch: LeaderEpoch,
-            /// Why.
+            /// The error that the replica returned.
             error: KafkaError,
         },
-        /// It was told to follow nobody, or a broker that is not known to be live: it only logs that.
+        /// The controller named no leader, or one that is not known to be live. The replica only logs this.
         LeaderUnavailable {
-            /// The epoch that came.
+            /// The leader epoch in the request.
             epoch: LeaderEpoch,
             /// The leader; [`BrokerId::NONE`] for none.
             leader: BrokerId,
         },
-        /// The leader appended what a producer sent.
+        /// The leader appended a producer's records.
         AppendedAsLeader {
-            /// The records as they now stand in the log.
+            /// The records, as written to the log.
             records: RecordSet,
-            /// Who sent it.
+            /// The node that sent the records.
             from: NodeId,
         },
-        /// The follower appended what it fetched.
+        /// The follower appended the records that it fetched.
         AppendedAsFollower {
-            /// The batches.
+            /// The appended batches.
             batches: Vec<RecordBatch>,
-            /// From whom.
+            /// The leader that the batches were fetched from.
             leader: BrokerId,
         },
-        /// The high watermark rose.
+        /// The replica's high watermark advanced.
         HighWatermarkAdvanced {
-            /// From.
+            /// The previous high watermark.
             from: Offset,
-            /// To.
+            /// The new high watermark.
             to: Offset,
             /// The ISR; empty on a follower.
             isr: Vec<BrokerId>,
-            /// Members of it that it did not wait for, since they are not assigned any more.
+            /// The ISR members that the leader did not wait for, because they are not assigned to the partition any
+            /// more.
             forgotten: Vec<BrokerId>,
-            /// Rule `leaving-members`, if there are any.
+            /// The value of the rule `leaving-members`, if the ISR has unassigned members.
             decided: Option<Decided>,
         },
-        /// Its log start offset rose: records below are deleted.
+        /// The replica's log start offset advanced. The records below it are deleted.
         LogStartRaised {
-            /// From.
+            /// The previous log start offset.
             from: Offset,
-            /// To.
+            /// The new log start offset.
             to: Offset,
-            /// The leader it was told by; [`BrokerId::NONE`] where an operator asked for it.
+            /// The leader that sent the new log start offset; [`BrokerId::NONE`] if an operator requested the deletion.
             leader: BrokerId,
-            /// Rule `deletion-policy`, where it is against the policy.
+            /// The value of the rule `deletion-policy`, if the deletion violates the topic's cleanup policy.
             decided: Option<Decided>,
         },
-        /// It leads, and refused to delete records.
+        /// The leader rejected a DeleteRecords request.
         DeletionRefused {
-            /// Up to where they were to go.
+            /// The offset below which records were to be deleted.
             before: Offset,
-            /// Why.
+            /// The error that the leader returned.
             error: KafkaError,
         },
-        /// Segments below its log start went.
+        /// The replica deleted segments below its log start offset.
         SegmentsDeleted {
-            /// How many.
+            /// The number of deleted segments.
             count: usize,
-            /// Where the first one that is left begins.
+            /// The base offset of the first remaining segment.
             first: Offset,
         },
-        /// Its fetcher has given it up until the next election.
+        /// The replica fetcher marked the partition as failed, until the next election.
         PartitionFailed,
-        /// It leads, and its high watermark lies below its log.
+        /// The replica is the leader, and its high watermark is below its log start offset.
         HighWatermarkLost,
-        /// The check for lagging followers has ended at it: a member of its ISR is not assigned.
+        /// The check for lagging followers failed at this partition, because an ISR member is not an assigned replica.
         LagCheckFailed,
-        /// Its log could not be created: the session expired while its settings were read.
+        /// The replica's log could not be created: the ZooKeeper session expired while the topic's configuration was
+        /// read.
         SettingsUnread,
-        /// The fetcher that served it has ended, and does nothing any more.
+        /// The fetcher thread of this replica has died, and fetches nothing more.
         FetcherEnded {
-            /// From whom it fetched.
+            /// The leader that the thread fetched from.
             leader: BrokerId,
-            /// Rule `batch-below-start`.
+            /// The value of the rule `batch-below-start`.
             decided: Decided,
         },
-        /// It asked its leader where an epoch ended.
+        /// The follower requested the end offset of a leader epoch from its leader (OffsetsForLeaderEpoch).
         AskedEpochEnd {
-            /// The leader.
+            /// The leader that the request was sent to.
             leader: BrokerId,
-            /// The epoch asked about.
+            /// The leader epoch whose end offset was requested.
             epoch: LeaderEpoch,
         },
-        /// Its leader answered.
+        /// The follower received its leader's OffsetsForLeaderEpoch response.
         ToldEpochEnd {
-            /// The leader.
+            /// The leader that responded.
             leader: BrokerId,
-            /// The epoch asked about.
+            /// The leader epoch whose end offset was requested.
             asked: LeaderEpoch,
-            /// The answer.
+            /// The epoch and end offset in the response, or its error.
             answer: Result<EpochEndOffset, KafkaError>,
         },
-        /// It cut its log, or found that there was nothing to cut (`from` equals `to`).
+        /// The replica truncated its log, or found nothing to truncate (`from` equals `to`).
         Truncated {
-            /// The former log end offset.
+            /// The previous log end offset.
             from: Offset,
-            /// The new one.
+            /// The new log end offset.
             to: Offset,
-            /// What went, oldest first.
+            /// The removed batches, oldest first.
             dropped: Vec<RecordBatch>,
-            /// Rule `truncation`, or another that made it cut.
+            /// The rule that decided the truncation: `truncation` or another rule.
             decided: Decided,
         },
-        /// It leads and changed its ISR, or asks for that.
+        /// The leader changes its ISR, or proposes a change to the controller.
         IsrProposed {
-            /// The ISR so far.
+            /// The current ISR.
             from: Vec<BrokerId>,
-            /// The ISR wanted.
+            /// The proposed ISR.
             to: Vec<BrokerId>,
-            /// Rule `isr-writer`.
+            /// The value of the rule `isr-writer`.
             decided: Decided,
         },
         /// The ISR lost members.
         IsrShrunk {
-            /// Before.
+            /// The previous ISR.
             from: Vec<BrokerId>,
-            /// After.
+            /// The new ISR.
             to: Vec<BrokerId>,
         },
         /// The ISR gained members.
         IsrExpanded {
-            /// Before.
+            /// The previous ISR.
             from: Vec<BrokerId>,
-            /// After.
+            /// The new ISR.
             to: Vec<BrokerId>,
-            /// Rule `isr-admission`.
+            /// The value of the rule `isr-admission`.
             decided: Decided,
         },
-        /// Its ISR change was refused ("Cached zkVersion not equal", INVALID_UPDATE_VERSION, FENCED_LEADER_EPOCH).
+        /// The leader's ISR change was rejected ("Cached zkVersion not equal", INVALID_UPDATE_VERSION,
+        /// FENCED_LEADER_EPOCH).
         IsrChangeRefused {
-            /// The ISR wanted.
+            /// The proposed ISR.
             wanted: Vec<BrokerId>,
-            /// Why.
+            /// The error with which the change was rejected.
             error: KafkaError,
         },
-        /// It refused a produce.
+        /// The replica rejected a Produce request.
         ProduceRefused {
-            /// Who sent it.
+            /// The node that sent the request.
             from: NodeId,
-            /// Why.
+            /// The error that the replica returned.
             error: KafkaError,
         },
-        /// An idempotent producer sent a batch again that the log has: it is answered as the first time.
+        /// An idempotent producer retried a batch that is already in the log. The leader repeats its original response.
         DuplicateProduced {
-            /// Who sent it.
+            /// The node that sent the batch.
             from: NodeId,
-            /// Where it stands.
+            /// The offset of the original batch in the log.
             offset: Offset,
         },
-        /// It refused a fetch, a ListOffsets or an OffsetsForLeaderEpoch.
+        /// The replica rejected a Fetch, ListOffsets or OffsetsForLeaderEpoch request.
         ReadRefused {
-            /// Who sent it.
+            /// The node that sent the request.
             from: NodeId,
-            /// The follower, or [`BrokerId::NONE`].
+            /// The follower that sent the request, or [`BrokerId::NONE`] for a client.
             replica: BrokerId,
-            /// The offset asked for.
+            /// The requested offset.
             offset: Offset,
-            /// Why.
+            /// The error that the replica returned.
             error: KafkaError,
         },
-        /// It answered a fetch with a diverging epoch.
+        /// The leader responded to a fetch with a diverging epoch.
         FoundDivergence {
-            /// The follower.
+            /// The follower whose log diverges.
             replica: BrokerId,
-            /// Where its log parts from this one.
+            /// The offset at which the follower's log diverges from the leader's log.
             end_offset: Offset,
-            /// Rule `diverging-fetch`.
+            /// The value of the rule `diverging-fetch`.
             decided: Decided,
         },
-        /// Its fetch was refused.
+        /// The leader rejected this follower's fetch.
         FetchRefused {
-            /// The leader.
+            /// The leader that rejected the fetch.
             leader: BrokerId,
-            /// The offset asked for.
+            /// The fetch offset.
             offset: Offset,
-            /// Why.
+            /// The error in the fetch response.
             error: KafkaError,
         },
-        /// It was stopped, perhaps deleted, by the controller.
+        /// The controller stopped the replica, and may have deleted it.
         Stopped {
-            /// Whether its files went.
+            /// Whether the replica's files were deleted.
             deleted: bool,
         },
-        /// Its log was recovered after an unclean stop.
+        /// The replica's log was recovered after an unclean shutdown.
         Recovered {
-            /// From which offset on it was scanned.
+            /// The offset from which recovery scanned the log.
             from: Offset,
-            /// Where it ends now.
+            /// The log end offset after recovery.
             log_end_offset: Offset,
-            /// Bytes that were cut from its tail.
+            /// The number of bytes truncated from the end of the log.
             cut_bytes: u64,
         },
     }
 }
 
 impl ReplicaNote {
-    /// The rule that decided, if one did.
+    /// Returns the rule that decided the noted event, if any.
     pub fn decided(&self) -> Option<Decided> {
         match self {
             ReplicaNote::KeptFollowing { decided, .. }

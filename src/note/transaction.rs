@@ -1,37 +1,37 @@
-//! Facts about a transactional id, as its coordinator has them.
+//! Notes that a transaction coordinator emits about a transactional id.
 
 use super::notes;
 use crate::common::TransactionState;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 
 notes! {
-    /// A fact about a transactional id.
+    /// A note about a transactional id.
     TransactionNote {
-        /// A change stands in the log, and counts.
+        /// A state change was committed to the transaction log and took effect.
         StateChanged {
-            /// How far it is.
+            /// The new transaction state.
             state: TransactionState,
-            /// Who may write.
+            /// The current producer id and epoch.
             producer: ProducerIdAndEpoch,
             /// The partitions of the transaction.
             partitions: Vec<TopicPartition>,
         },
-        /// Somebody else has come with the id while its transaction was open.
+        /// A new producer initialized the transactional id while a transaction was open.
         TakenOver,
-        /// Its transaction has lasted too long.
+        /// The open transaction exceeded its timeout.
         TimedOut,
-        /// A change stays pending for ever: nobody can use the id until its coordinator moves.
+        /// A state change stays pending forever: no producer can use the transactional id until its coordinator moves.
         Blocked,
-        /// Nobody has used it for a long time: it is forgotten.
+        /// The transactional id expired because it was unused for a long time.
         Expired,
-        /// A new coordinator has read it.
+        /// A new coordinator loaded the transactional id from the transaction log.
         Loaded {
-            /// How far it is.
+            /// The loaded transaction state.
             state: TransactionState,
-            /// Who may write.
+            /// The current producer id and epoch.
             producer: ProducerIdAndEpoch,
         },
-        /// The coordinator has forgotten it.
+        /// The broker stopped coordinating the transactional id, and unloaded it.
         Unloaded,
     }
 }

@@ -1,4 +1,4 @@
-//! What a note says, as values with names: for whoever shows or filters notes without knowing each kind.
+//! The fields of a note as generic named values, for code that displays or filters notes without knowing each kind.
 
 use super::controller::LeadershipReason;
 use crate::command::{ClientError, SendId};
@@ -19,37 +19,38 @@ use crate::note::Decided;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// A value.
+/// The value of one field of a note.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Value {
-    /// There is none: no leader, an unknown offset.
+    /// No value, such as no leader or an unknown offset.
     Nothing,
-    /// Yes or no.
+    /// A boolean.
     Flag(bool),
     /// A number: an id, an offset, an epoch.
     Number(i64),
     /// A name, or a sentence.
     Text(Arc<str>),
-    /// Several.
+    /// A list of values.
     List(Vec<Value>),
-    /// Values with names.
+    /// A nested set of named values.
     Fields(Fields),
 }
 
 /// Values with their names, in the order in which the note declares them.
 pub type Fields = Vec<(&'static str, Value)>;
 
-/// What values are named by: errors have another name in another release, and nodes have the names of their world.
+/// The context for naming values: the names of errors and APIs depend on the release, and node names on the simulated
+/// cluster.
 pub struct Naming<'a> {
-    /// The release of the node that notes.
+    /// The release of the node that emitted the note.
     pub era: &'a Era,
-    /// The name of a node.
+    /// Returns the name of a node.
     pub node: &'a dyn Fn(NodeId) -> Arc<str>,
 }
 
-/// What can be told as a value.
+/// A type that can be converted to the [`Value`] of a note's field.
 pub trait AsValue {
-    /// It, as a value.
+    /// Converts this to a [`Value`].
     fn value(&self, naming: &Naming<'_>) -> Value;
 }
 
@@ -57,7 +58,7 @@ fn text(text: &str) -> Value {
     Value::Text(text.into())
 }
 
-/// A number; those below zero stand for "none" where Kafka has -1.
+/// Converts a number to a value. A negative number, such as Kafka's -1 for "none", becomes [`Value::Nothing`].
 fn known(number: i64) -> Value {
     if number < 0 { Value::Nothing } else { Value::Number(number) }
 }

@@ -1,4 +1,4 @@
-//! Facts about ZooKeeper.
+//! Notes about the ZooKeeper server.
 
 use super::notes;
 use crate::common::znode::ZnodeData;
@@ -6,69 +6,69 @@ use crate::ids::{NodeId, ZkVersion};
 use crate::messages::zookeeper::{Path, SessionId, WatchKind, ZkError};
 
 notes! {
-    /// A fact about ZooKeeper.
+    /// A note about the ZooKeeper server.
     ZooKeeperNote {
-        /// A session began.
+        /// A ZooKeeper session was opened.
         SessionOpened {
-            /// Which.
+            /// The session id.
             session: SessionId,
-            /// Whose.
+            /// The node that owns the session.
             node: NodeId,
         },
-        /// A session expired, or was closed; its ephemeral nodes go.
+        /// A ZooKeeper session expired or was closed. Its ephemeral znodes are deleted.
         SessionEnded {
-            /// Which.
+            /// The session id.
             session: SessionId,
-            /// Whose.
+            /// The node that owned the session.
             node: NodeId,
-            /// Whether it expired.
+            /// True if the session expired, false if it was closed.
             expired: bool,
-            /// What goes with it.
+            /// The ephemeral znodes that are deleted with the session.
             ephemerals: Vec<Path>,
         },
         /// A znode was created.
         Created {
-            /// Where.
+            /// The path of the znode.
             path: Path,
-            /// With what.
+            /// The data of the new znode.
             data: ZnodeData,
-            /// Whether it goes with its session.
+            /// Whether the znode is ephemeral: deleted when its session ends.
             ephemeral: bool,
         },
-        /// A znode was changed.
+        /// The data of a znode was changed.
         Changed {
-            /// Where.
+            /// The path of the znode.
             path: Path,
-            /// To what.
+            /// The new data of the znode.
             data: ZnodeData,
-            /// Its new version.
+            /// The new version of the znode.
             version: ZkVersion,
-            /// By whom.
+            /// The node that wrote the data.
             by: NodeId,
         },
-        /// A znode is gone.
+        /// A znode was deleted.
         Deleted {
-            /// Where.
+            /// The path of the znode.
             path: Path,
-            /// Whether it was ephemeral and went with its session.
+            /// Whether the znode was ephemeral and was deleted because its session ended.
             with_session: bool,
         },
-        /// A watch fired.
+        /// A ZooKeeper watch fired.
         WatchFired {
-            /// On what.
+            /// The path of the watched znode.
             path: Path,
-            /// What happened to it.
+            /// The kind of change to the znode.
             kind: WatchKind,
-            /// Who is told.
+            /// The node that is notified.
             to: NodeId,
         },
-        /// A write was refused.
+        /// ZooKeeper rejected a write.
         Refused {
-            /// Where.
+            /// The path of the znode.
             path: Path,
-            /// Whose.
+            /// The node that sent the write.
             by: NodeId,
-            /// Why.
+            /// The error that ZooKeeper returned.
             error: ZkError,
         },
     }

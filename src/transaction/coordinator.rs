@@ -1,12 +1,12 @@
-//! The coordinator of all transactional ids whose partitions this broker leads: what it knows, what it writes, and what happens when
-//! that stands in the log, or does not (`TransactionStateManager.appendTransactionToLog`).
+//! The transaction coordinator of one broker: its cache of transactional ids, its appends to the transaction log, and
+//! the handling of their results (`TransactionStateManager.appendTransactionToLog`).
 //!
-//! | the log says                                                       | who asked is told         |
+//! | result of the append                                                | error for the client      |
 //! |--------------------------------------------------------------------|---------------------------|
 //! | too few replicas, timed out, unknown partition                     | COORDINATOR_NOT_AVAILABLE |
-//! | not leader, storage error; or the coordinator has another epoch    | NOT_COORDINATOR           |
+//! | not leader, storage error; or the coordinator epoch has changed    | NOT_COORDINATOR           |
 //!
-//! An append that has failed may stand in the log all the same: after the next election it counts.
+//! A failed append may still be in the log. In that case it takes effect when the next coordinator loads the partition.
 
 use super::markers::{EndOfTransaction, Markers};
 use super::metadata::{TransactionMetadata, TransitMetadata};
@@ -27,60 +27,60 @@ use crate::time::{Time, Timers};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A text that no copy is made of.
+/// A transactional id, as a shared string that is cheap to clone.
 pub(super) type Name = Arc<str>;
 
-/// Who is told what became of a change.
+/// The response to send when the append of a state change completes.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Tells {
-    /// A producer that wants its id and epoch.
+pub(super) enum PendingResponse {
+    /// The response to InitProducerId, with the producer id and epoch.
     Init(Asker),
-    /// A producer or a leader that has added partitions.
+    /// The response to AddPartitionsToTxn (from a producer or a partition leader) or to AddOffsetsToTxn.
     Add(Asker, requests::Adds),
-    /// A producer that ends its transaction.
+    /// The response to EndTxn.
     End(Asker),
-    /// A producer that is to ask again, since its predecessor's transaction was open.
+    /// The response to an InitProducerId that found the previous producer's transaction open. The client must retry.
     Successor(Asker),
-    /// Nobody.
-    Nobody,
+    /// No request waits for the append.
+    NoResponse,
 }
 
-/// A change on its way into the log.
+/// A state change that is being appended to the transaction log.
 #[derive(Clone, Debug)]
 struct Pending {
     id: Name,
-    /// The coordinator's epoch when it was decided.
+    /// The coordinator epoch in which the change was made.
     epoch: LeaderEpoch,
-    /// What the id will be; none if it expires.
+    /// The metadata after the change, or `None` if the transactional id expires.
     next: Option<TransitMetadata>,
-    tells: Tells,
+    response: PendingResponse,
 }
 
-/// The coordinator in one broker.
+/// The transaction coordinator of one broker.
 #[derive(Clone, Debug)]
 pub struct TransactionCoordinator {
     pub(super) config: Arc<BrokerConfig>,
     pub(super) era: Arc<Era>,
     /// [`TRANSACTION_STATE_TOPIC`].
     topic: Topic,
-    /// How many partitions it has.
+    /// The number of partitions of `__transaction_state`.
     pub(super) partitions: i32,
     /// The cluster's `transaction.version`.
     pub(super) transaction_version: i16,
     pub(super) owned: OwnedPartitions<LeaderEpoch>,
     pub(super) ids: BTreeMap<Name, TransactionMetadata>,
-    /// Markers on their way.
+    /// The transaction markers that partition leaders have not acknowledged yet.
     pub markers: Markers,
     writes: WriteQueue<Pending>,
-    /// That transactions are complete, which the log did not take.
-    refused: Vec<(Name, LeaderEpoch, TransitMetadata)>,
+    /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
+    failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
     /// InitProducerId requests that wait for a producer id, by ticket.
-    pub(super) unnamed: BTreeMap<u64, (Asker, InitProducerIdRequest)>,
+    pub(super) awaiting_producer_id: BTreeMap<u64, (Asker, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
 
 impl TransactionCoordinator {
-    /// It coordinates nothing yet.
+    /// Creates a coordinator that owns no partitions.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>) -> TransactionCoordinator {
         TransactionCoordinator {
             topic: Topic::new(TRANSACTION_STATE_TOPIC),
@@ -92,59 +92,59 @@ impl TransactionCoordinator {
             ids: BTreeMap::new(),
             markers: Markers::default(),
             writes: WriteQueue::new(),
-            refused: Vec::new(),
-            unnamed: BTreeMap::new(),
+            failed_completions: Vec::new(),
+            awaiting_producer_id: BTreeMap::new(),
             timers: Timers::default(),
         }
     }
 
-    /// The topic that ids live in.
+    /// Returns the transaction state topic, `__transaction_state`.
     pub fn topic(&self) -> Topic {
         self.topic
     }
 
-    /// How many partitions it has, now that it is known, and the level of `transaction.version`.
+    /// Sets the partition count of `__transaction_state`, if it is known, and the level of `transaction.version`.
     pub fn set_cluster(&mut self, partitions: Option<i32>, transaction_version: i16) {
         self.partitions = partitions.unwrap_or(self.partitions);
         self.transaction_version = transaction_version;
     }
 
-    /// The partition that an id belongs to.
+    /// Returns the partition of `__transaction_state` that a transactional id maps to.
     pub fn partition_of(&self, id: &str) -> TopicPartition {
         TopicPartition { topic: self.topic, partition: partition_for(id, self.partitions) }
     }
 
-    /// The ids that it coordinates, by name.
+    /// Returns the transactional ids that this coordinator owns and their metadata, sorted by id.
     pub fn transactions(&self) -> impl Iterator<Item = (&Arc<str>, &TransactionMetadata)> {
         self.ids.iter()
     }
 
-    /// An id that it coordinates.
+    /// Returns the metadata of a transactional id, if this coordinator owns the id.
     pub fn transaction(&self, id: &str) -> Option<&TransactionMetadata> {
         self.ids.get(id)
     }
 
-    /// Whether it has read this partition and answers for its ids.
+    /// Returns whether the coordinator has loaded this partition and serves its transactional ids.
     pub fn coordinates(&self, partition: i32) -> bool {
         self.owned.state(partition) == Some(LoadState::Active)
     }
 
-    /// What is to be written since this was asked last.
+    /// Takes the writes that were queued since the last call. The broker must append them.
     pub fn take_stores(&mut self) -> Vec<Store> {
         self.writes.take_unsent()
     }
 
-    /// Whether anything is to be written.
+    /// Returns whether any write is queued for the broker to append.
     pub fn wants_to_store(&self) -> bool {
         self.writes.has_unsent()
     }
 
-    /// A number by which an answer finds its way back.
+    /// Returns a new ticket: a number that matches a later result to the operation that waits for it.
     pub(super) fn ticket(&mut self) -> u64 {
         self.writes.next_ticket()
     }
 
-    /// The epoch in which it coordinates an id.
+    /// Returns the coordinator epoch of the partition that a transactional id maps to.
     ///
     /// # Errors
     /// If the transactional id is not valid, or this broker is not its coordinator, or is still loading it.
@@ -157,28 +157,50 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Writes a change down. Until it stands in the log it is pending.
-    pub(super) fn store(&mut self, id: &Name, epoch: LeaderEpoch, next: TransitMetadata, tells: Tells) {
-        if let Some(known) = self.ids.get_mut(id) {
-            known.pending = Some(next.state);
+    /// Starts a state transition and queues its record. The new state is pending until the append completes.
+    pub(super) fn store(
+        &mut self,
+        id: &Name,
+        epoch: LeaderEpoch,
+        next: TransitMetadata,
+        response: PendingResponse,
+    ) {
+        if let Some(metadata) = self.ids.get_mut(id) {
+            metadata.prepare_transition(id, next.state);
         }
-        self.write(id, epoch, Some(next), tells);
+        self.write(id, epoch, Some(next), response);
     }
 
-    /// Writes down that an id has expired.
+    /// Queues the CompleteCommit or CompleteAbort record of a transition that `send_markers` started.
+    ///
+    /// The state is not checked again: the partition may have been reloaded since, in the same coordinator epoch.
+    fn store_completion(&mut self, id: &Name, epoch: LeaderEpoch, next: TransitMetadata) {
+        if let Some(metadata) = self.ids.get_mut(id) {
+            metadata.pending = Some(next.state);
+        }
+        self.write(id, epoch, Some(next), PendingResponse::NoResponse);
+    }
+
+    /// Queues the tombstone of an expired transactional id.
     pub(super) fn store_tombstone(&mut self, id: &Name, epoch: LeaderEpoch) {
-        if let Some(known) = self.ids.get_mut(id) {
-            known.pending = Some(TransactionState::Dead);
+        if let Some(metadata) = self.ids.get_mut(id) {
+            metadata.prepare_transition(id, TransactionState::Dead);
         }
-        self.write(id, epoch, None, Tells::Nobody);
+        self.write(id, epoch, None, PendingResponse::NoResponse);
     }
 
-    fn write(&mut self, id: &Name, epoch: LeaderEpoch, next: Option<TransitMetadata>, tells: Tells) {
+    fn write(
+        &mut self,
+        id: &Name,
+        epoch: LeaderEpoch,
+        next: Option<TransitMetadata>,
+        response: PendingResponse,
+    ) {
         let ticket = self.ticket();
         let version = i16::from(self.transaction_version > 0);
         let record = next.as_ref().map(|next| next.to_record(&self.era, self.transaction_version));
         let value = record.map(|record| record.write_in(version, HashOrder::of_transactions(&self.era)));
-        // As long as the transaction itself may take.
+        // The append uses the transaction timeout as its own timeout.
         let timeout = next.as_ref().map_or(self.config.request_timeout, |next| next.timeout);
         let write = Store {
             ticket,
@@ -188,146 +210,155 @@ impl TransactionCoordinator {
             acks: Acks::All,
             timeout,
         };
-        self.writes.push(write, Pending { id: id.clone(), epoch, next, tells });
+        self.writes.push(write, Pending { id: id.clone(), epoch, next, response });
     }
 
-    /// What was to be written stands in the log, or does not.
+    /// Handles the result of an append to the transaction log: applies the pending change, or reports the error.
     pub fn on_stored(&mut self, ticket: u64, stored: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let Some(Pending { id, epoch, next, tells }) = self.writes.complete(ticket) else { return };
+        let Some(Pending { id, epoch, next, response }) = self.writes.complete(ticket) else { return };
         let stored = match self.epoch_for(&id) {
-            // It was lost meanwhile, and perhaps it is back.
-            Ok(current) if current == epoch => stored.map_err(of_log),
-            _ => return self.answer(tells, Err(KafkaError::NotCoordinator), env),
+            // The append counts only if the coordinator epoch is unchanged: this broker may have lost the partition and
+            // regained it.
+            Ok(current) if current == epoch => stored.map_err(append_error),
+            _ => return self.respond(response, Err(KafkaError::NotCoordinator), env),
         };
-        let Some(known) = self.ids.get_mut(&id) else { return };
-        known.pending = None;
+        let Some(metadata) = self.ids.get_mut(&id) else { return };
+        metadata.pending = None;
         match (stored, next) {
             (Ok(_), None) => {
                 self.ids.remove(&id);
                 env.note(|| Note::Transaction(id, TransactionNote::Expired));
             }
             (Ok(_), Some(next)) => {
-                let (last, begins) = (known.now.start, next.state == TransactionState::Ongoing);
+                let (last, begins) = (metadata.now.start, next.state == TransactionState::Ongoing);
                 if begins && env.decide(self.era.rules.earlier_start, |rule| rule.blocks(last, next.start)) {
-                    known.pending = Some(next.state);
+                    metadata.pending = Some(next.state);
                     return env.note(|| Note::Transaction(id, TransactionNote::Blocked));
                 }
-                known.now = next;
-                self.on_changed(&id, epoch, tells, env);
+                metadata.now = next;
+                self.on_changed(&id, epoch, response, env);
             }
             (Err(error), Some(next)) => {
-                let fences = matches!(tells, Tells::Successor(_) | Tells::Nobody)
+                let fences = matches!(response, PendingResponse::Successor(_) | PendingResponse::NoResponse)
                     && next.state == TransactionState::PrepareAbort;
                 if fences && self.era.rules.coordinators_abort.raises_before_writing(next.client_version) {
-                    // Nobody was given that epoch: it is the next try's.
-                    (known.now.producer, known.has_failed_fence) = (next.producer, true);
+                    // No producer was given the bumped epoch, so the next attempt to fence the producer reuses it.
+                    (metadata.now.producer, metadata.has_failed_fence) = (next.producer, true);
                 }
                 let completes =
                     matches!(next.state, TransactionState::CompleteCommit | TransactionState::CompleteAbort);
                 if completes && error == KafkaError::CoordinatorNotAvailable {
-                    // All partitions know it: that cannot be taken back.
-                    known.pending = Some(next.state);
-                    self.refused.push((id, epoch, next));
-                    return self.timers.set(Task::WriteAgain, env.now + self.config.request_timeout);
+                    // All markers are written, so the completion cannot be undone: its append is retried.
+                    metadata.pending = Some(next.state);
+                    self.failed_completions.push((id, epoch, next));
+                    return self.timers.set(Task::RetryCompletions, env.now + self.config.request_timeout);
                 }
-                self.answer(tells, Err(error), env);
+                self.respond(response, Err(error), env);
             }
             (Err(_), None) => {
                 if env.decide(self.era.rules.failed_expiry, |rule| rule.blocks()) {
-                    known.pending = Some(TransactionState::Dead);
+                    metadata.pending = Some(TransactionState::Dead);
                     env.note(|| Note::Transaction(id, TransactionNote::Blocked));
                 }
             }
         }
     }
 
-    /// A partition is read again: the log will tell what became of the changes that are on their way. Who waits has to ask again.
-    pub(super) fn give_up_changes(&mut self, partition: i32, env: &mut Env<'_>) {
+    /// Abandons the pending changes of a partition that is about to be reloaded. The log decides their outcome, and the
+    /// waiting clients must retry.
+    pub(super) fn abandon_changes(&mut self, partition: i32, env: &mut Env<'_>) {
         let partitions = self.partitions;
-        self.refused.retain(|(id, ..)| partition_for(id, partitions) != partition);
+        self.failed_completions.retain(|(id, ..)| partition_for(id, partitions) != partition);
         for pending in self.writes.abandon(|pending| partition_for(&pending.id, partitions) == partition) {
-            self.answer(pending.tells, Err(KafkaError::CoordinatorLoadInProgress), env);
+            self.respond(pending.response, Err(KafkaError::CoordinatorLoadInProgress), env);
         }
     }
 
-    /// Writes again what the log has refused and cannot be taken back (`txnLogAppendRetryQueue`). The thread that sends markers does so
-    /// when it has something else to do, and at the latest after `request.timeout.ms`.
-    pub(super) fn write_again(&mut self) {
-        for (id, epoch, next) in std::mem::take(&mut self.refused) {
+    /// Retries the failed appends of CompleteCommit and CompleteAbort records (`txnLogAppendRetryQueue`). Kafka's
+    /// marker sender thread does this whenever it has other work, and at the latest after `request.timeout.ms`.
+    pub(super) fn retry_completions(&mut self) {
+        for (id, epoch, next) in std::mem::take(&mut self.failed_completions) {
             if self.epoch_for(&id) == Ok(epoch) {
-                self.store(&id, epoch, next, Tells::Nobody);
+                self.store_completion(&id, epoch, next);
             }
         }
     }
 
-    /// An id has changed for good.
-    fn on_changed(&mut self, id: &Name, epoch: LeaderEpoch, tells: Tells, env: &mut Env<'_>) {
-        let Some(known) = self.ids.get_mut(id) else { return };
-        let (state, producer) = (known.now.state, known.now.producer);
+    /// Responds to the waiting request after a state change is committed, and sends the markers of a prepared
+    /// transaction.
+    fn on_changed(&mut self, id: &Name, epoch: LeaderEpoch, response: PendingResponse, env: &mut Env<'_>) {
+        let Some(metadata) = self.ids.get_mut(id) else { return };
+        let (state, producer) = (metadata.now.state, metadata.now.producer);
         env.note(|| {
-            let partitions = known.now.partitions.iter().copied().collect();
+            let partitions = metadata.now.partitions.iter().copied().collect();
             Note::Transaction(id.clone(), TransactionNote::StateChanged { state, producer, partitions })
         });
         if matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
-            known.has_failed_fence = false;
-            let answer = known.now.next_id.map_or(producer, |next| (next, 0));
-            self.answer(tells, Ok(answer), env);
-            return self.tell_partitions(id, epoch);
+            metadata.has_failed_fence = false;
+            let answer = metadata.now.next_id.map_or(producer, |next| (next, 0));
+            self.respond(response, Ok(answer), env);
+            return self.send_markers(id, epoch);
         }
-        self.answer(tells, Ok(producer), env);
+        self.respond(response, Ok(producer), env);
     }
 
-    /// Sends the markers of a transaction that is prepared.
-    pub(super) fn tell_partitions(&mut self, id: &Name, epoch: LeaderEpoch) {
-        let Some(known) = self.ids.get_mut(id) else { return };
-        let committed = known.now.state == TransactionState::PrepareCommit;
-        known.pending =
-            Some(if committed { TransactionState::CompleteCommit } else { TransactionState::CompleteAbort });
+    /// Queues the markers of a transaction that is in PrepareCommit or PrepareAbort.
+    pub(super) fn send_markers(&mut self, id: &Name, epoch: LeaderEpoch) {
+        let Some(metadata) = self.ids.get_mut(id) else { return };
+        let committed = metadata.now.state == TransactionState::PrepareCommit;
+        let complete =
+            if committed { TransactionState::CompleteCommit } else { TransactionState::CompleteAbort };
+        metadata.prepare_transition(id, complete);
         let end = EndOfTransaction {
-            producer: known.now.producer,
+            producer: metadata.now.producer,
             committed,
             coordinator_epoch: epoch.0,
-            transaction_version: known.now.client_version,
+            transaction_version: metadata.now.client_version,
         };
-        let partitions = known.now.partitions.clone();
+        let partitions = metadata.now.partitions.clone();
         self.markers.add(id, end, &partitions);
-        self.write_again();
+        self.retry_completions();
     }
 
-    /// All partitions of a transaction know that it has ended.
+    /// Completes a transaction after all its partitions have acknowledged their markers.
     pub fn on_told(&mut self, id: &Name, epoch: i32, env: &Env<'_>) {
-        self.write_again();
+        self.retry_completions();
         let Ok(current) = self.epoch_for(id) else { return };
         if current.0 == epoch
-            && let Some(known) = self.ids.get(id)
+            && let Some(metadata) = self.ids.get(id)
         {
-            let complete = known.complete(env.wall);
-            self.store(id, current, complete, Tells::Nobody);
+            let complete = metadata.complete(env.wall);
+            self.store_completion(id, current, complete);
         }
     }
 
-    fn answer(&self, tells: Tells, result: Result<ProducerIdAndEpoch, KafkaError>, env: &mut Env<'_>) {
-        match tells {
-            Tells::Nobody => {}
-            Tells::Init(asker) => requests::answer_init(asker, result, env),
-            // Its predecessor's transaction is being aborted.
-            Tells::Successor(asker) => {
+    fn respond(
+        &self,
+        response: PendingResponse,
+        result: Result<ProducerIdAndEpoch, KafkaError>,
+        env: &mut Env<'_>,
+    ) {
+        match response {
+            PendingResponse::NoResponse => {}
+            PendingResponse::Init(asker) => requests::send_init_response(asker, result, env),
+            // The previous producer's transaction is being aborted, so the new producer must retry.
+            PendingResponse::Successor(asker) => {
                 let error = result.err().unwrap_or(KafkaError::ConcurrentTransactions);
-                requests::answer_init(asker, Err(error), env);
+                requests::send_init_response(asker, Err(error), env);
             }
-            Tells::Add(asker, adds) => requests::answer_added(asker, adds, result.err(), env),
-            Tells::End(asker) => requests::answer_ended(asker, result, env),
+            PendingResponse::Add(asker, adds) => requests::send_add_response(asker, adds, result.err(), env),
+            PendingResponse::End(asker) => requests::send_end_response(asker, result, env),
         }
     }
 
-    /// When something happens without being asked.
+    /// Returns the time at which the coordinator's next timer fires.
     pub fn deadline(&self) -> Option<Time> {
         self.timers.deadline()
     }
 }
 
-/// What who asks is told when the log refuses.
-fn of_log(error: KafkaError) -> KafkaError {
+/// Maps the error of an append to the transaction log to the error that the client receives.
+fn append_error(error: KafkaError) -> KafkaError {
     match error {
         KafkaError::UnknownTopicOrPartition
         | KafkaError::NotEnoughReplicas
@@ -347,7 +378,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn what_a_removed_coordinator_has_kept_stops_its_next_loading() {
+    fn state_left_after_replica_deletion_blocks_the_next_load() {
         for (release, follows, loads) in
             [("2.4.0", false, false), ("2.4.0", true, true), ("2.4.1", false, true)]
         {
@@ -371,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    fn that_a_transaction_is_complete_is_written_until_the_log_takes_it() {
+    fn the_completion_record_is_retried_until_the_append_succeeds() {
         let era = Era::parse("2.8").expect("a release");
         let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("settings");
         let mut coordinator = TransactionCoordinator::new(&Arc::new(config), &Arc::new(era));
@@ -400,7 +431,7 @@ mod tests {
             let stores = coordinator.take_stores();
             assert_eq!(stores.len(), 1);
             coordinator.on_stored(stores[0].ticket, Err(KafkaError::NotEnoughReplicas), &mut env.env());
-            assert!(!coordinator.wants_to_store(), "not at once");
+            assert!(!coordinator.wants_to_store(), "the retry waits for its timer");
             assert_eq!(coordinator.ids[&id].pending, Some(TransactionState::CompleteCommit));
         };
         for _ in 0..2 {

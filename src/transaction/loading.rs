@@ -1,15 +1,17 @@
-//! Ids that come and go with the leadership of their partition (`onElection`, `onResignation`, `loadTransactionMetadata`).
+//! Loads and unloads transactional ids when the leadership of their partition changes (`onElection`, `onResignation`,
+//! `loadTransactionMetadata`).
 //!
-//! 1. This broker leads a partition of `__transaction_state` for the first time in this life, or again: its ids are loading, and who
-//!    asks is told so.
-//! 2. The log is read from its start to its end: the last word about an id counts, a tombstone takes it away.
-//! 3. What is prepared goes on: markers go to all partitions of the transaction, also to those that had theirs.
-//! 4. This broker leads no more: its ids are forgotten, and markers that were not sent yet.
+//! 1. This broker becomes the leader of a partition of `__transaction_state`. Until the partition is loaded, requests
+//!    for its ids fail with COORDINATOR_LOAD_IN_PROGRESS.
+//! 2. The log is read from its start to its end. The last record of an id wins, and a tombstone removes the id.
+//! 3. Prepared transactions are resumed: markers are sent to all their partitions, even to those that already have one.
+//! 4. When this broker loses leadership, it drops the partition's ids and their unsent markers.
 //!
-//! The coordinator's epoch is the leader epoch in which it took the partition over. With ZooKeeper it may lead on in newer
-//! ones; without, it takes the partition over again (rule `coordinator-reload`).
+//! The coordinator epoch is the leader epoch in which the partition was loaded. With ZooKeeper the broker keeps that
+//! coordinator epoch if it stays leader in a newer leader epoch. With KRaft it reloads the partition (rule
+//! `coordinator-reload`).
 //!
-//! A record that makes no sense ends the loading, as in Kafka: what stands behind it is not known.
+//! A malformed record ends the loading, as in Kafka: later records are not read.
 
 use super::coordinator::{Name, TransactionCoordinator};
 use super::metadata::TransactionMetadata;
@@ -24,32 +26,33 @@ use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 
-/// A thread of its own reads a partition, and connects to others before it sends markers: by then those have heard of the same
-/// election. Recordings show it in the leader epochs of markers.
+/// How long loading a partition takes. Kafka loads on a separate thread and must connect to other brokers before it
+/// sends markers, so by then they have learnt of the same election. The leader epochs of markers in recordings of real
+/// clusters show this.
 const LOADING: Micros = Micros::from_millis(5);
 
 impl TransactionCoordinator {
-    /// This broker leads a partition from now on, or leads on in a newer epoch.
+    /// Starts to load a partition that this broker has become the leader of. Also called for a newer leader epoch.
     pub fn on_election(&mut self, partition: i32, epoch: LeaderEpoch, now: Time) {
         if self.owned.start_loading(partition, epoch) {
             self.timers.set(Task::Load, now + LOADING);
-            self.begin_to_look(now);
+            self.schedule_periodic_checks(now);
         } else if self.owned.state(partition) == Some(LoadState::Removed) {
             self.owned.transition(partition, LoadState::Stuck);
         }
     }
 
-    /// The metadata log has changed a partition that this broker leads.
+    /// Handles a change in the metadata log to a partition that this broker leads. The partition may be reloaded.
     pub(crate) fn on_change(&mut self, partition: i32, epoch: LeaderEpoch, env: &mut Env<'_>) {
         let Some(is_new) = self.owned.get(partition).map(|(_, current)| current != epoch) else { return };
         if env.decide(self.era.rules.coordinator_reload, |rule| rule.reloads(is_new)) {
-            self.give_up_changes(partition, env);
-            self.forget(partition);
+            self.abandon_changes(partition, env);
+            self.unload(partition);
             self.on_election(partition, epoch, env.now);
         }
     }
 
-    /// This broker's replica of a partition is deleted.
+    /// Handles the deletion of this broker's replica of a partition.
     pub(crate) fn on_removal(&mut self, partition: i32, env: &mut Env<'_>) {
         let rule = self.era.rules.removed_coordinator;
         let is_loaded = self.owned.state(partition).is_some_and(|state| state != LoadState::Loading);
@@ -60,34 +63,41 @@ impl TransactionCoordinator {
         }
     }
 
-    /// The partition to be read next.
+    /// Returns the partition that the broker must read next, if one is due for loading.
     pub fn to_load(&self, now: Time) -> Option<TopicPartition> {
         self.timers.get(Task::Load).filter(|at| *at <= now)?;
         Some(TopicPartition { topic: self.topic(), partition: self.owned.next_to_load()? })
     }
 
-    /// A partition was read.
+    /// Loads the transactional ids from the batches that the broker read, and resumes prepared transactions.
+    ///
+    /// # Panics
+    /// If the partition is not waiting to be loaded.
     pub fn on_loaded(&mut self, partition: i32, reading: &Reading, env: &mut Env<'_>) {
-        let Some((_, epoch)) = self.owned.get(partition) else { return };
+        let (_, epoch) =
+            self.owned.get(partition).expect("the transaction coordinator owns the partition that it loads");
         self.owned.transition(partition, LoadState::Active);
         let mut loaded = BTreeMap::new();
-        let _ = reading.buffers.iter().flatten().try_for_each(|batch| take(&mut loaded, batch));
+        let _ = reading.buffers.iter().flatten().try_for_each(|batch| replay_batch(&mut loaded, batch));
         for (id, value) in loaded {
             let state = value.state;
-            let known = TransactionMetadata::of_record(value);
+            let metadata = TransactionMetadata::of_record(value);
             env.note(|| {
-                Note::Transaction(id.clone(), TransactionNote::Loaded { state, producer: known.now.producer })
+                Note::Transaction(
+                    id.clone(),
+                    TransactionNote::Loaded { state, producer: metadata.now.producer },
+                )
             });
-            self.ids.insert(id.clone(), known);
+            self.ids.insert(id.clone(), metadata);
             if matches!(state, TransactionState::PrepareCommit | TransactionState::PrepareAbort) {
-                self.tell_partitions(&id, epoch);
+                self.send_markers(&id, epoch);
             }
         }
     }
 
-    /// This broker does not lead a partition any more.
+    /// Unloads a partition that this broker has stopped leading.
     pub fn on_resignation(&mut self, partition: i32, env: &mut Env<'_>) {
-        for id in self.forget(partition) {
+        for id in self.unload(partition) {
             env.note(|| Note::Transaction(id, TransactionNote::Unloaded));
         }
         if self.owned.is_empty() {
@@ -95,8 +105,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Forgets a partition with its ids and their markers. Returns the ids.
-    fn forget(&mut self, partition: i32) -> Vec<Name> {
+    /// Drops a partition with its transactional ids and their markers. Returns the dropped ids.
+    fn unload(&mut self, partition: i32) -> Vec<Name> {
         self.owned.resign(partition);
         let partitions = self.partitions;
         let gone: Vec<Name> =
@@ -109,14 +119,17 @@ impl TransactionCoordinator {
     }
 }
 
-/// Takes in what a batch says of ids.
-fn take(loaded: &mut BTreeMap<Name, TransactionLogValue>, batch: &RecordBatch) -> Result<(), Malformed> {
+/// Applies the records of a batch to the transactional ids loaded so far.
+fn replay_batch(
+    loaded: &mut BTreeMap<Name, TransactionLogValue>,
+    batch: &RecordBatch,
+) -> Result<(), Malformed> {
     for record in batch.records() {
         let record = record.map_err(|_| Malformed)?;
         match (read_key(&record.key.ok_or(Malformed)?)?, record.value) {
             (Some(id), Some(value)) => _ = loaded.insert(id, TransactionLogValue::read(&value)?),
             (Some(id), None) => _ = loaded.remove(&id),
-            // Of a later release.
+            // A record type from a later release is skipped.
             (None, _) => {}
         }
     }

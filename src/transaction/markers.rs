@@ -1,11 +1,12 @@
-//! Tells partitions how a transaction has ended (`TransactionMarkerChannelManager`).
+//! Sends commit and abort markers to the partitions of a transaction (`TransactionMarkerChannelManager`).
 //!
-//! 1. For each partition of the transaction a marker waits until its leader is known. Brokers are sent all markers that wait for them,
-//!    one request at a time.
-//! 2. A partition that does not exist any more needs none. What a leader cannot write now is sent again, to whoever leads by then.
-//!    A lost request is, too: the first copy may still arrive.
-//! 3. A leader that knows of a newer producer, or coordinator, is right: the transaction stays as it is until its coordinator moves.
-//! 4. When all partitions have theirs, the transaction is complete.
+//! 1. Each partition's marker is queued until the partition's leader is known. A broker is sent all its queued markers
+//!    together, one request at a time.
+//! 2. A deleted partition needs no marker. A marker that the leader cannot write is sent again, to the leader at that
+//!    time. So are the markers of a lost request, although the first copy may still arrive.
+//! 3. If a leader knows a newer producer epoch or coordinator epoch, sending stops. The transaction keeps its state
+//!    until the coordinator moves.
+//! 4. When all partitions have acknowledged their markers, the transaction is complete.
 
 use crate::error::KafkaError;
 use crate::ids::{NodeId, ProducerIdAndEpoch, TopicPartition};
@@ -14,82 +15,84 @@ use crate::rules::marker_answer::MarkerAnswer;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Who leads a partition, as far as a coordinator knows.
+/// The leader of a partition, according to the coordinator's metadata cache.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Leads {
-    /// The broker there.
+    /// The broker at this node is the leader.
     At(NodeId),
-    /// Nobody at present.
+    /// The partition currently has no leader.
     Nobody,
-    /// There is no such partition.
+    /// The partition does not exist.
     Gone,
 }
 
-/// The end of a transaction, as its partitions are told.
+/// The contents of a transaction's markers.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndOfTransaction {
-    /// Whose.
+    /// The producer id and epoch of the transaction.
     pub producer: ProducerIdAndEpoch,
-    /// Whether it is committed.
+    /// True for a commit marker, false for an abort marker.
     pub committed: bool,
-    /// In which epoch its coordinator has decided it.
+    /// The coordinator epoch in which the transaction was prepared.
     pub coordinator_epoch: i32,
     /// The `transaction.version` of the transaction.
     pub transaction_version: i16,
 }
 
-/// A transaction of which some partitions do not know yet that it has ended.
+/// A prepared transaction whose markers are not all acknowledged yet.
 #[derive(Clone, Debug)]
-struct Telling {
+struct PendingMarkers {
     end: EndOfTransaction,
-    /// Partitions that have not acknowledged it.
+    /// The partitions that have not acknowledged their marker.
     left: BTreeSet<TopicPartition>,
-    /// Those of them to which no request is under way.
+    /// The unacknowledged partitions for which no request is in flight.
     queued: BTreeSet<TopicPartition>,
 }
 
-/// All markers of a coordinator.
+/// The unacknowledged markers of one transaction coordinator, by transactional id.
 #[derive(Clone, Default, Debug)]
 pub struct Markers {
-    telling: BTreeMap<Arc<str>, Telling>,
+    pending: BTreeMap<Arc<str>, PendingMarkers>,
 }
 
-/// What a request has told, in its order: which id, in which epoch of the coordinator.
+/// Transactional ids, each with a coordinator epoch. For a WriteTxnMarkers request they are in the order of its
+/// markers.
 pub type Told = Vec<(Arc<str>, i32)>;
 
 impl Markers {
-    /// The transaction of an id has ended, and these partitions are to know.
+    /// Queues a marker for each partition of a prepared transaction.
     pub fn add(&mut self, id: &Arc<str>, end: EndOfTransaction, partitions: &BTreeSet<TopicPartition>) {
-        let telling = Telling { end, left: partitions.clone(), queued: partitions.clone() };
-        self.telling.insert(id.clone(), telling);
+        let pending = PendingMarkers { end, left: partitions.clone(), queued: partitions.clone() };
+        self.pending.insert(id.clone(), pending);
     }
 
-    /// Forgets an id: its coordinator is another one, or its transaction has no end any more.
+    /// Drops the markers of a transactional id, because its coordinator has changed or the markers are obsolete.
     pub fn remove(&mut self, id: &str) {
-        self.telling.remove(id);
+        self.pending.remove(id);
     }
 
-    /// The partitions that still have to be told of an id's transaction.
+    /// Returns the partitions that have not acknowledged the marker of a transactional id.
     pub fn left_of(&self, id: &str) -> impl Iterator<Item = TopicPartition> {
-        self.telling.get(id).into_iter().flat_map(|telling| telling.left.iter().copied())
+        self.pending.get(id).into_iter().flat_map(|pending| pending.left.iter().copied())
     }
 
-    /// Whether any marker waits to be sent, or a transaction is complete that had none to send.
+    /// Returns whether a marker is queued, or a transaction with no markers left is waiting to be completed.
     pub fn is_waiting(&self) -> bool {
-        self.telling.values().any(|telling| !telling.queued.is_empty() || telling.left.is_empty())
+        self.pending.values().any(|pending| !pending.queued.is_empty() || pending.left.is_empty())
     }
 
-    /// Where markers are to go, and the ids that are complete since nothing is left of what they had to tell.
+    /// Drops the markers of deleted partitions. Returns the brokers that have queued markers, and takes the
+    /// transactions that have no markers left.
     pub fn look(&mut self, leads: impl Fn(TopicPartition) -> Leads) -> (BTreeSet<NodeId>, Told) {
         let mut nodes = BTreeSet::new();
-        for telling in self.telling.values_mut().filter(|telling| !telling.queued.is_empty()) {
+        for pending in self.pending.values_mut().filter(|pending| !pending.queued.is_empty()) {
             let gone = |partition: &TopicPartition| leads(*partition) == Leads::Gone;
-            let gone: Vec<TopicPartition> = telling.queued.iter().copied().filter(gone).collect();
+            let gone: Vec<TopicPartition> = pending.queued.iter().copied().filter(gone).collect();
             for partition in gone {
-                telling.queued.remove(&partition);
-                telling.left.remove(&partition);
+                pending.queued.remove(&partition);
+                pending.left.remove(&partition);
             }
-            nodes.extend(telling.queued.iter().filter_map(|partition| match leads(*partition) {
+            nodes.extend(pending.queued.iter().filter_map(|partition| match leads(*partition) {
                 Leads::At(node) => Some(node),
                 Leads::Nobody | Leads::Gone => None,
             }));
@@ -97,22 +100,22 @@ impl Markers {
         (nodes, self.take_complete())
     }
 
-    /// All markers for the partitions of one broker.
+    /// Builds a WriteTxnMarkers request from all queued markers for the partitions that one broker leads.
     pub fn take_for(
         &mut self,
         node: NodeId,
         leads: impl Fn(TopicPartition) -> Leads,
     ) -> (WriteTxnMarkersRequest, Told) {
         let (mut markers, mut told) = (Vec::new(), Vec::new());
-        for (id, telling) in &mut self.telling {
+        for (id, pending) in &mut self.pending {
             let here = |partition: &TopicPartition| leads(*partition) == Leads::At(node);
-            let partitions: Vec<TopicPartition> = telling.queued.iter().copied().filter(here).collect();
+            let partitions: Vec<TopicPartition> = pending.queued.iter().copied().filter(here).collect();
             if partitions.is_empty() {
                 continue;
             }
-            partitions.iter().for_each(|partition| _ = telling.queued.remove(partition));
+            partitions.iter().for_each(|partition| _ = pending.queued.remove(partition));
             let EndOfTransaction { producer, committed, coordinator_epoch, transaction_version } =
-                telling.end;
+                pending.end;
             markers.push(TxnMarker {
                 producer,
                 committed,
@@ -125,8 +128,8 @@ impl Markers {
         (WriteTxnMarkersRequest { markers }, told)
     }
 
-    /// A request was answered; `None`: its connection was lost. Returns the ids that are complete now, each with the epoch in which
-    /// its coordinator has decided the end.
+    /// Handles a WriteTxnMarkers response, or a lost connection if `answer` is `None`. Returns the transactional ids
+    /// whose markers are all acknowledged, each with the coordinator epoch in which it was prepared.
     pub fn on_answer(
         &mut self,
         request: &WriteTxnMarkersRequest,
@@ -135,26 +138,26 @@ impl Markers {
         rule: MarkerAnswer,
     ) -> Told {
         for (place, ((id, epoch), marker)) in told.iter().zip(&request.markers).enumerate() {
-            let Some(telling) = self.telling.get_mut(id) else { continue };
-            if telling.end.coordinator_epoch != *epoch {
-                // The partition of this id was lost, and is back.
-                if rule.forgets(telling.end.coordinator_epoch, *epoch) {
-                    self.telling.remove(id);
+            let Some(pending) = self.pending.get_mut(id) else { continue };
+            if pending.end.coordinator_epoch != *epoch {
+                // The response is from an older coordinator epoch: this broker lost the id's partition and regained it.
+                if rule.forgets(pending.end.coordinator_epoch, *epoch) {
+                    self.pending.remove(id);
                 }
                 continue;
             }
             let Some(answer) = answer else {
-                telling.queued.extend(&marker.partitions);
+                pending.queued.extend(&marker.partitions);
                 continue;
             };
             for (partition, error) in &answer.markers[place].1 {
                 match error {
-                    None => _ = telling.left.remove(partition),
+                    None => _ = pending.left.remove(partition),
                     Some(KafkaError::InvalidProducerEpoch | KafkaError::TransactionCoordinatorFenced) => {
-                        self.telling.remove(id);
+                        self.pending.remove(id);
                         break;
                     }
-                    Some(_) => _ = telling.queued.insert(*partition),
+                    Some(_) => _ = pending.queued.insert(*partition),
                 }
             }
         }
@@ -162,11 +165,11 @@ impl Markers {
     }
 
     fn take_complete(&mut self) -> Told {
-        let is_complete = |(_, telling): &(&Arc<str>, &Telling)| telling.left.is_empty();
-        let complete = self.telling.iter().filter(is_complete);
+        let is_complete = |(_, pending): &(&Arc<str>, &PendingMarkers)| pending.left.is_empty();
+        let complete = self.pending.iter().filter(is_complete);
         let complete: Told =
-            complete.map(|(id, telling)| (id.clone(), telling.end.coordinator_epoch)).collect();
-        complete.iter().for_each(|(id, _)| _ = self.telling.remove(id));
+            complete.map(|(id, pending)| (id.clone(), pending.end.coordinator_epoch)).collect();
+        complete.iter().for_each(|(id, _)| _ = self.pending.remove(id));
         complete
     }
 }
@@ -176,7 +179,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_transaction_of_which_nobody_is_to_be_told_is_complete() {
+    fn a_transaction_without_partitions_completes_without_markers() {
         let end = EndOfTransaction {
             producer: (7, 1),
             committed: false,
@@ -186,7 +189,7 @@ mod tests {
         let mut markers = Markers::default();
         assert!(!markers.is_waiting());
         markers.add(&"a".into(), end, &BTreeSet::new());
-        assert!(markers.is_waiting(), "somebody has to look");
+        assert!(markers.is_waiting(), "the transaction waits to be completed");
         let (nodes, complete) = markers.look(|_| Leads::Nobody);
         assert!(nodes.is_empty() && complete == [("a".into(), 3)]);
         assert!(!markers.is_waiting());

@@ -1,7 +1,8 @@
-//! A transactional id as its coordinator has it, and every way in which it may change (`TransactionMetadata`).
+//! The coordinator's metadata of a transactional id, and its state transitions (`TransactionMetadata`).
 //!
-//! A change is decided here, written into the log, and counts when it stands there. Meanwhile it is *pending*, and whoever else asks
-//! about the id gets CONCURRENT_TRANSACTIONS. None of this touches a log or a clock.
+//! A transition is computed here, appended to the transaction log, and takes effect when the append is committed. Until
+//! then it is *pending*, and other requests for the id get CONCURRENT_TRANSACTIONS. This module uses no log and no
+//! clock.
 
 use super::records::{TransactionLogValue, TransactionState};
 use crate::era::{Era, Release};
@@ -10,76 +11,77 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::collections::BTreeSet;
 
-/// "No epoch": the id has no producer yet, or nobody was given its last epoch.
+/// The producer epoch of an id that has no producer yet. As a last epoch, it means that no producer may retry with it.
 pub const NO_EPOCH: i16 = -1;
-/// The last epoch that a producer is given. The one above is for fencing it.
+/// The highest epoch that a producer is given. The epoch above it is reserved for fencing that producer.
 const LAST_EPOCH: i16 = i16::MAX - 1;
 
-/// Whether the record of an id names the producer ids before and after it (KAFKA-20310).
-const NAMES_OTHER_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
+/// Whether a transaction log record includes the previous and the next producer id (KAFKA-20310).
+const WRITES_ADJACENT_IDS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
 
-/// All that is known of an id, and stands in its record but for the last epoch (`TxnTransitMetadata`).
+/// The state of a transactional id (`TxnTransitMetadata`). All fields but `last_epoch` are stored in the transaction
+/// log.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransitMetadata {
-    /// Who may write.
+    /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// The epoch before, if its producer was given it: it may ask again.
+    /// The previous producer epoch, if the producer had it: a retried request with that epoch is accepted.
     pub last_epoch: i16,
-    /// The producer id before this one, if its epochs are used up.
+    /// The previous producer id, if it was replaced because its epochs were exhausted.
     pub previous_id: Option<i64>,
-    /// The producer id that follows when this transaction is complete.
+    /// The producer id that replaces the current one when this transaction completes.
     pub next_id: Option<i64>,
-    /// The `transaction.version` of its producer.
+    /// The `transaction.version` that the producer uses.
     pub client_version: i16,
-    /// How long a transaction may last.
+    /// The transaction timeout (`transaction.timeout.ms`).
     pub timeout: Micros,
-    /// How far it is.
+    /// The state of the transaction.
     pub state: TransactionState,
-    /// The partitions of its transaction.
+    /// The partitions in the transaction.
     pub partitions: BTreeSet<TopicPartition>,
-    /// When its transaction began, or -1.
+    /// The start time of the transaction, or -1.
     pub start: Timestamp,
-    /// When it changed last.
+    /// The time of the last state change.
     pub last_update: Timestamp,
 }
 
-/// A transactional id.
+/// The cached state of a transactional id, with its pending transition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionMetadata {
-    /// As it stands in the log.
+    /// The current state, as committed to the transaction log.
     pub now: TransitMetadata,
-    /// What it is about to be.
+    /// The target state of the transition in progress, if there is one.
     pub pending: Option<TransactionState>,
-    /// Whether the last try to fence its producer has failed.
+    /// Whether the last attempt to fence the producer failed.
     pub has_failed_fence: bool,
 }
 
-/// Who ends a transaction.
+/// A request to commit or abort a transaction.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Ending {
-    /// As whom.
+    /// The producer id and epoch in the request.
     pub producer: ProducerIdAndEpoch,
-    /// Whether it is to be committed.
+    /// True to commit, false to abort.
     pub committed: bool,
-    /// Whether the producer itself asks; else the coordinator does, for a successor or because time is up.
+    /// Whether the producer sent the request. If not, the coordinator aborts for a new producer or after a timeout.
     pub by_producer: bool,
-    /// Whether every transaction of this producer has an epoch of its own (`transaction.version` 2).
+    /// Whether the producer epoch is bumped after every transaction (`transaction.version` 2).
     pub bumps: bool,
 }
 
-/// What comes of it.
+/// The outcome of a valid request to end a transaction.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ended {
-    /// It has ended so before.
+    /// The request is a retry: the transaction has already ended with the requested result.
     Already(ProducerIdAndEpoch),
-    /// It is to be written that it ends.
+    /// This PrepareCommit or PrepareAbort transition must be appended to the transaction log.
     Prepare(TransitMetadata),
 }
 
 impl TransitMetadata {
-    /// As a record of its log, for a cluster of this `transaction.version`.
+    /// Returns the transaction log record for this state, in a cluster with the given `transaction.version`.
     pub fn to_record(&self, era: &Era, transaction_version: i16) -> TransactionLogValue {
-        let names = era.release.look_up(NAMES_OTHER_IDS) == Some(&true) && transaction_version > 0;
+        let names = era.release.look_up(WRITES_ADJACENT_IDS) == Some(&true) && transaction_version > 0;
         TransactionLogValue {
             producer: self.producer,
             timeout: self.timeout,
@@ -108,16 +110,16 @@ impl TransitMetadata {
         }
     }
 
-    /// Whether no epoch is left for its producer.
+    /// Returns whether the producer epoch has reached its maximum, so that a bump needs a new producer id.
     pub fn is_exhausted(&self) -> bool {
         self.producer.1 >= LAST_EPOCH
     }
 }
 
 impl TransactionMetadata {
-    /// Of an id that nobody has used yet.
+    /// Creates the metadata of a new transactional id.
     pub fn new(producer_id: i64, timeout: Micros, now: Timestamp) -> TransactionMetadata {
-        TransactionMetadata::at(TransitMetadata {
+        TransactionMetadata::with_state(TransitMetadata {
             producer: (producer_id, NO_EPOCH),
             last_epoch: NO_EPOCH,
             previous_id: None,
@@ -131,20 +133,48 @@ impl TransactionMetadata {
         })
     }
 
-    /// As the log has it.
+    /// Creates the metadata from a record of the transaction log.
     pub fn of_record(value: TransactionLogValue) -> TransactionMetadata {
-        TransactionMetadata::at(TransitMetadata::of_record(value))
+        TransactionMetadata::with_state(TransitMetadata::of_record(value))
     }
 
-    fn at(now: TransitMetadata) -> TransactionMetadata {
+    fn with_state(now: TransitMetadata) -> TransactionMetadata {
         TransactionMetadata { now, pending: None, has_failed_fence: false }
     }
 
-    /// Its producer comes, perhaps not for the first time, or a successor does (`prepareInitProducerIdTransit`). `known`: what the
-    /// producer says that it has. `new_id`: a fresh producer id, asked for only where epochs are used up.
+    /// Makes `next` the pending state of the transactional id `id` (`prepareTransitionTo`).
+    ///
+    /// # Panics
+    /// If a transition is already pending, or `next` cannot follow the current state. Requests that would cause either
+    /// are rejected before this call.
+    pub(super) fn prepare_transition(&mut self, id: &str, next: TransactionState) {
+        use TransactionState::{
+            CompleteAbort, CompleteCommit, Dead, Empty, Ongoing, PrepareAbort, PrepareCommit,
+            PrepareEpochFence,
+        };
+        let (state, pending) = (self.now.state, self.pending);
+        assert!(
+            pending.is_none(),
+            "transactional id {id} cannot go to {next:?} while {pending:?} is pending"
+        );
+        let is_idle = matches!(state, Empty | CompleteCommit | CompleteAbort);
+        let is_valid = match next {
+            Empty | Dead => is_idle,
+            // With `transaction.version` 2, a producer may abort when no transaction is open.
+            Ongoing | PrepareAbort => is_idle || state == Ongoing,
+            PrepareCommit | PrepareEpochFence => state == Ongoing,
+            CompleteCommit => state == PrepareCommit,
+            CompleteAbort => state == PrepareAbort,
+        };
+        assert!(is_valid, "transactional id {id} cannot go from {state:?} to {next:?}");
+        self.pending = Some(next);
+    }
+
+    /// Computes the transition for InitProducerId (`prepareInitProducerIdTransit`). `known` is the producer id and
+    /// epoch in the request. `new_id` supplies a new producer id, and is called only if the epochs are exhausted.
     ///
     /// # Errors
-    /// Why not, or not yet.
+    /// If the producer is fenced, another transition is in progress, or the epochs are exhausted and cannot be renewed.
     pub fn init(
         &self,
         known: Option<ProducerIdAndEpoch>,
@@ -190,7 +220,7 @@ impl TransactionMetadata {
                 let (epoch, last_epoch) = match known {
                     None => (epoch + 1, NO_EPOCH),
                     Some((_, known)) if epoch == NO_EPOCH || known == epoch => (epoch + 1, epoch),
-                    // It was told, and has not heard.
+                    // A retry: the epoch was already bumped, but the producer did not receive the response.
                     Some((_, known)) if known == self.now.last_epoch => (epoch, self.now.last_epoch),
                     Some(_) => return Err(KafkaError::ProducerFenced),
                 };
@@ -199,7 +229,7 @@ impl TransactionMetadata {
         }
     }
 
-    /// Whether somebody who names this producer may add partitions, or ask which there are.
+    /// Checks that a request with this producer id and epoch may add or verify partitions.
     fn check(&self, producer: ProducerIdAndEpoch) -> Result<(), KafkaError> {
         if producer.0 != self.now.producer.0 {
             Err(KafkaError::InvalidProducerIdMapping)
@@ -212,10 +242,11 @@ impl TransactionMetadata {
         }
     }
 
-    /// Partitions join the transaction, which begins with the first; `None` if all are in it.
+    /// Computes the transition that adds partitions, and starts a transaction if none is open. Returns `None` if the
+    /// open transaction already has all the partitions.
     ///
     /// # Errors
-    /// Why not, or not yet.
+    /// If the producer id or epoch is not the current one, or another transition is in progress.
     pub fn add(
         &self,
         producer: ProducerIdAndEpoch,
@@ -229,13 +260,13 @@ impl TransactionMetadata {
             busy?;
         }
         self.check(producer).and(busy)?;
-        let goes_on = self.now.state == TransactionState::Ongoing;
-        if goes_on && partitions.iter().all(|partition| self.now.partitions.contains(partition)) {
+        let is_ongoing = self.now.state == TransactionState::Ongoing;
+        if is_ongoing && partitions.iter().all(|partition| self.now.partitions.contains(partition)) {
             return Ok(None);
         }
         let mut all = self.now.partitions.clone();
         all.extend(partitions);
-        let start = if goes_on { self.now.start } else { now };
+        let start = if is_ongoing { self.now.start } else { now };
         Ok(Some(TransitMetadata {
             state: TransactionState::Ongoing,
             partitions: all,
@@ -246,10 +277,10 @@ impl TransactionMetadata {
         }))
     }
 
-    /// Whether a partition is in the transaction.
+    /// Returns whether a partition is in the transaction.
     ///
     /// # Errors
-    /// Why that cannot be said, or not yet.
+    /// If the producer id or epoch is not the current one, or the transaction is being committed or aborted.
     pub fn verify(
         &self,
         producer: ProducerIdAndEpoch,
@@ -259,15 +290,17 @@ impl TransactionMetadata {
         Ok(self.now.partitions.contains(&partition))
     }
 
-    /// The epoch in which its open transaction is aborted by the coordinator, so that its producer is fenced.
+    /// Returns the producer id and epoch with which the coordinator aborts the open transaction to fence its producer.
     pub fn fence(&self, next: impl FnOnce(i16, bool) -> i16) -> ProducerIdAndEpoch {
         (self.now.producer.0, next(self.now.producer.1, self.has_failed_fence))
     }
 
-    /// Its transaction ends (`endTransaction`). `new_id`: a fresh producer id, asked for only where epochs are used up.
+    /// Computes the transition that commits or aborts the transaction (`endTransaction`). `new_id` supplies a new
+    /// producer id, and is called only if the epochs are exhausted.
     ///
     /// # Errors
-    /// Why not, or not yet.
+    /// If the producer id or epoch is wrong, another transition is in progress, the state does not allow the request,
+    /// or the epochs are exhausted and cannot be renewed.
     pub fn end(
         &self,
         ending: Ending,
@@ -278,37 +311,38 @@ impl TransactionMetadata {
         let (own_id, own_epoch) = self.now.producer;
         let busy = if self.pending.is_some() { Err(KafkaError::ConcurrentTransactions) } else { Ok(()) };
         if bumps {
-            // The pending change may bring the epoch that it names.
+            // The pending transition is checked before the epoch, because it may bump to the epoch in the request.
             busy?;
         }
-        // Each transaction has its own epoch: whoever names the one before repeats himself.
+        // If each transaction has its own epoch, a request with the previous epoch is a retry.
         let has_own_epochs = bumps && by_producer;
         let rotated =
             has_own_epochs && self.now.previous_id == Some(id) && epoch >= LAST_EPOCH && own_epoch == 0;
-        let repeats = has_own_epochs && (rotated || id == own_id && epoch.checked_add(1) == Some(own_epoch));
+        let is_retry = has_own_epochs && (rotated || id == own_id && epoch.checked_add(1) == Some(own_epoch));
         if id != own_id && !rotated {
             return Err(KafkaError::InvalidProducerIdMapping);
         }
         use TransactionState::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
-        let is_its_epoch = match self.now.state {
-            PrepareCommit | PrepareAbort if has_own_epochs => repeats,
-            CompleteCommit | CompleteAbort if has_own_epochs => repeats || epoch == own_epoch,
+        let is_valid_epoch = match self.now.state {
+            PrepareCommit | PrepareAbort if has_own_epochs => is_retry,
+            CompleteCommit | CompleteAbort if has_own_epochs => is_retry || epoch == own_epoch,
             _ if by_producer => epoch == own_epoch,
             _ => epoch >= own_epoch,
         };
-        if !is_its_epoch {
+        if !is_valid_epoch {
             return Err(KafkaError::ProducerFenced);
         }
         busy?;
-        let is_such = matches!((self.now.state, committed), (CompleteCommit, true) | (CompleteAbort, false));
+        let has_same_result =
+            matches!((self.now.state, committed), (CompleteCommit, true) | (CompleteAbort, false));
         match (self.now.state, committed) {
             (Ongoing, _) => {}
             (PrepareCommit, true) | (PrepareAbort, false) => return Err(KafkaError::ConcurrentTransactions),
-            (CompleteCommit | CompleteAbort, _) if is_such && (repeats || !has_own_epochs) => {
+            (CompleteCommit | CompleteAbort, _) if has_same_result && (is_retry || !has_own_epochs) => {
                 return Ok(Ended::Already(self.now.producer));
             }
-            // Nothing was added, and it wants the next epoch.
-            (Empty | CompleteCommit | CompleteAbort, false) if has_own_epochs && !repeats => {}
+            // An abort with no open transaction: the producer only wants an epoch bump.
+            (Empty | CompleteCommit | CompleteAbort, false) if has_own_epochs && !is_retry => {}
             _ => return Err(KafkaError::InvalidTxnState),
         }
         let state = if committed { PrepareCommit } else { PrepareAbort };
@@ -316,7 +350,7 @@ impl TransactionMetadata {
         let next = TransitMetadata { state, start, last_update: now, ..self.now.clone() };
         Ok(Ended::Prepare(match by_producer && bumps {
             false if by_producer => TransitMetadata { client_version: 0, ..next },
-            // Nobody was given that epoch.
+            // The coordinator aborts: no producer was given this epoch, so no retry is valid.
             false => TransitMetadata { producer: (id, epoch), last_epoch: NO_EPOCH, ..next },
             // The commit marker would need a higher epoch, and Kafka throws.
             true if committed && epoch == i16::MAX => return Err(KafkaError::UnknownServerError),
@@ -337,7 +371,7 @@ impl TransactionMetadata {
         }))
     }
 
-    /// All partitions know that its transaction has ended.
+    /// Computes the transition to CompleteCommit or CompleteAbort, for when all markers are written.
     pub fn complete(&self, now: Timestamp) -> TransitMetadata {
         let is_commit = self.now.state == TransactionState::PrepareCommit;
         let state =
@@ -358,14 +392,14 @@ impl TransactionMetadata {
         }
     }
 
-    /// Whether its transaction has lasted too long.
+    /// Returns whether the open transaction has exceeded its timeout.
     pub fn is_timed_out(&self, now: Timestamp) -> bool {
         self.now.state == TransactionState::Ongoing
             && self.pending.is_none()
             && self.now.start.0 + (self.now.timeout.millis() as i64) < now.0
     }
 
-    /// Whether nobody has used it for so long.
+    /// Returns whether the transactional id has had no transaction and no update for the duration `after`.
     pub fn is_expired(&self, after: Micros, now: Timestamp) -> bool {
         let is_idle = matches!(
             self.now.state,
@@ -387,7 +421,7 @@ mod tests {
         None
     }
 
-    /// Producer 7 in epoch 3, in this state.
+    /// Returns the metadata of producer 7 with epoch 3, in the given state.
     fn known(state: TransactionState, client_version: i16) -> TransactionMetadata {
         let mut known = TransactionMetadata::new(7, MINUTE, NOW);
         known.now = TransitMetadata { producer: (7, 3), state, client_version, start: NOW, ..known.now };
@@ -395,7 +429,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_first_gets_epoch_0_and_each_successor_the_next() {
+    fn the_first_producer_gets_epoch_0_and_each_later_producer_the_next_epoch() {
         let new = TransactionMetadata::new(7, MINUTE, NOW);
         assert_eq!(new.init(None, MINUTE, NOW, none).map(|next| next.producer), Ok((7, 0)));
         for (state, expected) in [
@@ -404,7 +438,7 @@ mod tests {
             (CompleteAbort, Ok((Empty, (7, 4)))),
             (PrepareCommit, Err(KafkaError::ConcurrentTransactions)),
             (PrepareAbort, Err(KafkaError::ConcurrentTransactions)),
-            // Its transaction is aborted first.
+            // The open transaction is aborted before the epoch is bumped.
             (Ongoing, Ok((TransactionState::PrepareEpochFence, (7, 3)))),
         ] {
             let next = known(state, 0).init(None, MINUTE, NOW, none);
@@ -413,20 +447,21 @@ mod tests {
     }
 
     #[test]
-    fn a_producer_that_says_who_it_is_may_ask_twice_and_a_zombie_is_fenced() {
+    fn init_with_the_last_epoch_is_a_retry_and_an_older_epoch_is_fenced() {
         let first = known(Empty, 0);
         let mut next = first.clone();
-        next.now = first.init(Some((7, 3)), MINUTE, NOW, none).expect("it is the producer");
+        next.now =
+            first.init(Some((7, 3)), MINUTE, NOW, none).expect("the current producer may bump its epoch");
         assert_eq!((next.now.producer, next.now.last_epoch), ((7, 4), 3));
         let again = next.init(Some((7, 3)), MINUTE, NOW, none);
-        assert_eq!(again.map(|next| next.producer), Ok((7, 4)), "the answer was lost");
+        assert_eq!(again.map(|next| next.producer), Ok((7, 4)), "a retry gets the same epoch");
         for zombie in [(7, 2), (6, 4)] {
             assert_eq!(next.init(Some(zombie), MINUTE, NOW, none), Err(KafkaError::ProducerFenced));
         }
     }
 
     #[test]
-    fn when_epochs_are_used_up_the_producer_id_changes() {
+    fn exhausted_epochs_rotate_the_producer_id() {
         let mut last = known(Empty, 0);
         last.now.producer.1 = LAST_EPOCH;
         assert_eq!(last.init(None, MINUTE, NOW, none), Err(KafkaError::CoordinatorLoadInProgress));
@@ -435,14 +470,16 @@ mod tests {
         let mut open = known(Ongoing, 2);
         open.now.producer.1 = LAST_EPOCH;
         let ending = Ending { producer: (7, LAST_EPOCH), committed: true, by_producer: true, bumps: true };
-        let Ok(Ended::Prepare(prepared)) = open.end(ending, NOW, || Some(9)) else { panic!("it can end") };
+        let Ok(Ended::Prepare(prepared)) = open.end(ending, NOW, || Some(9)) else {
+            panic!("the commit is valid")
+        };
         assert_eq!((prepared.producer, prepared.next_id), ((7, i16::MAX), Some(9)));
         open.now = prepared;
         assert_eq!(open.complete(NOW).producer, (9, 0));
     }
 
     #[test]
-    fn how_a_transaction_may_end() {
+    fn the_result_of_commit_and_abort_in_each_state() {
         let refused = |error| Err::<Option<TransactionState>, KafkaError>(error);
         let (busy, wrong) = (KafkaError::ConcurrentTransactions, KafkaError::InvalidTxnState);
         for (state, commit, abort) in [
@@ -465,11 +502,13 @@ mod tests {
     }
 
     #[test]
-    fn an_older_producer_is_fenced_before_it_waits_and_ends_in_its_own_version() {
+    fn without_epoch_bumps_the_epoch_is_checked_first_and_the_client_version_is_0() {
         let ending =
             |epoch| Ending { producer: (7, epoch), committed: true, by_producer: true, bumps: false };
         let mut open = known(Ongoing, 2);
-        let Ok(Ended::Prepare(prepared)) = open.end(ending(3), NOW, none) else { panic!("it can end") };
+        let Ok(Ended::Prepare(prepared)) = open.end(ending(3), NOW, none) else {
+            panic!("the commit is valid")
+        };
         assert_eq!((prepared.producer, prepared.client_version), ((7, 3), 0));
         open.pending = Some(Ongoing);
         assert_eq!(open.end(ending(2), NOW, none), Err(KafkaError::ProducerFenced));
@@ -477,37 +516,56 @@ mod tests {
     }
 
     #[test]
-    fn with_version_2_a_late_end_is_known_by_its_epoch() {
+    fn with_version_2_a_late_end_txn_is_detected_by_its_epoch() {
         let end = |known: &TransactionMetadata, epoch, committed| {
             let ending = Ending { producer: (7, epoch), committed, by_producer: true, bumps: true };
             known.end(ending, NOW, none)
         };
-        let Ok(Ended::Prepare(prepared)) = end(&known(Ongoing, 2), 3, true) else { panic!("it can end") };
+        let Ok(Ended::Prepare(prepared)) = end(&known(Ongoing, 2), 3, true) else {
+            panic!("the commit is valid")
+        };
         assert_eq!((prepared.producer, prepared.last_epoch), ((7, 4), 3));
-        // The transaction of epoch 2 has ended; the one of epoch 3 is open.
+        // The transaction with epoch 2 has ended, and the transaction with epoch 3 is open.
         assert_eq!(end(&known(Ongoing, 2), 2, false), Err(KafkaError::ProducerFenced));
         assert_eq!(end(&known(CompleteCommit, 2), 2, true), Ok(Ended::Already((7, 3))));
         assert_eq!(end(&known(CompleteCommit, 2), 2, false), Err(KafkaError::InvalidTxnState));
-        // Nothing was added since, and the producer wants another epoch.
+        // No partition was added since the commit, and the producer aborts to get a new epoch.
         assert!(matches!(end(&known(CompleteCommit, 2), 3, false), Ok(Ended::Prepare(_))));
         // The first transaction of an id ends before any partition was added.
         assert!(matches!(end(&known(Empty, 0), 3, false), Ok(Ended::Prepare(_))));
     }
 
     #[test]
-    fn partitions_join_an_open_transaction_and_begin_the_next() {
+    fn adding_a_partition_starts_or_extends_a_transaction() {
         let (a, b) = (TopicPartition::new("t", 0), TopicPartition::new("t", 1));
         let add = |known: &TransactionMetadata, producer, partition| {
             known.add(producer, &[partition], 0, Timestamp(2_000_000), false)
         };
         let mut open = known(CompleteCommit, 0);
-        open.now = add(&open, (7, 3), a).expect("it may").expect("the next transaction begins");
+        open.now = add(&open, (7, 3), a).expect("the request is valid").expect("the next transaction begins");
         assert_eq!((open.now.state, open.now.start), (Ongoing, Timestamp(2_000_000)));
-        assert_eq!(add(&open, (7, 3), a), Ok(None), "it is in it");
-        assert_eq!(add(&open, (7, 3), b).expect("it may").map(|next| next.partitions.len()), Some(2));
+        assert_eq!(add(&open, (7, 3), a), Ok(None), "the partition was already added");
+        assert_eq!(
+            add(&open, (7, 3), b).expect("the request is valid").map(|next| next.partitions.len()),
+            Some(2)
+        );
         assert_eq!(add(&open, (7, 2), b), Err(KafkaError::ProducerFenced));
         assert_eq!(add(&open, (8, 3), b), Err(KafkaError::InvalidProducerIdMapping));
         open.pending = Some(PrepareCommit);
         assert_eq!(add(&open, (7, 3), b), Err(KafkaError::ConcurrentTransactions));
+    }
+
+    #[test]
+    #[should_panic(expected = "transactional id a cannot go from Empty to PrepareCommit")]
+    fn a_transition_from_an_invalid_previous_state_panics() {
+        known(Empty, 0).prepare_transition("a", PrepareCommit);
+    }
+
+    #[test]
+    #[should_panic(expected = "transactional id a cannot go to PrepareAbort while")]
+    fn a_second_pending_transition_panics() {
+        let mut open = known(Ongoing, 0);
+        open.prepare_transition("a", PrepareCommit);
+        open.prepare_transition("a", PrepareAbort);
     }
 }

@@ -1,17 +1,19 @@
-//! Transactions on the side of brokers (`TransactionCoordinator`, KIP-98).
+//! The broker side of transactions (`TransactionCoordinator`, KIP-98).
 //!
-//! A transactional id belongs to one partition of `__transaction_state`, by the hash of its name; the leader of that partition
-//! coordinates it.
+//! A transactional id maps to one partition of `__transaction_state` by its hash. The leader of that partition is its
+//! coordinator.
 //!
-//! 1. A producer comes with its id and is given a producer id and an epoch. Whoever had the id before is fenced: its open transaction
-//!    is aborted first.
-//! 2. Each partition that it writes to joins its transaction, which begins with the first.
-//! 3. The producer commits or aborts: that is decided when it stands in the log (*prepared*), and the producer is told.
-//! 4. The leaders of all those partitions get a marker ([`markers`]). When all have theirs, the transaction is *complete*, and the next
-//!    one can begin.
-//! 5. One that takes too long is aborted, an id that nobody uses is forgotten ([`timers`]).
-//! 6. When the leadership of the partition moves, the new leader reads all that from its log, and goes on with what was prepared
-//!    ([`loading`]).
+//! 1. A producer sends its transactional id and receives a producer id and an epoch. The previous producer with that
+//!    transactional id is fenced, and its open transaction is aborted first.
+//! 2. Each partition that the producer writes to is added to the transaction. Adding the first one starts the
+//!    transaction.
+//! 3. The producer commits or aborts. The outcome is final once it is in the transaction log (*prepared*), and the
+//!    producer then gets its response.
+//! 4. The leaders of all those partitions are sent a marker ([`markers`]). When all markers are written, the
+//!    transaction is *complete*, and the next one can start.
+//! 5. A transaction that times out is aborted, and an unused transactional id expires ([`timers`]).
+//! 6. When the leadership of the partition moves, the new leader loads the state from its log, and resumes the prepared
+//!    transactions ([`loading`]).
 //!
 //! ```text
 //!   Empty ---> Ongoing ---> PrepareCommit ---> CompleteCommit
@@ -19,13 +21,13 @@
 //!                  +------> PrepareAbort  ---> CompleteAbort ---> Ongoing: the next one
 //! ```
 //!
-//! | file              | what                                                                                  |
-//! |-------------------|---------------------------------------------------------------------------------------|
-//! | [`metadata`]      | an id, and every way in which it may change (`TransactionMetadata`)                   |
-//! | [`coordinator`]   | the coordinator: who may ask, what is written, and what happens when it stands there  |
-//! | [`requests`]      | what producers and leaders ask of it                                                  |
-//! | [`records`]       | what stands in `__transaction_state`, in bytes                                        |
-//! | `producer_ids`    | ids for producers, a block at a time                                                  |
+//! | file           | contents                                                                          |
+//! |----------------|-----------------------------------------------------------------------------------|
+//! | [`metadata`]   | the state of a transactional id and its transitions (`TransactionMetadata`)       |
+//! | [`coordinator`] | the coordinator: ownership checks, appends, and the handling of their results    |
+//! | [`requests`]   | the handlers of requests from producers and partition leaders                     |
+//! | [`records`]    | the record format of `__transaction_state`                                        |
+//! | `producer_ids` | the allocation of producer ids in blocks                                          |
 //!
 //! Left out: two-phase commit (KIP-939), authorization.
 

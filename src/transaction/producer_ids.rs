@@ -1,8 +1,8 @@
-//! Producer ids (`ProducerIdManager`, KIP-98): every idempotent producer gets one that nobody has had, and so does every transactional
-//! id that is new, or has used up its epochs.
+//! Allocates producer ids (`ProducerIdManager`, KIP-98). Every idempotent producer gets an unused id, and so does every
+//! transactional id that is new or has exhausted its epochs.
 //!
-//! A broker has a block of a thousand, which the control plane has given to nobody else. Who asks while none is left waits for
-//! the next block, or is told after `request.timeout.ms` that there is none (rule `missing-producer-ids`).
+//! A broker owns a block of 1000 ids that the control plane has reserved for it. When the block is used up, a request
+//! waits for the next block, or fails after `request.timeout.ms` (rule `missing-producer-ids`).
 //!
 //! EndTxn, and an abort by the coordinator, do not wait: they fail with COORDINATOR_LOAD_IN_PROGRESS while the broker requests a
 //! block, and succeed when they are retried (`RPCProducerIdManager.generateProducerId`).
@@ -16,97 +16,98 @@ use crate::node::{Env, ReplyTo};
 use crate::time::{Micros, Time};
 use std::ops::Range;
 
-/// Who wants an id.
+/// The requester of a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Wanted {
-    /// A producer without transactions: it is answered with the id, and this epoch.
+    /// A producer without a transactional id. The response carries the new id and this epoch.
     ByProducer(ReplyTo, i16),
-    /// The coordinator of transactions, by its ticket.
+    /// The transaction coordinator, with the ticket of the request that needs the id.
     ByCoordinator(u64),
 }
 
-/// The ids that a broker may give out.
+/// A broker's block of producer ids, and the requests that wait for one.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct ProducerIds {
     free: Range<i64>,
-    /// Who waits for an id.
+    /// The requests that wait for a producer id, oldest first.
     waiting: Vec<Wanted>,
-    /// Whether [`ProducerIds::take`] has found no id since the control plane last answered.
+    /// Whether [`ProducerIds::take`] has found the block empty since the control plane last responded.
     was_empty: bool,
-    /// Since when the control plane has not answered that was asked for a block.
-    asked: Option<Time>,
-    /// When somebody asked, or the control plane answered, last.
-    looked_at: Time,
-    /// What the coordinator of transactions got since it was told last.
+    /// When the outstanding request for a block was sent to the control plane.
+    requested_at: Option<Time>,
+    /// The time of the last request for an id, or of the control plane's last response.
+    last_event_at: Time,
+    /// The results that the transaction coordinator has not taken yet, by ticket.
     for_coordinator: Vec<(u64, Result<i64, KafkaError>)>,
 }
 
 impl ProducerIds {
-    /// Ids in a block.
+    /// The number of producer ids in a block.
     pub(crate) const BLOCK: i64 = 1000;
 
-    /// Somebody wants an id. He is answered now or later.
-    pub(crate) fn on_request(&mut self, wanted: Wanted, patience: Micros, env: &mut Env<'_>) {
-        self.looked_at = env.now;
-        if let Some(since) = self.asked.filter(|_| self.waiting.is_empty() && patience > Micros::ZERO) {
-            // It asks anew each time that it has waited in vain.
-            let times = (env.now.0 - since.0) / patience.0;
-            self.asked = Some(Time(since.0 + times * patience.0));
+    /// Handles a request for a producer id. It is served at once, or when the next block arrives.
+    pub(crate) fn on_request(&mut self, wanted: Wanted, timeout: Micros, env: &mut Env<'_>) {
+        self.last_event_at = env.now;
+        if let Some(since) = self.requested_at.filter(|_| self.waiting.is_empty() && timeout > Micros::ZERO) {
+            // The broker requests the block again after each timeout, so move to the start of the current attempt.
+            let times = (env.now.0 - since.0) / timeout.0;
+            self.requested_at = Some(Time(since.0 + times * timeout.0));
         }
         self.waiting.push(wanted);
-        self.give(env);
+        self.serve_waiting(env);
     }
 
-    /// An id for a request that cannot wait. If the block is used up it returns none, and the broker requests the next block.
+    /// Takes a producer id for a request that cannot wait. If the block is used up, returns `None`, and the broker
+    /// requests the next block.
     pub(crate) fn take(&mut self, now: Time) -> Option<i64> {
         if self.free.is_empty() {
-            (self.was_empty, self.looked_at) = (true, now);
+            (self.was_empty, self.last_event_at) = (true, now);
         }
         self.free.next()
     }
 
-    /// What the coordinator of transactions got since this was asked last.
+    /// Takes the results for the transaction coordinator that have arrived since the last call.
     pub(crate) fn take_for_coordinator(&mut self) -> Vec<(u64, Result<i64, KafkaError>)> {
         std::mem::take(&mut self.for_coordinator)
     }
 
-    /// Whether a new block is wanted: true once, until it has come.
+    /// Returns whether the broker must request a new block. Returns true only once until the control plane responds.
     pub(crate) fn take_wish(&mut self) -> bool {
-        let wants = (self.was_empty || !self.waiting.is_empty()) && self.asked.is_none();
+        let wants = (self.was_empty || !self.waiting.is_empty()) && self.requested_at.is_none();
         if wants {
-            self.asked = Some(self.looked_at);
+            self.requested_at = Some(self.last_event_at);
         }
         wants
     }
 
-    /// When those who wait are told that there is none; whoever asks later waits for the next time.
+    /// Returns when the waiting requests time out. Requests that arrive after that wait for the next timeout.
     #[inline]
-    pub(crate) fn gives_up_at(&self, patience: Micros) -> Option<Time> {
-        let since = self.asked.filter(|_| !self.waiting.is_empty() && patience > Micros::ZERO)?;
-        Some(since + patience)
+    pub(crate) fn gives_up_at(&self, timeout: Micros) -> Option<Time> {
+        let since = self.requested_at.filter(|_| !self.waiting.is_empty() && timeout > Micros::ZERO)?;
+        Some(since + timeout)
     }
 
-    /// Time has passed.
+    /// Fails the waiting requests with `error` if the request for a block has timed out.
     #[inline]
-    pub(crate) fn on_wake(&mut self, patience: Micros, error: KafkaError, env: &mut Env<'_>) {
-        if self.gives_up_at(patience).is_none_or(|at| at > env.now) {
+    pub(crate) fn on_wake(&mut self, timeout: Micros, error: KafkaError, env: &mut Env<'_>) {
+        if self.gives_up_at(timeout).is_none_or(|at| at > env.now) {
             return;
         }
-        self.asked = Some(env.now);
+        self.requested_at = Some(env.now);
         self.fail_waiting(error, env);
     }
 
-    /// The control plane has given this broker a block, or could not.
+    /// Handles a new block of producer ids from the control plane, or `None` if the allocation failed.
     pub(crate) fn on_block(&mut self, block: Option<Range<i64>>, env: &mut Env<'_>) {
-        (self.asked, self.looked_at, self.was_empty) = (None, env.now, false);
+        (self.requested_at, self.last_event_at, self.was_empty) = (None, env.now, false);
         if let Some(block) = block {
             self.free = block;
-            self.give(env);
+            self.serve_waiting(env);
         }
     }
 
-    /// The controller has answered AllocateProducerIds. After an error the waiting producers are told to retry, and their next
-    /// InitProducerId makes the broker ask again.
+    /// Handles the AllocateProducerIds response. After an error the waiting producers get a retriable error, and their
+    /// next InitProducerId makes the broker request a block again.
     pub(crate) fn on_allocated(&mut self, block: Result<Range<i64>, KafkaError>, env: &mut Env<'_>) {
         if block.is_err() {
             self.fail_waiting(KafkaError::CoordinatorLoadInProgress, env);
@@ -116,20 +117,20 @@ impl ProducerIds {
 
     fn fail_waiting(&mut self, error: KafkaError, env: &mut Env<'_>) {
         for wanted in std::mem::take(&mut self.waiting) {
-            self.answer(wanted, Err(error), env);
+            self.respond(wanted, Err(error), env);
         }
     }
 
-    fn give(&mut self, env: &mut Env<'_>) {
+    fn serve_waiting(&mut self, env: &mut Env<'_>) {
         let count = self.waiting.len().min((self.free.end - self.free.start) as usize);
         let served: Vec<Wanted> = self.waiting.drain(..count).collect();
         for wanted in served {
-            let id = self.free.next().expect("it was counted");
-            self.answer(wanted, Ok(id), env);
+            let id = self.free.next().expect("the block has an id for each request that is served");
+            self.respond(wanted, Ok(id), env);
         }
     }
 
-    fn answer(&mut self, wanted: Wanted, id: Result<i64, KafkaError>, env: &mut Env<'_>) {
+    fn respond(&mut self, wanted: Wanted, id: Result<i64, KafkaError>, env: &mut Env<'_>) {
         match wanted {
             Wanted::ByProducer(reply_to, epoch) => {
                 env.reply(reply_to, InitProducerIdResponse { producer: id.map(|id| (id, epoch)) }.into());

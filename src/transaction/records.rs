@@ -1,19 +1,20 @@
-//! The records of `__transaction_state`, in Kafka's own bytes (`TransactionLog`): how far a transactional id is.
+//! The records of `__transaction_state`, in Kafka's binary format (`TransactionLog`). Each holds the state of a
+//! transactional id.
 //!
-//! The key is version 0 and the id. The value:
+//! The key is the version, 0, and the transactional id. The value has these fields:
 //!
 //! | field                       | since                  | notes                                                        |
 //! |-----------------------------|------------------------|--------------------------------------------------------------|
-//! | producer id, epoch          | 0                      | who may write under this id                                  |
-//! | time-out                    | 0                      | how long a transaction may last, in milliseconds             |
+//! | producer id, epoch          | 0                      | the current producer of this id                              |
+//! | timeout                     | 0                      | how long a transaction may last, in milliseconds             |
 //! | state                       | 0                      | [`TransactionState`]                                         |
-//! | partitions                  | 0                      | null while it is `Empty`, none once it is complete           |
-//! | last update, start          | 0                      | -1 before its first partition                                |
-//! | previous, next producer id  | 1 (KIP-890), tags 0, 1 | where epochs are used up; next from 4.3 on                   |
-//! | client's version            | 1, tag 2               | the `transaction.version` of its producer                    |
+//! | partitions                  | 0                      | null in `Empty`, an empty list after completion              |
+//! | last update, start          | 0                      | start is -1 until a partition is added                       |
+//! | previous, next producer id  | 1 (KIP-890), tags 0, 1 | when epochs are exhausted; next from 4.3 on                  |
+//! | client's version            | 1, tag 2               | the `transaction.version` of the producer                    |
 //!
-//! Version 1 is flexible, and written where the cluster's `transaction.version` is at least 1. No value is a tombstone: the id has
-//! expired.
+//! Version 1 is flexible, and is written if the cluster's `transaction.version` is at least 1. A null value is a
+//! tombstone: the transactional id has expired.
 
 pub use crate::common::TransactionState;
 use crate::hash_order::HashOrder;
@@ -24,40 +25,40 @@ use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A transactional id as its record has it.
+/// The value of a transaction log record: the state of one transactional id.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionLogValue {
-    /// Who may write.
+    /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// How long a transaction may last.
+    /// The transaction timeout (`transaction.timeout.ms`).
     pub timeout: Micros,
-    /// How far it is.
+    /// The state of the transaction.
     pub state: TransactionState,
-    /// The partitions of its transaction; none known while it is empty.
+    /// The partitions in the transaction, or `None` in the state `Empty`.
     pub partitions: Option<BTreeSet<TopicPartition>>,
-    /// When it changed last.
+    /// The time of the last state change.
     pub last_update: Timestamp,
-    /// When its transaction began, or -1.
+    /// The start time of the transaction, or -1.
     pub start: Timestamp,
-    /// The producer id before this one (version 1 on).
+    /// The previous producer id (from version 1 on).
     pub previous_producer_id: Option<i64>,
     /// The producer id that the next transaction will have (version 1 on).
     pub next_producer_id: Option<i64>,
-    /// The `transaction.version` of its producer (version 1 on).
+    /// The `transaction.version` that the producer uses (from version 1 on).
     pub client_version: i16,
 }
 
-/// The key of an id's records.
+/// Serializes the record key of a transactional id.
 pub fn write_key(transactional_id: &str) -> Bytes {
     let mut writer = Writer::versioned(0);
     writer.string(transactional_id);
     writer.finish()
 }
 
-/// The id that a key is of. `None` for a kind of record that this release does not know.
+/// Returns the transactional id in a record key, or `None` for a record type that this release does not know.
 ///
 /// # Errors
-/// If it is no key.
+/// If the bytes are not a valid key.
 pub fn read_key(bytes: &Bytes) -> Result<Option<Arc<str>>, Malformed> {
     let mut reader = Reader::new(bytes);
     match reader.int16()? {
@@ -67,14 +68,14 @@ pub fn read_key(bytes: &Bytes) -> Result<Option<Arc<str>>, Malformed> {
 }
 
 impl TransactionLogValue {
-    /// In bytes of version 0 or 1, as the newest release writes them.
+    /// Serializes the value in version 0 or 1, as the newest release does.
     pub fn write(&self, version: i16) -> Bytes {
         self.write_in(version, HashOrder::Java)
     }
 
-    /// The same with its partitions in the order of any release.
+    /// Like [`TransactionLogValue::write`], but writes the partitions in the hash order of a given release.
     pub fn write_in(&self, version: i16, order: HashOrder) -> Bytes {
-        // The version itself stands before the struct, and is never a varint.
+        // The version precedes the struct, and is never a varint.
         let mut writer = if version > 0 { Writer::flexible() } else { Writer::default() };
         writer.int16(version);
         writer.int64(self.producer.0);
@@ -102,10 +103,10 @@ impl TransactionLogValue {
         writer.finish()
     }
 
-    /// From bytes of any version.
+    /// Deserializes a value of version 0 or 1.
     ///
     /// # Errors
-    /// If they are no such value.
+    /// If the bytes are not a valid value.
     pub fn read(bytes: &Bytes) -> Result<TransactionLogValue, Malformed> {
         let mut reader = Reader::new(bytes);
         let version = reader.int16()?;
@@ -167,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_reads_the_same() {
+    fn keys_and_values_round_trip() {
         let partitions = BTreeSet::from([TopicPartition::new("a", 0), TopicPartition::new("a", 3)]);
         let value = TransactionLogValue {
             producer: (7, 1),

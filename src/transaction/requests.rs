@@ -1,13 +1,13 @@
-//! What producers, leaders of partitions and operators ask of the coordinator.
+//! Handles the requests that producers, partition leaders and admin clients send to the transaction coordinator.
 //!
-//! | asks                                | versions before | since | what is called otherwise                                   |
+//! | request                             | versions before | since | changed error code                                         |
 //! |-------------------------------------|-----------------|-------|------------------------------------------------------------|
 //! | InitProducerId                      | up to 3         | 4     | INVALID_PRODUCER_EPOCH became PRODUCER_FENCED (KIP-588)    |
-//! | AddPartitionsToTxn, AddOffsetsToTxn | up to 1         | 2     | the same                                                   |
-//! | EndTxn                              | up to 1         | 2     | the same                                                   |
+//! | AddPartitionsToTxn, AddOffsetsToTxn | up to 1         | 2     | as InitProducerId                                          |
+//! | EndTxn                              | up to 1         | 2     | as InitProducerId                                          |
 //! | AddPartitionsToTxn, to verify       | 4               | 5     | INVALID_TXN_STATE became TRANSACTION_ABORTABLE (KIP-890)   |
 
-use super::coordinator::{Name, Tells, TransactionCoordinator};
+use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
@@ -28,27 +28,27 @@ use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::Micros;
 
-/// The first version of InitProducerId that knows PRODUCER_FENCED.
-const INIT_KNOWS_FENCED: i16 = 4;
-/// The first version of the other requests that does.
-const OTHERS_KNOW_FENCED: i16 = 2;
-/// The first version of AddPartitionsToTxn that knows TRANSACTION_ABORTABLE.
-const KNOWS_ABORTABLE: i16 = 5;
+/// The first version of InitProducerId that supports PRODUCER_FENCED.
+const INIT_FENCED_SINCE: i16 = 4;
+/// The first version of AddPartitionsToTxn, AddOffsetsToTxn and EndTxn that supports PRODUCER_FENCED.
+const OTHERS_FENCED_SINCE: i16 = 2;
+/// The first version of AddPartitionsToTxn that supports TRANSACTION_ABORTABLE.
+const ABORTABLE_SINCE: i16 = 5;
 
-/// Whether a coordinator that is busy with an id says so before it looks at who asks.
-const BUSY_FIRST: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
+/// Whether a request that adds partitions is checked for a pending transition before its producer id and epoch.
+const CHECKS_PENDING_FIRST: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
-/// What was asked to be added, as the answer has it.
+/// What a request adds to a transaction. This determines the type of the response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Adds {
-    /// Partitions: all of them join the transaction, or none.
+    /// The partitions of AddPartitionsToTxn. Either all of them are added, or none.
     Partitions(Vec<TopicPartition>),
-    /// The partition of a group.
+    /// The group's partition of `__consumer_offsets`, for AddOffsetsToTxn.
     Offsets,
 }
 
 impl TransactionCoordinator {
-    /// A producer comes with its id.
+    /// Handles InitProducerId for a producer with a transactional id.
     pub(crate) fn on_init(
         &mut self,
         asker: Asker,
@@ -66,17 +66,17 @@ impl TransactionCoordinator {
             other => other,
         };
         if let Err(error) = accepted {
-            return answer_init(asker, Err(error), env);
+            return send_init_response(asker, Err(error), env);
         }
         if self.ids.contains_key(&id) && self.init(asker, &request, None, ids, env) {
             return;
         }
         let ticket = self.ticket();
-        self.unnamed.insert(ticket, (asker, request));
+        self.awaiting_producer_id.insert(ticket, (asker, request));
         ids.on_request(Wanted::ByCoordinator(ticket), self.config.request_timeout, env);
     }
 
-    /// The producer id that an InitProducerId has waited for is there, or could not be allocated.
+    /// Resumes an InitProducerId that waited for a producer id, or fails it if the allocation failed.
     pub(crate) fn on_producer_id(
         &mut self,
         ticket: u64,
@@ -84,10 +84,10 @@ impl TransactionCoordinator {
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
     ) {
-        let Some((asker, request)) = self.unnamed.remove(&ticket) else { return };
+        let Some((asker, request)) = self.awaiting_producer_id.remove(&ticket) else { return };
         let id = request.transactional_id.clone().unwrap_or_default();
         match given.and_then(|given| self.epoch_for(&id).map(|_| given)) {
-            Err(error) => answer_init(asker, Err(error), env),
+            Err(error) => send_init_response(asker, Err(error), env),
             Ok(given) => {
                 let new = || TransactionMetadata::new(given, request.timeout, env.wall);
                 self.ids.entry(id).or_insert_with(new);
@@ -107,26 +107,26 @@ impl TransactionCoordinator {
         env: &mut Env<'_>,
     ) -> bool {
         let id = request.transactional_id.clone().unwrap_or_default();
-        let Some(known) = self.ids.get(&id) else { return false };
-        let mut next = known.init(request.producer, request.timeout, env.wall, || new_id);
-        if let (Ok(next), NO_EPOCH) = (&mut next, known.now.producer.1) {
+        let Some(metadata) = self.ids.get(&id) else { return false };
+        let mut next = metadata.init(request.producer, request.timeout, env.wall, || new_id);
+        if let (Ok(next), NO_EPOCH) = (&mut next, metadata.now.producer.1) {
             next.producer.1 = self.config.transactions.first_producer_epoch;
         }
         match (next, self.epoch_for(&id)) {
             (Err(KafkaError::CoordinatorLoadInProgress), _) => return false,
-            (Err(error), _) | (_, Err(error)) => answer_init(asker, Err(error), env),
+            (Err(error), _) | (_, Err(error)) => send_init_response(asker, Err(error), env),
             (Ok(next), _) if next.state == TransactionState::PrepareEpochFence => {
                 env.note(|| Note::Transaction(id.clone(), TransactionNote::TakenOver));
-                if let Err(error) = self.abort(&id, true, Tells::Successor(asker), ids, env) {
-                    answer_init(asker, Err(error), env);
+                if let Err(error) = self.abort(&id, true, PendingResponse::Successor(asker), ids, env) {
+                    send_init_response(asker, Err(error), env);
                 }
             }
-            (Ok(next), Ok(epoch)) => self.store(&id, epoch, next, Tells::Init(asker)),
+            (Ok(next), Ok(epoch)) => self.store(&id, epoch, next, PendingResponse::Init(asker)),
         }
         true
     }
 
-    /// Aborts an open transaction without being asked by its producer, who is fenced or not.
+    /// Aborts an open transaction on the coordinator's own initiative. If `fences` is true, also fences the producer.
     ///
     /// # Errors
     /// If the producer epoch cannot be raised, or a new producer id is needed and the broker has none yet.
@@ -134,15 +134,15 @@ impl TransactionCoordinator {
         &mut self,
         id: &Name,
         fences: bool,
-        tells: Tells,
+        response: PendingResponse,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
     ) -> Result<(), KafkaError> {
         let epoch = self.epoch_for(id)?;
-        let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+        let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
         let rule = self.era.rules.failed_fence;
-        let mut producer = known.now.producer;
-        // No client asks, so the level of the cluster counts.
+        let mut producer = metadata.now.producer;
+        // No client request is involved, so the cluster's `transaction.version` applies.
         let version = self.transaction_version;
         let mut next_id = None;
         if fences {
@@ -150,22 +150,22 @@ impl TransactionCoordinator {
             if !env.decide(last_epoch, |rule| rule.can_abort(producer.1)) {
                 return Err(KafkaError::UnknownServerError);
             }
-            if env.decide(last_epoch, |rule| rule.rotates_id(known.now.is_exhausted(), version)) {
+            if env.decide(last_epoch, |rule| rule.rotates_id(metadata.now.is_exhausted(), version)) {
                 next_id = Some(ids.take(env.now).ok_or(KafkaError::CoordinatorLoadInProgress)?);
             }
-            producer = known.fence(|epoch, failed| rule.next(epoch, failed));
+            producer = metadata.fence(|epoch, failed| rule.next(epoch, failed));
             producer.1 =
                 env.decide(self.era.rules.coordinators_abort, |rule| rule.epoch(producer.1, version));
         }
         let ending = Ending { producer, committed: false, by_producer: false, bumps: false };
-        if let Ended::Prepare(next) = known.end(ending, env.wall, || None)? {
+        if let Ended::Prepare(next) = metadata.end(ending, env.wall, || None)? {
             let client_version = if version >= 2 { version } else { 0 };
-            self.store(id, epoch, TransitMetadata { client_version, next_id, ..next }, tells);
+            self.store(id, epoch, TransitMetadata { client_version, next_id, ..next }, response);
         }
         Ok(())
     }
 
-    /// Partitions are to join a transaction, or it is asked whether they are in it.
+    /// Handles AddPartitionsToTxn: adds partitions to a transaction, or only verifies that they are in it.
     pub fn on_add_partitions(
         &mut self,
         asker: Asker,
@@ -177,13 +177,13 @@ impl TransactionCoordinator {
             let answer = self.verify(asker, request);
             return env.reply(asker.to, answer.into());
         }
-        // Leaders add them only for producers of `transaction.version` 2.
+        // Partition leaders add partitions only for producers that use `transaction.version` 2.
         let client_version = if asker.version > LAST_OF_PRODUCERS { 2 } else { 0 };
         let adds = Adds::Partitions(request.partitions.clone());
         self.add(asker, id, request.producer, &request.partitions, client_version, adds, env);
     }
 
-    /// Offsets of a group are to be committed with a transaction: the group's partition joins it.
+    /// Handles AddOffsetsToTxn: adds the group's partition of `__consumer_offsets` to the transaction.
     pub fn on_add_offsets(
         &mut self,
         asker: Asker,
@@ -195,7 +195,7 @@ impl TransactionCoordinator {
         self.add(asker, id, producer, &[partition], 0, Adds::Offsets, env);
     }
 
-    #[allow(clippy::too_many_arguments, reason = "what a producer says, and what it is told")]
+    #[allow(clippy::too_many_arguments, reason = "the fields of two request types, and the response to send")]
     fn add(
         &mut self,
         asker: Asker,
@@ -206,40 +206,40 @@ impl TransactionCoordinator {
         adds: Adds,
         env: &mut Env<'_>,
     ) {
-        let busy_first = self.era.release.look_up(BUSY_FIRST) == Some(&true);
+        let pending_first = self.era.release.look_up(CHECKS_PENDING_FIRST) == Some(&true);
         let next = self.epoch_for(id).and_then(|epoch| {
-            let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
-            let next = known.add(producer, partitions, client_version, env.wall, busy_first)?;
+            let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+            let next = metadata.add(producer, partitions, client_version, env.wall, pending_first)?;
             Ok(next.map(|next| (epoch, next)))
         });
         match next {
-            Ok(Some((epoch, next))) => self.store(id, epoch, next, Tells::Add(asker, adds)),
-            Ok(None) => answer_added(asker, adds, None, env),
-            Err(error) => answer_added(asker, adds, Some(error), env),
+            Ok(Some((epoch, next))) => self.store(id, epoch, next, PendingResponse::Add(asker, adds)),
+            Ok(None) => send_add_response(asker, adds, None, env),
+            Err(error) => send_add_response(asker, adds, Some(error), env),
         }
     }
 
     fn verify(&self, asker: Asker, request: &AddPartitionsToTxnRequest) -> AddPartitionsToTxnResponse {
-        let known = self.epoch_for(&request.transactional_id).and_then(|_| {
+        let metadata = self.epoch_for(&request.transactional_id).and_then(|_| {
             self.ids.get(&request.transactional_id).ok_or(KafkaError::InvalidProducerIdMapping)
         });
-        let missing = match asker.version >= KNOWS_ABORTABLE {
+        let missing = match asker.version >= ABORTABLE_SINCE {
             true => KafkaError::TransactionAbortable,
             false => KafkaError::InvalidTxnState,
         };
         let one = |partition: &TopicPartition| {
-            let is_in = known.and_then(|known| known.verify(request.producer, *partition));
+            let is_in = metadata.and_then(|metadata| metadata.verify(request.producer, *partition));
             (*partition, is_in.map(|is_in| (!is_in).then_some(missing)).unwrap_or_else(Some))
         };
         AddPartitionsToTxnResponse { partitions: request.partitions.iter().map(one).collect() }
     }
 
-    /// All its ids, for an operator.
+    /// Handles ListTransactions: returns all transactional ids that this coordinator owns.
     pub(crate) fn list(&self) -> ListTransactionsResponse {
-        let listed = self.ids.iter().map(|(id, known)| TransactionListing {
+        let listed = self.ids.iter().map(|(id, metadata)| TransactionListing {
             transactional_id: id.clone(),
-            producer_id: known.now.producer.0,
-            state: known.now.state,
+            producer_id: metadata.now.producer.0,
+            state: metadata.now.state,
         });
         let transactions = match self.owned.states().all(|state| state == LoadState::Active) {
             true => Ok(listed.collect()),
@@ -248,7 +248,7 @@ impl TransactionCoordinator {
         ListTransactionsResponse { transactions }
     }
 
-    /// One of them.
+    /// Handles DescribeTransactions for one transactional id.
     pub(crate) fn describe(&self, id: &str) -> DescribeTransactionsResponse {
         let transaction = self.epoch_for(id).and_then(|_| {
             let now = &self.ids.get(id).ok_or(KafkaError::TransactionalIdNotFound)?.now;
@@ -262,7 +262,7 @@ impl TransactionCoordinator {
         DescribeTransactionsResponse { transaction }
     }
 
-    /// A producer ends its transaction.
+    /// Handles EndTxn: a producer commits or aborts its transaction.
     pub(crate) fn on_end(
         &mut self,
         asker: Asker,
@@ -274,8 +274,8 @@ impl TransactionCoordinator {
         let bumps = asker.version >= BUMPS_EPOCH;
         let ending = Ending { producer: *producer, committed: *committed, by_producer: true, bumps };
         let ended = self.epoch_for(id).and_then(|epoch| {
-            let known = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
-            let ended = known.end(ending, env.wall, || ids.take(env.now))?;
+            let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
+            let ended = metadata.end(ending, env.wall, || ids.take(env.now))?;
             let raises = bumps && matches!(ended, Ended::Prepare(_));
             match raises && !env.decide(self.era.rules.last_epoch, |rule| rule.can_abort(producer.1)) {
                 true => Err(KafkaError::UnknownServerError),
@@ -283,28 +283,32 @@ impl TransactionCoordinator {
             }
         });
         match ended {
-            Ok((epoch, Ended::Prepare(next))) => self.store(id, epoch, next, Tells::End(asker)),
-            Ok((_, Ended::Already(producer))) => answer_ended(asker, Ok(producer), env),
-            Err(error) => answer_ended(asker, Err(error), env),
+            Ok((epoch, Ended::Prepare(next))) => self.store(id, epoch, next, PendingResponse::End(asker)),
+            Ok((_, Ended::Already(producer))) => send_end_response(asker, Ok(producer), env),
+            Err(error) => send_end_response(asker, Err(error), env),
         }
     }
 }
 
-/// What an older version has instead of PRODUCER_FENCED.
-fn known_in(version: i16, since: i16, error: KafkaError) -> KafkaError {
+/// Replaces PRODUCER_FENCED with INVALID_PRODUCER_EPOCH for request versions older than `since`.
+fn error_for_version(version: i16, since: i16, error: KafkaError) -> KafkaError {
     match error {
         KafkaError::ProducerFenced if version < since => KafkaError::InvalidProducerEpoch,
         other => other,
     }
 }
 
-pub(super) fn answer_init(asker: Asker, producer: Result<ProducerIdAndEpoch, KafkaError>, env: &mut Env<'_>) {
-    let producer = producer.map_err(|error| known_in(asker.version, INIT_KNOWS_FENCED, error));
+pub(super) fn send_init_response(
+    asker: Asker,
+    producer: Result<ProducerIdAndEpoch, KafkaError>,
+    env: &mut Env<'_>,
+) {
+    let producer = producer.map_err(|error| error_for_version(asker.version, INIT_FENCED_SINCE, error));
     env.reply(asker.to, InitProducerIdResponse { producer }.into());
 }
 
-pub(super) fn answer_added(asker: Asker, adds: Adds, error: Option<KafkaError>, env: &mut Env<'_>) {
-    let error = error.map(|error| known_in(asker.version, OTHERS_KNOW_FENCED, error));
+pub(super) fn send_add_response(asker: Asker, adds: Adds, error: Option<KafkaError>, env: &mut Env<'_>) {
+    let error = error.map(|error| error_for_version(asker.version, OTHERS_FENCED_SINCE, error));
     env.reply(
         asker.to,
         match adds {
@@ -317,8 +321,12 @@ pub(super) fn answer_added(asker: Asker, adds: Adds, error: Option<KafkaError>, 
     );
 }
 
-pub(super) fn answer_ended(asker: Asker, result: Result<ProducerIdAndEpoch, KafkaError>, env: &mut Env<'_>) {
-    let result = result.map_err(|error| known_in(asker.version, OTHERS_KNOW_FENCED, error));
+pub(super) fn send_end_response(
+    asker: Asker,
+    result: Result<ProducerIdAndEpoch, KafkaError>,
+    env: &mut Env<'_>,
+) {
+    let result = result.map_err(|error| error_for_version(asker.version, OTHERS_FENCED_SINCE, error));
     let result = result.map(|next| (asker.version >= BUMPS_EPOCH).then_some(next));
     env.reply(asker.to, EndTxnResponse { result }.into());
 }

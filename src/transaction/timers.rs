@@ -1,29 +1,31 @@
-//! Transactions that take too long, and ids that nobody uses (`abortTimedOutTransactions`, `enableTransactionalIdExpiration`).
+//! Aborts timed-out transactions and expires unused transactional ids (`abortTimedOutTransactions`,
+//! `enableTransactionalIdExpiration`).
 //!
-//! Both are looked for every so often, and not when their time is over: a transaction of a minute may last nearly two.
+//! Both checks run periodically, not at the exact deadline: a transaction with a one-minute timeout may last nearly
+//! two.
 
-use super::coordinator::{Name, Tells, TransactionCoordinator};
+use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::producer_ids::ProducerIds;
 use crate::node::Env;
 use crate::note::{Note, TransactionNote};
 use crate::time::{Micros, Time};
 
-/// What a coordinator does every so often.
+/// A scheduled task of the transaction coordinator.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Task {
-    /// Reads partitions that it was given.
+    /// Loads the partitions that this broker has become the leader of.
     Load,
-    /// Looks for transactions that have lasted too long.
+    /// Aborts transactions that have exceeded their timeout.
     AbortTimedOut,
-    /// Looks for ids that have expired.
+    /// Removes expired transactional ids.
     RemoveExpired,
-    /// Writes again what the log has refused.
-    WriteAgain,
+    /// Retries failed appends of CompleteCommit and CompleteAbort records.
+    RetryCompletions,
 }
 
 impl TransactionCoordinator {
-    /// It coordinates something from now on: it looks after it.
-    pub(super) fn begin_to_look(&mut self, now: Time) {
+    /// Schedules the periodic checks for timed-out transactions and expired ids, unless they are already scheduled.
+    pub(super) fn schedule_periodic_checks(&mut self, now: Time) {
         let config = &self.config.transactions;
         for (task, interval) in
             [(Task::AbortTimedOut, config.abort_interval), (Task::RemoveExpired, config.expiration_interval)]
@@ -44,32 +46,32 @@ impl TransactionCoordinator {
     pub(crate) fn run_tasks(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
         while let Some(task) = self.timers.pop_due(env.now) {
             match task {
-                // Its broker has done that before.
+                // The broker has already loaded the partitions before this call.
                 Task::Load => {}
                 Task::AbortTimedOut => self.abort_timed_out(ids, env),
                 Task::RemoveExpired => self.remove_expired(env),
-                Task::WriteAgain => self.write_again(),
+                Task::RetryCompletions => self.retry_completions(),
             }
         }
         if !self.owned.is_empty() {
-            self.begin_to_look(env.now);
+            self.schedule_periodic_checks(env.now);
         }
     }
 
     fn abort_timed_out(&mut self, ids: &mut ProducerIds, env: &mut Env<'_>) {
-        let late = self.ids.iter().filter(|(_, known)| known.is_timed_out(env.wall));
+        let late = self.ids.iter().filter(|(_, metadata)| metadata.is_timed_out(env.wall));
         let late: Vec<Name> = late.map(|(id, _)| id.clone()).collect();
         for id in late {
             env.note(|| Note::Transaction(id.clone(), TransactionNote::TimedOut));
             let fences = env.decide(self.era.rules.timed_out_transaction, |rule| rule.fences());
             // If the abort fails, the transaction is found again in the next interval.
-            let _ = self.abort(&id, fences, Tells::Nobody, ids, env);
+            let _ = self.abort(&id, fences, PendingResponse::NoResponse, ids, env);
         }
     }
 
     fn remove_expired(&mut self, env: &mut Env<'_>) {
         let after = self.config.transactions.id_expiration;
-        let idle = self.ids.iter().filter(|(_, known)| known.is_expired(after, env.wall));
+        let idle = self.ids.iter().filter(|(_, metadata)| metadata.is_expired(after, env.wall));
         let idle: Vec<Name> = idle.map(|(id, _)| id.clone()).collect();
         for id in idle {
             if let Ok(epoch) = self.epoch_for(&id) {

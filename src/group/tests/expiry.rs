@@ -1,17 +1,17 @@
-//! What a coordinator forgets, and when.
+//! Tests of the expiration and deletion of offsets and groups.
 
 use super::*;
 use crate::consumer::assignor::Subscription;
 use crate::consumer::protocol::write_subscription;
 use crate::ids::Topic;
 
-/// Offsets are kept for two minutes, and looked at every minute.
+/// Offsets are retained for two minutes, and checked every minute.
 const SETTINGS: &[(&str, &str)] =
     &[("offsets.retention.minutes", "2"), ("offsets.retention.check.interval.ms", "60000")];
 const MINUTE: i64 = 60_000;
 
 impl Bench {
-    /// Joins, alone, subscribed to a topic, and commits; says its id.
+    /// Forms a stable group of one member that subscribes to a topic. Returns the member id.
     fn member_of(&mut self, topic: &str) -> Arc<str> {
         let subscription = Subscription { topics: vec![Topic::new(topic)], ..Subscription::default() };
         let protocols = vec![("range".into(), write_subscription(&subscription, &self.era))];
@@ -45,8 +45,8 @@ impl Bench {
 }
 
 #[test]
-fn offsets_of_a_partition_in_which_nothing_happens() {
-    // G15: somebody is in the group, subscribes to this topic or another, and commits nothing more.
+fn expiration_of_an_idle_partitions_offset_in_an_active_group() {
+    // The group has a member that subscribes to this topic or to another, and commits only once.
     for (release, topic, offset) in [
         ("0.10.2", "t", -1),
         ("2.0", "t", -1),
@@ -68,7 +68,7 @@ fn offsets_of_a_partition_in_which_nothing_happens() {
 }
 
 #[test]
-fn offsets_of_a_group_that_everybody_has_left() {
+fn expiration_of_the_offsets_of_an_empty_group() {
     for (release, kept) in [("2.0", false), ("2.1", true), ("3.9", true)] {
         let mut bench = Bench::with(release, SETTINGS);
         let member = bench.member_of("t");
@@ -78,17 +78,23 @@ fn offsets_of_a_group_that_everybody_has_left() {
         bench.wait(MINUTE + 20_000);
         assert_eq!(bench.fetch().is_ok_and(|offset| offset == 5), kept, "{release}: empty for 80 s");
         bench.wait(2 * MINUTE);
-        assert!(bench.coordinator.group(GROUP).is_none(), "{release}: nobody and nothing is left");
+        assert!(
+            bench.coordinator.group(GROUP).is_none(),
+            "{release}: a group without members or offsets is removed"
+        );
         let tombstones = bench.stores.iter().flat_map(|store| &store.records);
         assert!(tombstones.clone().all(|(_, value)| value.is_none()));
         assert_eq!(tombstones.count(), 2, "{release}: of the offset and of the group");
-        assert!(bench.stores.iter().all(|store| store.acks == Acks::None), "nobody waits for them");
-        assert_eq!(bench.coordinator.deadline(), None, "{release}: nothing to look at");
+        assert!(
+            bench.stores.iter().all(|store| store.acks == Acks::None),
+            "tombstones are written without acks"
+        );
+        assert_eq!(bench.coordinator.deadline(), None, "{release}: no expiration check is scheduled");
     }
 }
 
 #[test]
-fn offsets_of_a_group_that_forms_again() {
+fn expiration_of_offsets_while_an_empty_group_rebalances() {
     for (release, offset) in [("2.3", 5), ("2.8.1", -1), ("2.8.2", 5), ("3.0.0", -1), ("3.0.1", 5)] {
         let mut bench = Bench::with(release, SETTINGS);
         let member = bench.member_of("t");
@@ -106,7 +112,7 @@ fn offsets_of_a_group_that_forms_again() {
 }
 
 #[test]
-fn a_new_coordinator_may_not_know_since_when_a_group_is_empty() {
+fn some_releases_do_not_load_the_time_when_a_group_became_empty() {
     for (release, kept) in [("2.2", true), ("2.3", false), ("2.6.0", false), ("2.6.1", true)] {
         let mut bench = Bench::with(release, SETTINGS);
         let member = bench.member_of("t");
@@ -121,7 +127,7 @@ fn a_new_coordinator_may_not_know_since_when_a_group_is_empty() {
 }
 
 #[test]
-fn offsets_of_a_topic_that_is_deleted() {
+fn the_offsets_of_a_deleted_topic_are_removed() {
     let mut bench = Bench::of("2.8");
     assert_eq!(bench.commit("", -1, 5), None);
     bench.ask(commit("", -1, 6));
@@ -129,11 +135,11 @@ fn offsets_of_a_topic_that_is_deleted() {
     assert!(bench.coordinator.group(GROUP).is_none());
     bench.complete_stores(None);
     bench.answers();
-    assert_eq!(bench.fetch(), Ok(-1), "what was on its way does not count either");
+    assert_eq!(bench.fetch(), Ok(-1), "the pending commit is dropped too");
 }
 
 #[test]
-fn a_commit_on_its_way_is_not_stable() {
+fn a_pending_commit_makes_the_offset_unstable() {
     let mut bench = Bench::of("2.8");
     assert_eq!(bench.commit("", -1, 5), None);
     bench.ask(commit("", -1, 6));

@@ -1,9 +1,9 @@
-//! What a new coordinator makes of its log, where that can go wrong.
+//! Tests of how a new coordinator loads its log, including failures.
 
 use super::*;
 
 impl Bench {
-    /// The partition moves away and comes back, read in these buffers.
+    /// Unloads the group's partition, and loads it again from these buffers.
     pub(crate) fn load(&mut self, buffers: Vec<Vec<RecordBatch>>, end: End) {
         let partition = self.coordinator.partition_of(GROUP);
         self.coordinator.on_resignation(partition, &mut self.env.env());
@@ -20,10 +20,10 @@ impl Bench {
 }
 
 #[test]
-fn a_record_that_cannot_be_read_leaves_nothing_of_the_partition() {
+fn after_a_malformed_record_no_group_is_loaded() {
     for (release, key, offset) in [
         ("2.8", &b"\0\x01garbage"[..], -1),
-        // A kind of record that some later release has (KIP-915).
+        // A record type from a later release (KIP-915).
         ("3.4.0", b"\0\x07", -1),
         ("3.4.1", b"\0\x07", 5),
         ("3.9", b"\0\x07", 5),
@@ -33,12 +33,12 @@ fn a_record_that_cannot_be_read_leaves_nothing_of_the_partition() {
         let log = std::mem::take(&mut bench.log);
         let strange = bench.record(key);
         bench.load(vec![log, vec![strange]], End::Reached);
-        assert_eq!(bench.fetch(), Ok(offset), "{release}: it coordinates, and knows of no group");
+        assert_eq!(bench.fetch(), Ok(offset), "{release}: the coordinator serves the partition");
     }
 }
 
 #[test]
-fn a_disk_that_fails_leaves_nothing_either() {
+fn after_a_disk_error_no_group_is_loaded() {
     let mut bench = Bench::of("2.8");
     assert_eq!(bench.commit("", -1, 5), None);
     let log = std::mem::take(&mut bench.log);
@@ -47,18 +47,18 @@ fn a_disk_that_fails_leaves_nothing_either() {
 }
 
 #[test]
-fn the_first_buffer_that_names_a_group_counts_in_0_11_0_0() {
+fn a_group_is_loaded_only_from_its_first_buffer_in_0_11_0_0() {
     for (release, offset) in [("0.10.2", 7), ("0.11.0.0", 5), ("0.11.0.1", 7)] {
         let mut bench = Bench::of(release);
         assert_eq!((bench.commit("", -1, 5), bench.commit("", -1, 7)), (None, None));
         let buffers = std::mem::take(&mut bench.log).into_iter().map(|batch| vec![batch]).collect();
         bench.load(buffers, End::Reached);
-        assert_eq!(bench.fetch(), Ok(offset), "{release}: G16, KAFKA-5600");
+        assert_eq!(bench.fetch(), Ok(offset), "{release}: KAFKA-5600");
     }
 }
 
 #[test]
-fn who_is_stuck_loads_nothing_else() {
+fn a_stuck_load_blocks_the_loading_of_other_partitions() {
     let mut bench = Bench::of("1.1");
     let own = bench.coordinator.partition_of(GROUP);
     bench.load(Vec::new(), End::Never);
@@ -68,4 +68,76 @@ fn who_is_stuck_loads_nothing_else() {
     bench.coordinator.on_resignation(own, &mut bench.env.env());
     let next = bench.coordinator.to_load().map(|partition| partition.partition);
     assert_eq!((next, bench.coordinator.deadline()), (Some(own + 1), Some(bench.env.now)));
+}
+
+#[test]
+fn a_new_coordinator_loads_groups_and_offsets_from_the_log() {
+    let mut bench = Bench::of("2.8");
+    let members = bench.stable(&["a", "b"]);
+    let generation = bench.generation();
+    bench.answers();
+    assert_eq!(bench.commit(&members[0], generation, 6), None);
+    assert_eq!(bench.commit(&members[0], generation, 7), None);
+
+    let partition = bench.coordinator.partition_of(GROUP);
+    let log = std::mem::take(&mut bench.log);
+    bench.ask(join(&members[1], "other wishes"));
+    bench.coordinator.on_resignation(partition, &mut bench.env.env());
+    assert_eq!(bench.joined()[0].error, Some(KafkaError::NotCoordinator), "the waiting JoinGroup fails");
+    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
+    assert_eq!(bench.heartbeat(&members[0], generation), Some(KafkaError::NotCoordinator));
+
+    bench.coordinator.on_election(partition, bench.env.now);
+    assert_eq!(bench.coordinator.deadline(), Some(bench.env.now), "the partition is loaded in the next step");
+    assert_eq!(bench.coordinator.to_load().map(|partition| partition.partition), Some(partition));
+    assert_eq!(bench.fetch(), Err(Some(KafkaError::CoordinatorLoadInProgress)));
+    assert_eq!(
+        bench.heartbeat(&members[0], generation),
+        None,
+        "a heartbeat succeeds unchecked during loading"
+    );
+    bench.ask(sync(&members[0], generation, Vec::new()));
+    assert_eq!(bench.synced()[0].error, Some(KafkaError::RebalanceInProgress));
+    let reading = Reading { buffers: vec![log], end: End::Reached };
+    bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
+
+    assert_eq!(
+        (bench.state(), bench.generation(), bench.members()),
+        (GroupState::Stable, generation, members.clone())
+    );
+    assert_eq!(bench.fetch(), Ok(7), "the last commit wins");
+    bench.ask(sync(&members[1], generation, Vec::new()));
+    assert_eq!(bench.synced()[0].assignment, "part of b");
+    bench.wait(SESSION);
+    assert_eq!(bench.state(), GroupState::Empty, "loaded members expire without heartbeats");
+}
+
+#[test]
+fn a_tombstone_removes_an_offset() {
+    let mut bench = Bench::of("2.8");
+    assert_eq!(bench.commit("", -1, 5), None);
+    let key = Key::Offset { group: GROUP.into(), partition: TopicPartition::new("t", 0) }.write();
+    let tombstone = ProducerRecord { key: Some(key), value: None, headers: Vec::new() };
+    let set = RecordSet::build_at(MessageFormat::V2, bench.env.wall, &[tombstone]);
+    let mut log = std::mem::take(&mut bench.log);
+    let partition = bench.coordinator.partition_of(GROUP);
+    for (with_tombstone, offset) in [(false, 5), (true, -1)] {
+        if with_tombstone {
+            log.push(set.entries()[0].clone());
+        }
+        bench.coordinator.on_resignation(partition, &mut bench.env.env());
+        bench.coordinator.on_election(partition, bench.env.now);
+        let reading = Reading { buffers: vec![log.clone()], end: End::Reached };
+        bench.coordinator.on_loaded(partition, &reading, &mut bench.env.env());
+        assert_eq!(bench.fetch(), Ok(offset));
+    }
+}
+
+#[test]
+fn an_old_release_returns_not_coordinator_while_loading() {
+    let mut bench = Bench::of("1.1");
+    let partition = bench.coordinator.partition_of(GROUP);
+    bench.coordinator.on_resignation(partition, &mut bench.env.env());
+    bench.coordinator.on_election(partition, bench.env.now);
+    assert_eq!(bench.fetch(), Err(Some(KafkaError::NotCoordinator)));
 }

@@ -1,4 +1,4 @@
-//! Sessions of members, where releases count them differently.
+//! Tests of member session timeouts, where releases differ.
 
 use super::*;
 
@@ -20,18 +20,18 @@ fn a_heartbeat_of_an_older_generation_while_others_sync() {
 }
 
 #[test]
-fn a_member_that_was_too_late_begins_another_rebalance_up_to_2_0_0() {
+fn a_removed_late_member_causes_another_rebalance_up_to_2_0_0() {
     for (release, rebalances) in [("1.1", true), ("2.0.0", true), ("2.0.1", false), ("2.8", false)] {
         let mut bench = Bench::of(release);
         let members = bench.stable(&["a", "b"]);
         let generation = bench.generation();
         bench.ask(join(&members[0], "other wishes"));
-        // b says that it is alive, and does not join: its application is busy.
+        // Member b sends heartbeats but does not rejoin, because its application is busy.
         for _ in 0..REBALANCE / 5_000 {
             bench.heartbeat_quietly(&members[1], generation);
             bench.wait(5_000);
         }
-        assert_eq!(bench.members(), members[..1], "{release}: it is out");
+        assert_eq!(bench.members(), members[..1], "{release}: the late member is removed");
         bench.sync_all();
         let generation = bench.generation();
         let mut told = Vec::new();
@@ -45,7 +45,7 @@ fn a_member_that_was_too_late_begins_another_rebalance_up_to_2_0_0() {
 }
 
 #[test]
-fn a_new_member_that_never_says_another_word() {
+fn a_new_member_that_sends_nothing_after_joining_never_expires_in_2_4_1() {
     for (release, stays) in [("2.4.0", false), ("2.4.1", true), ("2.5.0", false)] {
         let mut bench = Bench::of(release);
         bench.join_new("ghost");

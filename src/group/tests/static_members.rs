@@ -1,4 +1,4 @@
-//! Static members (KIP-345): who is back, and who is waited for.
+//! Tests of static members (KIP-345): rejoining, and how long the group waits for an absent one.
 
 use super::*;
 
@@ -7,7 +7,8 @@ fn static_join(member: &str, wishes: &str) -> JoinGroupRequest {
     JoinGroupRequest { instance, ..join(member, wishes) }
 }
 
-/// A stable group of the static member `i`, which leads, and b; and the id of `i`.
+/// Returns a stable group of the static member `i`, which is the leader, and member b. Also returns the member id of
+/// `i`.
 fn with_static(release: &str) -> (Bench, Arc<str>) {
     let mut bench = Bench::of(release);
     bench.ask(static_join("", "a"));
@@ -21,7 +22,7 @@ fn with_static(release: &str) -> (Bench, Arc<str>) {
 }
 
 #[test]
-fn a_static_member_that_is_back_begins_no_rebalance() {
+fn a_rejoining_static_member_starts_no_rebalance() {
     for (release, stores, leads) in
         [("2.3", 0, false), ("2.6.0", 0, false), ("2.7", 1, false), ("3.2", 1, true)]
     {
@@ -41,7 +42,7 @@ fn a_static_member_that_is_back_begins_no_rebalance() {
             (leads, !leads),
             "{release}: KIP-814"
         );
-        // It gets what it had; the process under the old id is fenced.
+        // The static member gets its previous assignment, and the process with the old member id is fenced.
         bench.ask(sync(&new, generation, Vec::new()));
         assert_eq!(bench.synced()[0].assignment, "part of i", "{release}");
         let instance: Option<Arc<str>> = Some("i".into());
@@ -52,7 +53,7 @@ fn a_static_member_that_is_back_begins_no_rebalance() {
 }
 
 #[test]
-fn a_static_member_that_is_back_while_others_sync() {
+fn a_static_member_that_rejoins_in_completing_rebalance() {
     for (release, state) in
         [("2.4", GroupState::CompletingRebalance), ("2.5", GroupState::PreparingRebalance)]
     {
@@ -67,7 +68,7 @@ fn a_static_member_that_is_back_while_others_sync() {
 }
 
 #[test]
-fn a_static_member_that_could_not_be_written_down_is_the_old_one_again() {
+fn a_failed_write_restores_a_static_members_old_id_and_timeouts() {
     let (mut bench, old) = with_static("3.9");
     let slower = Micros::from_millis(2 * REBALANCE);
     bench.ask(JoinGroupRequest { rebalance_timeout: slower, ..static_join("", "other wishes") });
@@ -79,7 +80,7 @@ fn a_static_member_that_could_not_be_written_down_is_the_old_one_again() {
 }
 
 #[test]
-fn a_static_member_that_is_back_may_have_other_time_outs() {
+fn a_rejoining_static_member_may_change_its_timeouts() {
     for (release, taken) in [("3.3.1", false), ("3.3.2", true)] {
         let (mut bench, _) = with_static(release);
         let slower = Micros::from_millis(2 * REBALANCE);
@@ -104,7 +105,7 @@ fn a_static_consumer_without_a_group_commits() {
 }
 
 #[test]
-fn a_static_member_that_is_away_is_waited_for_as_long_as_its_session() {
+fn an_absent_static_member_is_kept_until_its_session_expires() {
     let (mut bench, _) = with_static("2.8");
     let other = bench.members()[1].clone();
     let generation = bench.generation();

@@ -1,0 +1,50 @@
+//! Tests of which offset commits the coordinator accepts.
+
+use super::*;
+
+#[test]
+fn offset_commits_by_member_generation_and_group_state() {
+    let mut bench = Bench::of("2.8");
+    assert_eq!(bench.fetch(), Ok(-1), "no offset is committed");
+    assert_eq!(bench.commit("a", 3, 5), Some(KafkaError::IllegalGeneration), "no such group");
+    assert_eq!(bench.commit("", -1, 5), None, "a simple consumer only stores offsets");
+    assert_eq!(bench.fetch(), Ok(5));
+    let members = bench.stable(&["a"]);
+    let generation = bench.generation();
+    bench.answers();
+    assert_eq!(bench.commit("", -1, 6), Some(KafkaError::UnknownMemberId), "the group has members now");
+    assert_eq!(bench.commit("stranger", generation, 6), Some(KafkaError::UnknownMemberId));
+    assert_eq!(bench.commit(&members[0], generation - 1, 6), Some(KafkaError::IllegalGeneration));
+    assert_eq!(bench.commit(&members[0], generation, 6), None);
+    assert_eq!(bench.fetch(), Ok(6));
+    // A commit is not visible before it is written.
+    bench.ask(commit(&members[0], generation, 7));
+    assert_eq!((bench.fetch(), bench.answers().len()), (Ok(6), 0));
+    bench.complete_stores(Some(KafkaError::NotEnoughReplicas));
+    let Some((_, Response::OffsetCommit(answer))) = bench.answers().pop() else { panic!("answered") };
+    assert_eq!(answer.partitions[0].1, Some(KafkaError::CoordinatorNotAvailable));
+    assert_eq!(bench.fetch(), Ok(6));
+    // A commit is still accepted in PreparingRebalance, but not in CompletingRebalance.
+    bench.ask(join("", "b"));
+    bench.join_new("b");
+    bench.answers();
+    assert_eq!(bench.state(), GroupState::PreparingRebalance);
+    assert_eq!(bench.commit(&members[0], generation, 8), None);
+    bench.ask(join(&members[0], "a"));
+    bench.wait(SESSION);
+    assert_eq!(bench.state(), GroupState::CompletingRebalance);
+    bench.answers();
+    assert_eq!(bench.commit(&members[0], generation + 1, 9), Some(KafkaError::RebalanceInProgress));
+    assert_eq!(bench.commit(&members[0], generation, 9), Some(KafkaError::IllegalGeneration));
+}
+
+#[test]
+fn commits_of_unknown_members_in_completing_rebalance() {
+    for (release, error) in [("2.3", KafkaError::RebalanceInProgress), ("2.4", KafkaError::UnknownMemberId)] {
+        let mut bench = Bench::of(release);
+        bench.join_new("a");
+        bench.wait(3_000);
+        bench.answers();
+        assert_eq!(bench.commit("stranger", 1, 9), Some(error), "{release}");
+    }
+}
