@@ -1,6 +1,7 @@
-//! Features of a cluster, beside `metadata.version` (KIP-584, KIP-1022): what a release supports, and what new clusters have.
+//! Cluster features other than `metadata.version` (KIP-584, KIP-1022): the levels that each release supports, and the
+//! levels that a new cluster starts with.
 //!
-//! `kraft.version` is one of them, too, but the quorum keeps it itself: it stands in no FeatureLevelRecord.
+//! `kraft.version` is also a feature, but the Raft layer stores it itself, not in a FeatureLevelRecord.
 
 use super::records::BrokerFeature;
 use super::version::MetadataVersion;
@@ -10,14 +11,14 @@ use std::sync::Arc;
 
 /// The feature that turns eligible leader replicas on (KIP-966).
 pub const ELR_FEATURE: &str = "eligible.leader.replicas.version";
-/// The level of the quorum's own protocol: from 1 on its voters can change (KIP-853).
+/// The feature for the version of the KRaft protocol. From level 1 on, the voter set can change (KIP-853).
 pub const KRAFT_FEATURE: &str = "kraft.version";
 
 /// Levels of features, by name.
 pub type Levels = BTreeMap<Arc<str>, i16>;
 
-/// A feature from its level 1 on: which release supports a level first, and from which `metadata.version` on new clusters
-/// have it.
+/// A feature and its levels, starting at level 1. For each level: the first release that supports it, and the
+/// `metadata.version` from which new clusters enable it.
 struct Feature {
     name: &'static str,
     levels: &'static [(Release, MetadataVersion)],
@@ -26,7 +27,7 @@ struct Feature {
 const V4_0: Release = Release::new(4, 0, 0);
 const V4_2: Release = Release::new(4, 2, 0);
 
-/// All but `metadata.version` and `kraft.version`, by name.
+/// All features except `metadata.version` and `kraft.version`, sorted by name.
 const FEATURES: &[Feature] = &[
     Feature { name: ELR_FEATURE, levels: &[(V4_0, MetadataVersion::IBP_4_1_IV0)] },
     Feature { name: "group.version", levels: &[(V4_0, MetadataVersion::IBP_4_0_IV0)] },
@@ -44,7 +45,7 @@ const FEATURES: &[Feature] = &[
     },
 ];
 
-/// What a release supports, as its nodes say when they register.
+/// Returns the feature levels that a release supports, as its nodes report them when they register.
 pub fn supported_by(release: Release) -> Vec<BrokerFeature> {
     let of = |name: &str, least, newest| BrokerFeature {
         name: name.into(),
@@ -65,20 +66,20 @@ pub fn supported_by(release: Release) -> Vec<BrokerFeature> {
 /// The first release with `kraft.version`.
 const KRAFT_VERSION_SINCE: Release = Release::new(3, 9, 0);
 
-/// Whether somebody who supports this can live with a feature at this level.
+/// Returns whether a node with the `supported` feature ranges can run with the named feature at this level.
 pub fn allows(supported: &[BrokerFeature], name: &str, level: i16) -> bool {
     let range = supported.iter().find(|feature| &*feature.name == name);
     range.map_or(level == 0, |it| (it.min_supported_version..=it.max_supported_version).contains(&level))
 }
 
-/// The number of a level, which `metadata.version` may also give by its name.
+/// Parses a feature level. A level of `metadata.version` may also be given by name, such as `3.9-IV0`.
 pub fn parse(feature: &str, level: &str) -> Option<i16> {
     let named = || MetadataVersion::from_version_string(level).map(MetadataVersion::feature_level);
     let by_name = feature == MetadataVersion::FEATURE_NAME;
     level.parse().ok().filter(|level| *level >= 0).or_else(|| named().filter(|_| by_name))
 }
 
-/// The levels of a cluster that this release formats; `given` stands over what it would choose
+/// Returns the feature levels of a new cluster formatted by this release. The levels in `given` override the defaults
 /// (`kafka-storage format --release-version`, `--feature`).
 pub fn of_new_cluster(release: Release, given: &Levels) -> Levels {
     let chosen =
@@ -104,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn new_clusters_have_what_real_ones_have() {
+    fn new_clusters_get_the_same_levels_as_in_kafka() {
         let levels = |release, given: &[(&str, i16)]| {
             let given = given.iter().map(|(name, level)| (Arc::from(*name), *level)).collect();
             let all = of_new_cluster(release, &given);
@@ -126,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_release_supports_what_it_knows() {
+    fn a_release_allows_only_its_supported_levels() {
         let supported = supported_by(Release::new(4, 2, 0));
         for (name, level, allowed) in [
             ("metadata.version", 7, true),

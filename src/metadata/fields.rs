@@ -1,4 +1,4 @@
-//! What stands in metadata records besides names and numbers, and how "unchanged" is written.
+//! The enum fields of metadata records, and the encodings of "unchanged" for optional fields.
 
 use crate::ids::{BrokerId, Topic};
 use crate::messages::flexible::Field;
@@ -11,7 +11,7 @@ macro_rules! codes {
         pub enum $name { $($(#[$about])* $variant,)* }
 
         impl $name {
-            /// Kafka's number for it.
+            /// Returns the code that Kafka writes for this value.
             pub fn code(self) -> i8 {
                 match self { $($name::$variant => $code,)* }
             }
@@ -36,18 +36,18 @@ macro_rules! codes {
 codes! {
     /// Whether a partition's leader came from the ISR (KIP-704).
     LeaderRecoveryState {
-        /// It did, or it has recovered since.
+        /// The leader was elected from the ISR, or has recovered since its unclean election.
         #[default]
         Recovered = 0,
-        /// It did not, and has not recovered yet: until then it is alone in the ISR.
+        /// The leader was elected from outside the ISR and has not recovered yet. Until then it is the only ISR member.
         Recovering = 1,
     }
 }
 
 codes! {
-    /// What a setting belongs to (`ConfigResource.Type`).
+    /// The type of resource that a setting belongs to (`ConfigResource.Type`).
     ConfigResourceType {
-        /// Nothing that Kafka knows.
+        /// An unknown resource type.
         #[default]
         Unknown = 0,
         /// A topic.
@@ -56,14 +56,14 @@ codes! {
         Broker = 4,
         /// The log levels of a broker.
         BrokerLogger = 8,
-        /// A subscription to clients' metrics.
+        /// A client metrics subscription.
         ClientMetrics = 16,
         /// A group.
         Group = 32,
     }
 }
 
-/// `None`: the leader is the same as before. A partition without a leader has `Some(BrokerId::NONE)`.
+/// A leader change. `None` means that the leader is unchanged, and `Some(BrokerId::NONE)` that there is no leader.
 impl Field for Option<BrokerId> {
     fn write(&self, writer: &mut Writer, _: i16) {
         writer.int32(self.map_or(-2, |leader| leader.0));
@@ -74,7 +74,7 @@ impl Field for Option<BrokerId> {
     }
 }
 
-/// `None`: the same as before.
+/// A change of the leader recovery state. `None` means that the state is unchanged.
 impl Field for Option<LeaderRecoveryState> {
     fn write(&self, writer: &mut Writer, _: i16) {
         writer.int8(self.map_or(-1, LeaderRecoveryState::code));
@@ -88,7 +88,7 @@ impl Field for Option<LeaderRecoveryState> {
     }
 }
 
-/// Whether a broker becomes fenced; `None`: it stays as it was (`BrokerRegistrationFencingChange`).
+/// Whether a broker becomes fenced or unfenced. `None` means no change (`BrokerRegistrationFencingChange`).
 impl Field for Option<bool> {
     fn write(&self, writer: &mut Writer, _: i16) {
         writer.int8(match self {
@@ -108,7 +108,7 @@ impl Field for Option<bool> {
     }
 }
 
-/// `None`: all topics, written as an empty name.
+/// An optional topic name. `None` means all topics, and is written as an empty string.
 impl Field for Option<Topic> {
     fn write(&self, writer: &mut Writer, _: i16) {
         writer.string(self.map_or("", Topic::name));

@@ -1,9 +1,10 @@
-//! The cluster as the records of the metadata log add up to it (`MetadataImage`, and the managers of `QuorumController`).
+//! The cluster state that results from replaying the metadata log (`MetadataImage`, and the managers of
+//! `QuorumController`).
 //!
-//! [`MetadataImage::replay`] is the only way in which it changes, in brokers and controllers alike.
+//! The image changes only through [`MetadataImage::replay`], on both brokers and controllers.
 //!
-//! Left out: the records of metadata transactions. They stand only around the first records of a new cluster, which fit one
-//! batch, and a batch counts as a whole in any case.
+//! Left out: the effect of metadata transaction records. They only enclose the first records of a new cluster, which
+//! fit into one batch, and a batch is atomic anyway.
 
 use super::features::ELR_FEATURE;
 use super::fields::{ConfigResourceType, LeaderRecoveryState};
@@ -22,33 +23,34 @@ use std::sync::Arc;
 /// A registered broker (`BrokerRegistration`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistration {
-    /// Its epoch.
+    /// The broker epoch.
     pub epoch: BrokerEpoch,
-    /// Its process.
+    /// The incarnation id of the broker's process.
     pub incarnation: IncarnationId,
-    /// Where it listens.
+    /// The network address of the broker.
     pub node: NodeId,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// Whether it may lead nothing and be in no ISR.
+    /// Whether the broker is fenced, so that it may not be a leader or join an ISR.
     pub fenced: bool,
-    /// Whether it is leaving.
+    /// Whether the broker is in controlled shutdown.
     pub in_controlled_shutdown: bool,
-    /// Its log directories.
+    /// The ids of the broker's log directories.
     pub directories: Vec<DirectoryId>,
-    /// Those that take no new replicas; `None` until it has said so.
+    /// The log directories that accept no new replicas. `None` until the broker has reported them.
     pub cordoned_directories: Option<Vec<DirectoryId>>,
-    /// The levels of features that it supports.
+    /// The feature levels that the broker supports.
     pub features: Vec<BrokerFeature>,
 }
 
 impl BrokerRegistration {
-    /// Whether it may lead and be in an ISR.
+    /// Returns whether the broker may be a leader and join an ISR.
     pub fn is_active(&self) -> bool {
         !self.fenced && !self.in_controlled_shutdown
     }
 
-    /// Whether a replica in this directory is there. Who has not said which directories it has counts as having all of them.
+    /// Returns whether this log directory of the broker is online. If the broker has not reported its directories, all
+    /// of them count as online.
     pub fn has_online(&self, directory: DirectoryId) -> bool {
         match directory {
             DirectoryId::UNASSIGNED | DirectoryId::MIGRATING => true,
@@ -61,56 +63,56 @@ impl BrokerRegistration {
 /// A registered controller (`ControllerRegistration`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistration {
-    /// Its process.
+    /// The incarnation id of the controller's process.
     pub incarnation: IncarnationId,
-    /// The levels of features that it supports.
+    /// The feature levels that the controller supports.
     pub features: Vec<ControllerFeature>,
 }
 
 /// A partition (`PartitionRegistration`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionRegistration {
-    /// Its replicas, the preferred leader first.
+    /// The replicas of the partition, with the preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// The log directory of each.
+    /// The log directory of each replica, in the order of `replicas`.
     pub directories: Vec<DirectoryId>,
-    /// Its in-sync replicas.
+    /// The in-sync replicas.
     pub isr: Vec<BrokerId>,
-    /// Replicas that a reassignment takes away.
+    /// The replicas that an ongoing reassignment removes.
     pub removing: Vec<BrokerId>,
-    /// Replicas that a reassignment adds.
+    /// The replicas that an ongoing reassignment adds.
     pub adding: Vec<BrokerId>,
     /// Eligible leaders outside the ISR (KIP-966).
     pub elr: Vec<BrokerId>,
-    /// Who was eligible last.
+    /// The last known eligible leader replicas (KIP-966).
     pub last_known_elr: Vec<BrokerId>,
-    /// Its leader, or [`BrokerId::NONE`].
+    /// The leader of the partition, or [`BrokerId::NONE`].
     pub leader: BrokerId,
-    /// Whether the leader came from the ISR.
+    /// Whether the leader is still recovering from an unclean election.
     pub recovery: LeaderRecoveryState,
-    /// The leader's epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Counts all changes.
+    /// The partition epoch, which increases with every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }
 
 impl PartitionRegistration {
-    /// Whether somebody leads.
+    /// Returns whether the partition has a leader.
     pub fn has_leader(&self) -> bool {
         self.leader != BrokerId::NONE
     }
 
-    /// Whether the first replica leads.
+    /// Returns whether the preferred (first) replica is the leader.
     pub fn has_preferred_leader(&self) -> bool {
         self.replicas.first() == Some(&self.leader)
     }
 
-    /// Whether replicas come or go.
+    /// Returns whether a reassignment is adding or removing replicas.
     pub fn is_moving(&self) -> bool {
         !self.removing.is_empty() || !self.adding.is_empty()
     }
 
-    /// The log directory of a replica, as far as it was ever written down.
+    /// Returns the log directory of a replica, or [`DirectoryId::MIGRATING`] if none was recorded.
     pub fn directory(&self, replica: BrokerId) -> DirectoryId {
         let index = self.replicas.iter().position(|known| *known == replica);
         index.and_then(|index| self.directories.get(index)).copied().unwrap_or(DirectoryId::MIGRATING)
@@ -132,7 +134,8 @@ impl PartitionRegistration {
         }
     }
 
-    /// The record that makes such a partition. Directories are written only where the level has them.
+    /// Returns the PartitionRecord for this state. It includes directories only if the `metadata.version` supports
+    /// them.
     pub fn to_record(&self, topic: TopicId, partition: i32, version: MetadataVersion) -> PartitionRecord {
         let written = version.is_directory_assignment_supported();
         let if_any = |elr: &Vec<BrokerId>| Some(elr.clone()).filter(|elr| !elr.is_empty());
@@ -153,7 +156,8 @@ impl PartitionRegistration {
         }
     }
 
-    /// After this change: the partition epoch goes up, and the leader epoch if a leader is named.
+    /// Returns the state after a change. The partition epoch always increases, and the leader epoch increases if the
+    /// change names a leader.
     pub fn merge(&self, change: &PartitionChangeRecord) -> PartitionRegistration {
         let or = |new: &Option<Vec<BrokerId>>, old: &Vec<BrokerId>| new.as_ref().unwrap_or(old).clone();
         PartitionRegistration {
@@ -172,53 +176,53 @@ impl PartitionRegistration {
     }
 }
 
-/// A topic.
+/// A topic and its partitions in the metadata image.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TopicImage {
-    /// Its name.
+    /// The name of the topic.
     pub name: Topic,
-    /// Its partitions.
+    /// The partitions of the topic, by partition number.
     pub partitions: BTreeMap<i32, PartitionRegistration>,
 }
 
 /// Settings by name.
 pub type Settings = BTreeMap<Arc<str>, Arc<str>>;
 
-/// The whole cluster.
+/// The metadata of the whole cluster.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct MetadataImage {
-    /// Its brokers.
+    /// The registered brokers.
     pub brokers: BTreeMap<BrokerId, BrokerRegistration>,
-    /// Its controllers, where they register (KIP-919).
+    /// The registered controllers, if the `metadata.version` supports controller registration (KIP-919).
     pub controllers: BTreeMap<BrokerId, ControllerRegistration>,
-    /// Its topics.
+    /// The topics, by topic id.
     pub topics: BTreeMap<TopicId, Arc<TopicImage>>,
-    /// Their ids by name.
+    /// The topic ids, by topic name.
     pub topic_ids: BTreeMap<Topic, TopicId>,
     /// Settings of topics and brokers.
     pub configs: BTreeMap<(ConfigResourceType, Arc<str>), Settings>,
     /// Finalized features.
     pub features: BTreeMap<Arc<str>, i16>,
-    /// The next producer id that no broker has.
+    /// The first producer id that has not been allocated to a broker.
     pub next_producer_id: i64,
 }
 
-/// What a record has changed.
+/// The part of the metadata image that a record changed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Change {
-    /// Nothing that anybody looks at.
+    /// No change that a broker or controller needs to react to.
     Nothing,
-    /// A broker has come, gone, or is in another state.
+    /// A broker was registered or unregistered, or its state changed.
     Broker(BrokerId),
-    /// A partition is new, or different.
+    /// A partition was created or changed.
     Partition(TopicPartition),
-    /// A topic is gone, and these partitions with it.
+    /// A topic was deleted, together with these partitions.
     TopicRemoved(Topic, Vec<TopicPartition>),
-    /// Settings of a topic; `None`: of brokers.
+    /// The settings of a topic changed, or with `None`, broker settings.
     Settings(Option<Topic>),
 }
 
-/// Where a node listens, as the log says it.
+/// Returns the listener endpoint that represents a node's address in metadata records.
 pub fn endpoint(node: NodeId) -> BrokerEndpoint {
     BrokerEndpoint {
         name: "PLAINTEXT".into(),
@@ -241,12 +245,12 @@ impl MetadataImage {
         version.unwrap_or(MetadataVersion::MINIMUM_BOOTSTRAP_VERSION)
     }
 
-    /// Whether eligible leader replicas are kept.
+    /// Returns whether the eligible leader replicas feature is enabled.
     pub fn is_elr_enabled(&self) -> bool {
         self.features.get(ELR_FEATURE).is_some_and(|level| *level > 0)
     }
 
-    /// A partition.
+    /// Returns the state of a partition, if it exists.
     pub fn partition(&self, partition: TopicPartition) -> Option<&PartitionRegistration> {
         let id = self.topic_ids.get(&partition.topic)?;
         self.topics.get(id)?.partitions.get(&partition.partition)
@@ -260,17 +264,17 @@ impl MetadataImage {
         })
     }
 
-    /// Whether a broker is registered, unfenced, and not leaving.
+    /// Returns whether a broker is registered, unfenced, and not in controlled shutdown.
     pub fn is_active(&self, broker: BrokerId) -> bool {
         self.brokers.get(&broker).is_some_and(BrokerRegistration::is_active)
     }
 
-    /// A topic's own settings.
+    /// Returns the settings that are set explicitly on a topic.
     pub fn topic_settings(&self, topic: Topic) -> Option<&Settings> {
         self.configs.get(&(ConfigResourceType::Topic, topic.name().into()))
     }
 
-    /// Takes in a record.
+    /// Applies a metadata record to the image, and returns what it changed.
     pub fn replay(&mut self, record: &MetadataRecord) -> Change {
         match record {
             MetadataRecord::RegisterBroker(record) => self.register(record),
@@ -426,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn epochs_are_counted_and_not_written() {
+    fn replaying_a_change_increments_the_epochs() {
         let mut image = MetadataImage::default();
         let (name, topic_id) = (Topic::new("t"), TopicId(7));
         image.replay(&TopicRecord { name, topic_id }.into());

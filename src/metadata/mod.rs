@@ -1,9 +1,10 @@
-//! The metadata log, `__cluster_metadata-0`, as the records that stand in it: byte for byte what Kafka 3.3.1 to 4.4.0
-//! writes, so that its own tools read it.
+//! The records of the metadata log, `__cluster_metadata-0`. They are encoded byte for byte as Kafka 3.3.1 to 4.4.0
+//! encodes them, so that Kafka's own tools can read the log.
 //!
-//! [`image`] is what they add up to, and [`snapshot`] writes that down as a whole. [`records`] has a row for each kind of record,
-//! [`record_serde`] its bytes, [`version`] the levels of `metadata.version`, which decide what may be written. The control records in
-//! the same log are the quorum's own: [`crate::raft::control_record`].
+//! [`image`] is the cluster state that results from the records, and [`snapshot`] converts that state back into
+//! records. [`records`] defines each record type, and [`record_serde`] its encoding. [`version`] has the levels of
+//! `metadata.version`, which determine what may be written. The control records in the same log belong to the Raft
+//! layer: see [`crate::raft::control_record`].
 
 pub mod features;
 pub mod fields;

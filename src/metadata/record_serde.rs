@@ -1,11 +1,11 @@
-//! A metadata record in bytes (`MetadataRecordSerde`): the value of a record in the metadata log, which has no key.
+//! The encoding of a metadata record (`MetadataRecordSerde`). It is the value of a record in the log, with no key.
 //!
 //! | bytes             | notes                                              |
 //! |-------------------|----------------------------------------------------|
 //! | frame version     | 1                                                  |
-//! | api key           | which record it is                                 |
+//! | api key           | the record type                                    |
 //! | version           | of the record's schema                             |
-//! | the record itself | as its schema says, always in the flexible way     |
+//! | the record itself | its fields, always in the flexible encoding        |
 //!
 //! The first three are unsigned varints. A record is written in the version that fits the cluster's `metadata.version`
 //! ([`super::version::MetadataVersion::record_version`]).
@@ -16,18 +16,18 @@ use bytes::Bytes;
 
 const FRAME_VERSION: u32 = 1;
 
-/// Why bytes are no metadata record (`MetadataParseException`).
+/// The reason why bytes cannot be decoded as a metadata record (`MetadataParseException`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MetadataParseError {
-    /// The frame has another version than 1. Version 0 is that of the preview in Kafka 2.8.
+    /// The frame version is not 1. The KRaft preview in Kafka 2.8 used version 0.
     FrameVersion(u32),
-    /// No record that is known here has this api key.
+    /// No supported record type has this API key.
     UnknownRecord(u32),
-    /// The record of this api key has no such version up to Kafka 4.4.0.
+    /// The record type with this API key has no such version in any release up to Kafka 4.4.0.
     UnknownVersion(u32, u32),
-    /// The bytes end too early, or contradict themselves.
+    /// The record is truncated or malformed.
     Malformed,
-    /// The record is complete, and so many bytes follow.
+    /// The record is followed by this many unexpected bytes.
     Garbage(usize),
 }
 
@@ -38,17 +38,17 @@ impl From<Malformed> for MetadataParseError {
 }
 
 impl MetadataRecord {
-    /// The record's bytes in this version.
+    /// Encodes the record in the given schema version.
     ///
     /// # Panics
-    /// If the record has no such version, says something that this version does not carry, or has a text of more than
-    /// 32,767 bytes. Kafka's controller fails there, too (`UnsupportedVersionException`): who makes a record asks the
-    /// `metadata.version` what it may say.
+    /// Panics if the record has no such version, sets a field that this version lacks, or has a string of more than
+    /// 32,767 bytes. Kafka's controller also fails in these cases (`UnsupportedVersionException`). Code that builds a
+    /// record must check which fields the `metadata.version` allows.
     pub fn encode(&self, version: i16) -> Bytes {
         let versions = self.least_version()..=self.newest_version();
         assert!(
             versions.contains(&version),
-            "version {version} does not carry this, only {versions:?}: {self:?}"
+            "version {version} cannot encode this metadata record, which needs {versions:?}: {self:?}"
         );
         let mut writer = Writer::flexible();
         writer.unsigned_varint(FRAME_VERSION);
@@ -58,10 +58,10 @@ impl MetadataRecord {
         writer.finish()
     }
 
-    /// Reads a record, and the version that it was written in.
+    /// Decodes a record, and returns it with the schema version that it was written in.
     ///
     /// # Errors
-    /// If it is none, or one that is left out here.
+    /// Returns an error if the bytes are not a valid record, or if the record type is not supported.
     pub fn decode(bytes: &Bytes) -> Result<(MetadataRecord, i16), MetadataParseError> {
         let mut reader = Reader::flexible(bytes);
         let frame_version = reader.unsigned_varint()?;

@@ -1,5 +1,5 @@
-//! The records of the metadata log, one row each: name, api key, versions, and the fields as Kafka's schema has them
-//! (`metadata/src/main/resources/common/metadata/*.json`; `src/messages/flexible.rs` says how to read a line).
+//! The record types of the metadata log, each with its name, API key, versions and fields, as in Kafka's schemas
+//! (`metadata/src/main/resources/common/metadata/*.json`). `src/messages/flexible.rs` explains the field syntax.
 //!
 //! Left out: client quotas, ACLs, SCRAM credentials and delegation tokens (api keys 10, 11, 14, 18, 19, 22 and 26).
 
@@ -23,12 +23,12 @@ macro_rules! records {
         pub enum MetadataRecord { $($(#[$doc])* $variant($name),)* }
 
         impl MetadataRecord {
-            /// Kafka's name, without the `Record` at its end.
+            /// Returns Kafka's name for the record type, without the `Record` suffix.
             pub fn name(&self) -> &'static str {
                 match self { $(MetadataRecord::$variant(_) => stringify!($variant),)* }
             }
 
-            /// Kafka's number for this kind of record.
+            /// Returns the API key of the record type.
             pub fn api_key(&self) -> u32 {
                 match self { $(MetadataRecord::$variant(_) => $key,)* }
             }
@@ -38,7 +38,7 @@ macro_rules! records {
                 match self { $(MetadataRecord::$variant(_) => $newest,)* }
             }
 
-            /// The least version that carries all that this record says.
+            /// Returns the lowest schema version that can encode all fields that this record sets.
             pub fn least_version(&self) -> i16 {
                 match self { $(MetadataRecord::$variant(record) => record.least_version(),)* }
             }
@@ -74,9 +74,9 @@ flexible! {
     BrokerEndpoint {
         /// The listener's name.
         name: Arc<str>,
-        /// Host.
+        /// The host name of the listener.
         host: Arc<str>,
-        /// Port.
+        /// The port of the listener.
         port: u16,
         /// `SecurityProtocol`: 0 is PLAINTEXT.
         security_protocol: i16,
@@ -88,233 +88,233 @@ flexible! {
     BrokerFeature {
         /// The feature, such as `metadata.version`.
         name: Arc<str>,
-        /// The least level.
+        /// The lowest supported level.
         min_supported_version: i16,
-        /// The newest level.
+        /// The highest supported level.
         max_supported_version: i16,
     }
 }
 
-/// Kafka has two structs with the same fields.
+/// A controller's listener. Kafka's struct has the same fields as [`BrokerEndpoint`].
 pub type ControllerEndpoint = BrokerEndpoint;
-/// Kafka has two structs with the same fields.
+/// The levels of a feature that a controller supports. Kafka's struct has the same fields as [`BrokerFeature`].
 pub type ControllerFeature = BrokerFeature;
 
 records! {
     /// A broker's process has registered.
     RegisterBroker(RegisterBrokerRecord) = 0, versions 0..=4 {
-        /// The broker.
+        /// The id of the broker that registered.
         broker_id: BrokerId,
-        /// Whether it still runs with ZooKeeper, in a cluster that moves to KRaft.
+        /// Whether the broker still runs in ZooKeeper mode, in a cluster that is migrating to KRaft.
         is_migrating_zk_broker: bool [2..],
-        /// Its process.
+        /// The incarnation id of the broker's process.
         incarnation_id: IncarnationId,
-        /// Its epoch from now on: the offset at which this write began.
+        /// The new broker epoch: the offset at which the write of this record started.
         broker_epoch: BrokerEpoch,
-        /// Where it listens.
+        /// The listeners of the broker.
         end_points: Vec<BrokerEndpoint>,
-        /// What it supports.
+        /// The feature levels that the broker supports.
         features: Vec<BrokerFeature>,
         /// `broker.rack`.
         rack: Option<Arc<str>>,
-        /// Whether it is fenced.
+        /// Whether the broker is fenced.
         fenced: bool = true,
-        /// Whether it is in controlled shutdown.
+        /// Whether the broker is in controlled shutdown.
         in_controlled_shutdown: bool [1..],
-        /// Its log directories that are online.
+        /// The broker's online log directories.
         log_dirs: Vec<DirectoryId> [3.., tag 0],
-        /// Its log directories that take no new replicas; `None` until it has said so.
+        /// The log directories that accept no new replicas. `None` until the broker has reported them.
         cordoned_log_dirs: Option<Vec<DirectoryId>> [4.., tag 1],
     }
 
     /// A broker was removed from the cluster.
     UnregisterBroker(UnregisterBrokerRecord) = 1, versions 0..=0 {
-        /// The broker.
+        /// The id of the broker that was unregistered.
         broker_id: BrokerId,
-        /// Its epoch.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch,
     }
 
-    /// A topic was created. Its partitions follow.
+    /// A topic was created. A PartitionRecord for each of its partitions follows.
     Topic(TopicRecord) = 2, versions 0..=0 {
-        /// Its name.
+        /// The name of the topic.
         name: Topic = Topic::new(""),
-        /// Its id.
+        /// The id of the topic.
         topic_id: TopicId,
     }
 
-    /// A partition as a whole, when it is created, and in snapshots.
+    /// The full state of a partition. Written when the partition is created, and in snapshots.
     Partition(PartitionRecord) = 3, versions 0..=2 {
-        /// Its number.
+        /// The partition number.
         partition_id: i32 = -1,
-        /// Its topic.
+        /// The id of the partition's topic.
         topic_id: TopicId,
-        /// Its replicas, the preferred leader first.
+        /// The replicas of the partition, with the preferred leader first.
         replicas: Vec<BrokerId>,
-        /// Its in-sync replicas.
+        /// The in-sync replicas.
         isr: Vec<BrokerId>,
-        /// Replicas that a reassignment takes away.
+        /// The replicas that an ongoing reassignment removes.
         removing_replicas: Vec<BrokerId>,
-        /// Replicas that a reassignment adds.
+        /// The replicas that an ongoing reassignment adds.
         adding_replicas: Vec<BrokerId>,
-        /// Its leader, or [`BrokerId::NONE`].
+        /// The leader of the partition, or [`BrokerId::NONE`].
         leader: BrokerId = BrokerId::NONE,
-        /// Whether the leader came from the ISR.
+        /// Whether the leader is still recovering from an unclean election.
         leader_recovery_state: LeaderRecoveryState [0.., tag 0],
-        /// The leader's epoch.
+        /// The leader epoch.
         leader_epoch: LeaderEpoch = LeaderEpoch::NONE,
-        /// Counts all changes of the partition.
+        /// The partition epoch, which increases with every change to the partition.
         partition_epoch: PartitionEpoch = PartitionEpoch(-1),
         /// The log directory of each replica, in the order of `replicas`.
         directories: Vec<DirectoryId> [1..],
         /// The eligible leader replicas (KIP-966).
         eligible_leader_replicas: Option<Vec<BrokerId>> [2.., tag 1],
-        /// Who was eligible last.
+        /// The last known eligible leader replicas (KIP-966).
         last_known_elr: Option<Vec<BrokerId>> [2.., tag 2],
     }
 
     /// A setting was set or deleted.
     Config(ConfigRecord) = 4, versions 0..=0 {
-        /// What it belongs to.
+        /// The type of resource that the setting belongs to.
         resource_type: ConfigResourceType,
         /// The topic's name or the broker's id; empty for all brokers.
         resource_name: Arc<str>,
-        /// The setting.
+        /// The name of the setting.
         name: Arc<str>,
-        /// Its value; `None` deletes it.
+        /// The value of the setting. `None` deletes the setting.
         value: Option<Arc<str>>,
     }
 
-    /// What has changed in a partition; `None` is "as before". The partition epoch goes up with each record, the leader
-    /// epoch with each that names a leader. Neither is written.
+    /// A change to a partition. A field that is `None` is unchanged. The record contains no epochs: the partition epoch
+    /// increases with each record, and the leader epoch with each record that names a leader.
     PartitionChange(PartitionChangeRecord) = 5, versions 0..=2 {
         /// The partition's number.
         partition_id: i32 = -1,
-        /// Its topic.
+        /// The id of the partition's topic.
         topic_id: TopicId,
-        /// The in-sync replicas.
+        /// The new in-sync replicas.
         isr: Option<Vec<BrokerId>> [0.., tag 0],
-        /// The leader; [`BrokerId::NONE`] if there is none now.
+        /// The new leader, or [`BrokerId::NONE`] if the partition is left without one.
         leader: Option<BrokerId> [0.., tag 1],
-        /// The replicas.
+        /// The new replicas.
         replicas: Option<Vec<BrokerId>> [0.., tag 2],
-        /// Replicas that a reassignment takes away.
+        /// The replicas that an ongoing reassignment removes.
         removing_replicas: Option<Vec<BrokerId>> [0.., tag 3],
-        /// Replicas that a reassignment adds.
+        /// The replicas that an ongoing reassignment adds.
         adding_replicas: Option<Vec<BrokerId>> [0.., tag 4],
-        /// Whether the leader came from the ISR.
+        /// Whether the leader is still recovering from an unclean election.
         leader_recovery_state: Option<LeaderRecoveryState> [0.., tag 5],
         /// The log directory of each replica.
         directories: Option<Vec<DirectoryId>> [1.., tag 8],
         /// The eligible leader replicas (KIP-966).
         eligible_leader_replicas: Option<Vec<BrokerId>> [2.., tag 6],
-        /// Who was eligible last.
+        /// The last known eligible leader replicas (KIP-966).
         last_known_elr: Option<Vec<BrokerId>> [2.., tag 7],
     }
 
-    /// A broker is fenced: what is written below 3.3-IV2.
+    /// A broker was fenced. Only written if `metadata.version` is below 3.3-IV2.
     FenceBroker(FenceBrokerRecord) = 7, versions 0..=0 {
-        /// The broker.
+        /// The id of the fenced broker.
         id: BrokerId,
-        /// Its epoch.
+        /// The broker epoch.
         epoch: BrokerEpoch,
     }
 
-    /// A broker is no longer fenced: what is written below 3.3-IV2.
+    /// A broker was unfenced. Only written if `metadata.version` is below 3.3-IV2.
     UnfenceBroker(UnfenceBrokerRecord) = 8, versions 0..=0 {
-        /// The broker.
+        /// The id of the unfenced broker.
         id: BrokerId,
-        /// Its epoch.
+        /// The broker epoch.
         epoch: BrokerEpoch,
     }
 
     /// A topic was deleted, with its partitions and settings.
     RemoveTopic(RemoveTopicRecord) = 9, versions 0..=0 {
-        /// The topic.
+        /// The id of the deleted topic.
         topic_id: TopicId,
     }
 
-    /// A feature has a new level for the whole cluster. The log begins with that of `metadata.version`.
+    /// A feature has a new cluster-wide level. The metadata log starts with this record for `metadata.version`.
     FeatureLevel(FeatureLevelRecord) = 12, versions 0..=0 {
-        /// The feature.
+        /// The name of the feature.
         name: Arc<str>,
-        /// Its level; 0 is "off".
+        /// The new level of the feature. 0 disables it.
         feature_level: i16,
     }
 
-    /// A broker got a block of producer ids.
+    /// A block of producer ids was allocated to a broker.
     ProducerIds(ProducerIdsRecord) = 15, versions 0..=0 {
-        /// The broker.
+        /// The id of the broker that received the block.
         broker_id: BrokerId,
-        /// Its epoch.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch = BrokerEpoch(-1),
         /// The first id after the block.
         next_producer_id: i64,
     }
 
-    /// What has changed in a broker's registration.
+    /// A change to a broker's registration.
     BrokerRegistrationChange(BrokerRegistrationChangeRecord) = 17, versions 0..=3 {
-        /// The broker.
+        /// The id of the broker whose registration changed.
         broker_id: BrokerId,
-        /// Its epoch.
+        /// The broker epoch.
         broker_epoch: BrokerEpoch,
-        /// Whether it is fenced now; `None` is "as before".
+        /// Whether the broker is fenced after the change. `None` means unchanged.
         fenced: Option<bool> [0.., tag 0],
-        /// Whether its controlled shutdown begins; `false` is "as before".
+        /// Whether the broker enters controlled shutdown. `false` means unchanged.
         in_controlled_shutdown: bool [1.., tag 1],
-        /// Its log directories that are online; empty is "as before".
+        /// The broker's online log directories. An empty list means unchanged.
         log_dirs: Vec<DirectoryId> [2.., tag 2],
-        /// Its log directories that take no new replicas; `None` is "as before".
+        /// The log directories that accept no new replicas. `None` means unchanged.
         cordoned_log_dirs: Option<Vec<DirectoryId>> [3.., tag 3],
     }
 
-    /// Nothing: moves the high watermark on while nobody has anything to write (KIP-835).
+    /// An empty record that advances the high watermark while the controller has nothing else to write (KIP-835).
     NoOp(NoOpRecord) = 20, versions 0..=0 {}
 
-    /// How far the move from ZooKeeper is. A new cluster of 3.5 to 3.9 says once that there is none.
+    /// The state of the migration from ZooKeeper. A new cluster of 3.5 to 3.9 writes this record once, with "none".
     ZkMigrationState(ZkMigrationStateRecord) = 21, versions 0..=0 {
-        /// 0 is "none".
+        /// The code of the migration state. 0 means no migration.
         zk_migration_state: i8,
     }
 
-    /// A metadata transaction begins (KIP-868): what follows counts when it has ended.
+    /// A metadata transaction starts (KIP-868). The following records take effect when the transaction ends.
     BeginTransaction(BeginTransactionRecord) = 23, versions 0..=0 {
-        /// What it is about.
+        /// A description of the metadata transaction.
         name: Option<Arc<str>> [0.., tag 0],
     }
 
-    /// The metadata transaction has ended: it counts.
+    /// The metadata transaction has ended, and its records take effect.
     EndTransaction(EndTransactionRecord) = 24, versions 0..=0 {}
 
-    /// The metadata transaction was given up: nothing of it counts.
+    /// The metadata transaction was aborted, and none of its records take effect.
     AbortTransaction(AbortTransactionRecord) = 25, versions 0..=0 {
-        /// Why.
+        /// The reason why the metadata transaction was aborted.
         reason: Option<Arc<str>> [0.., tag 0],
     }
 
     /// A controller's process has registered (KIP-919).
     RegisterController(RegisterControllerRecord) = 27, versions 0..=0 {
-        /// The controller.
+        /// The id of the controller that registered.
         controller_id: BrokerId,
-        /// Its process.
+        /// The incarnation id of the controller's process.
         incarnation_id: IncarnationId,
-        /// Whether it has the settings for a move from ZooKeeper.
+        /// Whether the controller is configured for a migration from ZooKeeper.
         zk_migration_ready: bool,
-        /// Where it listens.
+        /// The listeners of the controller.
         end_points: Vec<ControllerEndpoint>,
-        /// What it supports.
+        /// The feature levels that the controller supports.
         features: Vec<ControllerFeature>,
     }
 
-    /// Forgets the eligible leader replicas, since `min.insync.replicas` has changed.
+    /// Clears the eligible leader replicas, because `min.insync.replicas` has changed.
     ClearElr(ClearElrRecord) = 28, versions 0..=0 {
-        /// The topic; `None` is all of them.
+        /// The topic whose eligible leader replicas are cleared, or `None` for all topics.
         topic_name: Option<Topic>,
     }
 
     /// A controller was removed from the cluster.
     UnregisterController(UnregisterControllerRecord) = 29, versions 0..=0 {
-        /// The controller.
+        /// The id of the controller that was unregistered.
         controller_id: BrokerId,
     }
 }

@@ -1,7 +1,7 @@
-//! When the cluster is written down as a whole, and how (`SnapshotGenerator`, `MetadataImage.write`, KIP-630).
+//! When a metadata snapshot is generated, and what it contains (`SnapshotGenerator`, `MetadataImage.write`, KIP-630).
 //!
-//! Every node does so for itself, brokers too: a snapshot holds the records that would make the cluster as it is from nothing.
-//! Where the file stands, and who copies it, is the quorum's affair ([`crate::raft::snapshot`]).
+//! Every node, including each broker, generates its own snapshots. A snapshot contains the records that rebuild the
+//! current metadata image from an empty one. [`crate::raft::snapshot`] stores and replicates the snapshot files.
 
 use super::fields::ConfigResourceType;
 use super::image::{BrokerRegistration, Change, ControllerRegistration, MetadataImage, endpoint};
@@ -16,30 +16,30 @@ use crate::time::{Micros, Time};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// Counts what was committed since the last snapshot.
+/// Tracks the bytes committed and the time elapsed since the last snapshot, to decide when the next one is due.
 #[derive(Clone, Debug)]
 pub struct SnapshotGenerator {
     most_bytes: u64,
-    /// Zero is "never".
+    /// The maximum time between snapshots. Zero disables time-based snapshots.
     interval: Micros,
     bytes: u64,
-    /// When that began; `None` while what an earlier life had read already is read again.
+    /// When the counting started. `None` during startup, while the existing log is replayed.
     since: Option<Time>,
 }
 
 impl SnapshotGenerator {
-    /// Of a process that has not started.
+    /// Creates the generator for a process that has not started yet.
     pub fn new(config: &BrokerConfig) -> SnapshotGenerator {
         let (most_bytes, interval) = (config.metadata_snapshot_bytes, config.metadata_snapshot_interval);
         SnapshotGenerator { most_bytes, interval, bytes: 0, since: None }
     }
 
-    /// A snapshot was loaded.
+    /// Restarts the counting, because a snapshot was loaded.
     pub fn on_loaded(&mut self, now: Time) {
         (self.bytes, self.since) = (0, Some(now));
     }
 
-    /// So many bytes were committed, and taken in together. Whether a snapshot is due.
+    /// Counts `bytes` of newly committed records that were applied together. Returns whether a snapshot is due.
     pub fn on_committed(&mut self, bytes: u64, now: Time) -> bool {
         let Some(since) = self.since else {
             self.on_loaded(now);
@@ -56,7 +56,8 @@ impl SnapshotGenerator {
 }
 
 impl MetadataImage {
-    /// The records that make this cluster, features first: they say what may be written after them.
+    /// Returns the records that rebuild this image. Feature levels come first, because they determine which record
+    /// versions may follow.
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let version = self.metadata_version();
         let mut features: Vec<_> = self.features.iter().collect();
@@ -87,14 +88,14 @@ impl MetadataImage {
         records
     }
 
-    /// The same, as bytes.
+    /// Returns the records that rebuild this image, encoded for its `metadata.version`.
     pub fn to_bytes(&self) -> Vec<Bytes> {
         let version = self.metadata_version();
         let records = self.to_records();
         records.iter().map(|record| record.encode(version.record_version(record))).collect()
     }
 
-    /// What is different from an earlier state of the cluster, whatever has happened in between.
+    /// Returns the differences between an earlier image and this one, regardless of the records in between.
     pub fn changes_since(&self, before: &MetadataImage) -> Vec<Change> {
         let mut changes = Vec::new();
         if self.brokers != before.brokers {
@@ -221,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_makes_the_same_cluster() {
+    fn replaying_a_snapshot_rebuilds_the_image() {
         for version in
             [MetadataVersion::IBP_3_3_IV3, MetadataVersion::IBP_3_9_IV0, MetadataVersion::IBP_4_4_IV2]
         {
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_changed_meanwhile_is_found_by_comparing() {
+    fn changes_since_finds_the_differences_between_images() {
         let (before, mut after) = (MetadataImage::default(), cluster(MetadataVersion::IBP_4_4_IV2));
         let (topic, partition) = (Topic::new("orders"), TopicPartition::new("orders", 0));
         let came = [Change::Broker(BrokerId(1)), Change::Partition(partition), Change::Settings(Some(topic))];
@@ -250,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn enough_bytes_or_enough_time_are_worth_a_snapshot() {
+    fn enough_bytes_or_time_trigger_a_snapshot() {
         let second = |second: u64| Time(second * 1_000_000);
         for (release, by_time) in [("3.3", false), ("3.4", true)] {
             let settings = [("metadata.log.max.record.bytes.between.snapshots", "100")];

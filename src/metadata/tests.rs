@@ -1,4 +1,4 @@
-//! Metadata records, against what Kafka's own classes write.
+//! Tests that compare the encoding of metadata records with the output of Kafka's own classes.
 
 use super::fields::{ConfigResourceType, LeaderRecoveryState};
 use super::record_serde::MetadataParseError;
@@ -20,7 +20,7 @@ const LOG: &[u8] = include_bytes!(
     "../../sim/vectors/log-dir/__cluster_metadata/__cluster_metadata-0/00000000000000000000.log"
 );
 
-/// The lines of a table, each as its cells by the name of their column.
+/// Parses a tab-separated table into one map per row, from column name to cell.
 pub(crate) fn rows(table: &'static str) -> Vec<BTreeMap<&'static str, &'static str>> {
     let mut lines = table.lines().map(|line| line.split('\t'));
     let columns: Vec<&str> = lines.next().expect("a table has a header").collect();
@@ -49,7 +49,7 @@ fn levels() -> Vec<BrokerFeature> {
     vec![BrokerFeature { name, min_supported_version: 7, max_supported_version: 33 }]
 }
 
-/// A field that the version before `since` lacks.
+/// Returns `value` for a field that exists from schema version `since` on, and the default in older versions.
 fn from<T: Default>(since: i16, version: i16, value: T) -> T {
     if version >= since { value } else { T::default() }
 }
@@ -81,7 +81,7 @@ fn register_broker(example: &str, v: i16) -> RegisterBrokerRecord {
             cordoned_log_dirs: from(4, v, Some(vec![])),
             ..RegisterBrokerRecord::default()
         },
-        // Kafka's class begins with an empty text where a null may stand.
+        // Kafka's generated class initializes a nullable string to the empty string.
         _ => RegisterBrokerRecord { rack: Some("".into()), ..RegisterBrokerRecord::default() },
     }
 }
@@ -171,7 +171,7 @@ fn config(example: &str) -> ConfigRecord {
     }
 }
 
-/// What the vectors were made from, as `version` can say it.
+/// Returns the record that a test vector was generated from, with only the fields that `version` has.
 pub(super) fn example(record: &str, example: &str, version: i16) -> MetadataRecord {
     let (broker, epoch, controller_id) = (BrokerId(1), BrokerEpoch(300), BrokerId(101));
     match (record, example) {
@@ -246,7 +246,7 @@ fn records_have_the_bytes_that_kafka_writes() {
 }
 
 #[test]
-fn cut_and_damaged_records_are_errors() {
+fn truncated_and_corrupt_records_are_errors() {
     for row in rows(RECORDS) {
         let bytes = hex(row["bytes"]);
         for length in 0..bytes.len() {
@@ -254,7 +254,7 @@ fn cut_and_damaged_records_are_errors() {
         }
         let longer = [&bytes[..], &[0]].concat().into();
         assert_eq!(MetadataRecord::decode(&longer), Err(MetadataParseError::Garbage(1)), "{row:?}");
-        // Whatever a byte is, something comes back.
+        // Decoding must not panic, whichever byte is corrupted.
         for (at, damage) in
             (0..bytes.len()).flat_map(|at| [0x01, 0x7f, 0x80, 0xff].map(|damage| (at, damage)))
         {
@@ -268,7 +268,7 @@ fn cut_and_damaged_records_are_errors() {
 }
 
 #[test]
-fn lengths_that_lie_are_errors() {
+fn wrong_length_prefixes_are_errors() {
     let decode = |text: &str| MetadataRecord::decode(&hex(text)).map(|(record, _)| record.name());
     let id = "c3846fe0a57642a1b607bb3b54774b71";
     assert_eq!(decode(&format!("010200076f7264657273{id}00")), Ok("Topic"));
@@ -290,8 +290,8 @@ fn lengths_that_lie_are_errors() {
 }
 
 #[test]
-#[should_panic(expected = "version 1 does not carry this, only 2..=2")]
-fn nothing_is_lost_in_silence() {
+#[should_panic(expected = "version 1 cannot encode this metadata record, which needs 2..=2")]
+fn encoding_a_field_that_the_version_lacks_panics() {
     let directories = from(1, 2, vec![DIRECTORY]);
     let elr = Some(brokers([1]));
     let record = PartitionRecord { directories, eligible_leader_replicas: elr, ..PartitionRecord::default() };
@@ -308,8 +308,8 @@ fn a_batch_has_the_bytes_that_the_quorum_writes() {
     assert_eq!([&batch.header.encode()[..], &batch.records].concat(), hex(row["bytes"]));
 }
 
-/// Writes a batch anew from what was read in it.
-fn written_again(batch: &RecordBatch, level: &mut MetadataVersion) -> RecordBatch {
+/// Decodes the records of a batch, and encodes them into a new batch.
+fn reencode(batch: &RecordBatch, level: &mut MetadataVersion) -> RecordBatch {
     let control = ControlRecord::of(batch).expect("its control records are the quorum's");
     if !control.is_empty() {
         return ControlRecord::build(batch.header.base_timestamp, &control);
@@ -331,14 +331,14 @@ fn written_again(batch: &RecordBatch, level: &mut MetadataVersion) -> RecordBatc
 }
 
 #[test]
-fn a_real_metadata_log_reads_and_writes_the_same() {
+fn a_real_metadata_log_round_trips() {
     let (mut rest, mut batches) = (Bytes::from_static(LOG), 0);
     let mut level = MetadataVersion::MINIMUM_BOOTSTRAP_VERSION;
     while !rest.is_empty() {
         let header = BatchHeader::decode(&rest).expect("a header");
         let mut batch = rest.split_to(header.size() as usize);
         let batch = RecordBatch::new(header, batch.split_off(header.length()));
-        let mut again = written_again(&batch, &mut level);
+        let mut again = reencode(&batch, &mut level);
         (again.header.base_offset, again.header.partition_leader_epoch) =
             (header.base_offset, header.partition_leader_epoch);
         assert_eq!(again, batch);

@@ -1,4 +1,4 @@
-//! Levels of `metadata.version`, against what Kafka's own class says of them.
+//! Tests that compare the levels of `metadata.version` with the output of Kafka's own `MetadataVersion` class.
 
 use super::tests::{example, registration_change, rows};
 use super::version::MetadataVersion;
@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 const LEVELS: &str = include_str!("../../sim/vectors/metadata-records/levels.tsv");
 const SUPPORTED: &str = include_str!("../../sim/vectors/metadata-records/releases.tsv");
 
-/// What a level says, by the names of Kafka's methods; `None` for what is left out.
+/// Returns the result of the named Kafka method for a level, or `None` if that method is not modelled.
 fn said(version: MetadataVersion, question: &str) -> Option<String> {
     let number = |number: i16| Some(number.to_string());
     let answer = match question {
@@ -38,7 +38,7 @@ fn said(version: MetadataVersion, question: &str) -> Option<String> {
 }
 
 #[test]
-fn levels_say_what_kafka_says() {
+fn levels_match_kafka() {
     let mut left_out = BTreeSet::new();
     for row in rows(LEVELS) {
         let level = row["level"].parse().expect("a number");
@@ -59,11 +59,11 @@ fn levels_say_what_kafka_says() {
 }
 
 #[test]
-fn releases_support_the_levels_that_kafka_says() {
+fn releases_support_the_same_levels_as_in_kafka() {
     let rows = rows(SUPPORTED);
     for row in &rows {
         let release = RELEASES.iter().find(|release| release.to_string() == row["release"]);
-        // Releases that no era has yet are read off their line.
+        // A release that is missing from `RELEASES` is represented by the first release of its line.
         let release = release.copied().unwrap_or_else(|| {
             Release::line_range(row["release"].rsplit_once('.').expect("three numbers").0).expect("a line").0
         });
@@ -91,7 +91,7 @@ fn a_level_decides_how_records_are_written() {
     assert_eq!(version(V::IBP_4_4_IV2, "PartitionChange"), 2);
     assert_eq!(version(V::IBP_4_4_IV2, "RegisterBroker"), 4);
     assert_eq!(version(V::IBP_4_4_IV2, "Topic"), 0);
-    // Also at the newest level a fenced broker is written in version 0, and one that stops in version 1.
+    // Even at the newest level, a fencing change is written in version 0, and a controlled shutdown in version 1.
     for (since, example) in [(0, "unfenced"), (1, "full"), (2, "full"), (3, "unfenced")] {
         let change = registration_change(example, since);
         assert_eq!(V::IBP_4_4_IV2.record_version(&change.into()), since, "{example}");

@@ -1,5 +1,5 @@
-//! Whole processes with a network of one millisecond between them: what tests of several nodes share. Clocks, faults and stories
-//! are the simulator's.
+//! A minimal network with a latency of one millisecond, for unit tests with several nodes. Per-node clocks, fault
+//! injection and stories are only available in the simulator.
 
 use super::TestEnv;
 use crate::era::Era;
@@ -11,12 +11,12 @@ use crate::time::{Micros, Time, Timestamp};
 use std::collections::{BTreeMap, BTreeSet};
 
 const MS: Micros = Micros::from_millis(1);
-/// Connections of clients, which a test itself plays, begin here.
+/// The first connection id reserved for clients that the test itself simulates.
 const CLIENT: ConnectionId = ConnectionId(1_000_000);
 
 enum Event {
-    /// To a node, if it is still in this life.
-    Input { node: usize, life: u32, from: Option<usize>, input: Input },
+    /// An input for a node. It is dropped if the node has been killed or restarted since it was queued.
+    Input { node: usize, incarnation: u32, from: Option<usize>, input: Input },
     /// A request arrives over a connection.
     Request { connection: usize, ordinal: u32, version: i16, request: Request },
 }
@@ -26,32 +26,32 @@ struct Connection {
     to: usize,
     channel: Channel,
     open: bool,
-    /// What was sent, by ordinal, and not answered.
+    /// The requests that have no response yet, as (sequence number on the connection, call id).
     outstanding: Vec<(u32, CallId)>,
     sent: u32,
 }
 
-/// Processes by node, and what is on its way between them.
+/// A set of test nodes, and the messages in flight between them.
 pub(crate) struct Network<N> {
     pub era: Era,
-    /// Those that run.
+    /// The process of each node, or `None` if the node is not running.
     pub nodes: Vec<Option<N>>,
     pub envs: Vec<TestEnv>,
     pub now: Time,
-    /// Nodes that reach nobody: whatever they send, or are sent, is lost without a word.
+    /// The nodes that are cut off from the network. All messages to and from them are silently dropped.
     pub cut: BTreeSet<usize>,
     pub exits: Vec<(usize, ExitReason)>,
     pub notes: Vec<(usize, Note)>,
-    /// Answers to the test itself.
+    /// The responses to the requests that the test itself sent.
     pub replies: Vec<Response>,
-    lives: Vec<u32>,
+    incarnations: Vec<u32>,
     queue: BTreeMap<(Time, u64), Event>,
     count: u64,
     connections: Vec<Connection>,
 }
 
 impl<N: Node> Network<N> {
-    /// So many places, and nobody runs.
+    /// Creates a network with room for `places` nodes, none of which is running.
     pub fn new(era: Era, places: usize) -> Network<N> {
         Network {
             era,
@@ -62,17 +62,17 @@ impl<N: Node> Network<N> {
             exits: Vec::new(),
             notes: Vec::new(),
             replies: Vec::new(),
-            lives: vec![0; places],
+            incarnations: vec![0; places],
             queue: BTreeMap::new(),
             count: 0,
             connections: Vec::new(),
         }
     }
 
-    /// Starts a process. Its disk is what the last one here left.
+    /// Starts a process on a node, with the disk that the node's previous process left.
     pub fn start(&mut self, node: usize, process: N) {
         self.nodes[node] = Some(process);
-        self.lives[node] += 1;
+        self.incarnations[node] += 1;
         self.step(node, Input::Start);
     }
 
@@ -81,18 +81,18 @@ impl<N: Node> Network<N> {
         self.queue.insert((self.now + after, self.count), event);
     }
 
-    fn tell(&mut self, node: usize, from: Option<usize>, after: Micros, input: Input) {
-        self.push(after, Event::Input { node, life: self.lives[node], from, input });
+    fn schedule_input(&mut self, node: usize, from: Option<usize>, after: Micros, input: Input) {
+        self.push(after, Event::Input { node, incarnation: self.incarnations[node], from, input });
     }
 
-    /// Gives a process an input, now.
+    /// Runs one step of a node with this input, at the current time.
     pub fn step(&mut self, node: usize, input: Input) {
         let Some(process) = &mut self.nodes[node] else { return };
         self.envs[node].now = self.now;
         self.envs[node].wall = Timestamp(1_000_000 + self.now.millis() as i64);
         let effects = self.envs[node].step(process, input);
         for effect in effects {
-            self.carry_out(node, effect);
+            self.perform(node, effect);
             if self.nodes[node].is_none() {
                 break;
             }
@@ -101,11 +101,12 @@ impl<N: Node> Network<N> {
 
     fn find(&self, from: usize, to: NodeId, channel: Channel) -> Option<usize> {
         let to = usize::from(to.0);
-        let is_it = |it: &Connection| it.open && (it.from, it.to, it.channel) == (from, to, channel);
-        self.connections.iter().position(is_it)
+        let matches_channel =
+            |it: &Connection| it.open && (it.from, it.to, it.channel) == (from, to, channel);
+        self.connections.iter().position(matches_channel)
     }
 
-    fn carry_out(&mut self, node: usize, effect: Effect) {
+    fn perform(&mut self, node: usize, effect: Effect) {
         match effect {
             Effect::Connect { to, channel } => {
                 assert_eq!(self.find(node, to, channel), None, "opened twice: {node} to {to} {channel:?}");
@@ -123,7 +124,7 @@ impl<N: Node> Network<N> {
                     let it = Connection { from: node, to: target, channel, open, outstanding, sent };
                     self.connections.push(it);
                 }
-                self.tell(node, None, Micros(2 * MS.0), Input::Channel { to, channel, event });
+                self.schedule_input(node, None, Micros(2 * MS.0), Input::Channel { to, channel, event });
             }
             Effect::Disconnect { to, channel } => {
                 if let Some(connection) = self.find(node, to, channel) {
@@ -133,7 +134,12 @@ impl<N: Node> Network<N> {
             Effect::Send { to, channel, call, version, request, expects_answer } => {
                 assert!(expects_answer);
                 let Some(connection) = self.find(node, to, channel) else {
-                    self.tell(node, None, Micros::ZERO, Input::Answer { call, answer: Err(Disconnected) });
+                    self.schedule_input(
+                        node,
+                        None,
+                        Micros::ZERO,
+                        Input::Answer { call, answer: Err(Disconnected) },
+                    );
                     return;
                 };
                 let it = &mut self.connections[connection];
@@ -151,7 +157,7 @@ impl<N: Node> Network<N> {
                     if !self.cut.contains(&node) && !self.cut.contains(&from) {
                         self.connections[to.connection.0 as usize].outstanding.remove(index);
                     }
-                    self.tell(from, Some(node), MS, Input::Answer { call, answer: Ok(response) });
+                    self.schedule_input(from, Some(node), MS, Input::Answer { call, answer: Ok(response) });
                 }
             }
             Effect::Push { connection, event } => {
@@ -159,7 +165,12 @@ impl<N: Node> Network<N> {
                     return;
                 };
                 let (from, channel) = (it.from, it.channel);
-                self.tell(from, Some(node), MS, Input::Pushed { from: NodeId(node as u16), channel, event });
+                self.schedule_input(
+                    from,
+                    Some(node),
+                    MS,
+                    Input::Pushed { from: NodeId(node as u16), channel, event },
+                );
             }
             Effect::HangUp { connection } => {
                 if connection < CLIENT {
@@ -171,11 +182,13 @@ impl<N: Node> Network<N> {
                 self.exits.push((node, reason));
                 self.kill(node);
             }
-            Effect::Deliver(_) => panic!("a server delivers nothing"),
+            Effect::Deliver(_) => {
+                panic!("a node in a test network must be a server, which pushes no deliveries")
+            }
         }
     }
 
-    /// `by_peer`: the side that opened it hears of that as news.
+    /// Closes a connection. With `by_peer`, the accepting node closed it, and the node that opened it is notified.
     fn close(&mut self, connection: usize, by_peer: bool) {
         let it = &mut self.connections[connection];
         if !std::mem::replace(&mut it.open, false) {
@@ -183,21 +196,21 @@ impl<N: Node> Network<N> {
         }
         let (from, to, channel) = (it.from, it.to, it.channel);
         for (_, call) in std::mem::take(&mut it.outstanding) {
-            self.tell(from, None, MS, Input::Answer { call, answer: Err(Disconnected) });
+            self.schedule_input(from, None, MS, Input::Answer { call, answer: Err(Disconnected) });
         }
         if by_peer {
             let event = ChannelEvent::Disconnected;
-            self.tell(from, None, MS, Input::Channel { to: NodeId(to as u16), channel, event });
+            self.schedule_input(from, None, MS, Input::Channel { to: NodeId(to as u16), channel, event });
         } else {
             let connection = ConnectionId(connection as u32);
-            self.tell(to, None, MS, Input::PeerGone { connection });
+            self.schedule_input(to, None, MS, Input::PeerGone { connection });
         }
     }
 
-    /// SIGKILL.
+    /// Kills a node's process, like SIGKILL, and closes its connections.
     pub fn kill(&mut self, node: usize) {
         self.nodes[node] = None;
-        self.lives[node] += 1;
+        self.incarnations[node] += 1;
         for connection in 0..self.connections.len() {
             let (from, to) = (self.connections[connection].from, self.connections[connection].to);
             if from == node || to == node {
@@ -206,7 +219,7 @@ impl<N: Node> Network<N> {
         }
     }
 
-    /// Lets so many milliseconds pass.
+    /// Runs the network for `millis` milliseconds of simulated time.
     pub fn run(&mut self, millis: i64) {
         let until = self.now + Micros::from_millis(millis);
         let mut wakes = (self.now, 0);
@@ -223,11 +236,7 @@ impl<N: Node> Network<N> {
                 (_, Some((wake, node))) if wake <= until => {
                     self.now = self.now.max(wake);
                     wakes = if wakes.0 == self.now { (wakes.0, wakes.1 + 1) } else { (self.now, 0) };
-                    assert!(
-                        wakes.1 < 1_000,
-                        "node {node} wants to be woken again and again at {:?}",
-                        self.now
-                    );
+                    assert!(wakes.1 < 1_000, "node {node} is in a busy loop of wake-ups at {:?}", self.now);
                     self.step(node, Input::Wake);
                 }
                 _ => break,
@@ -239,9 +248,9 @@ impl<N: Node> Network<N> {
     fn deliver(&mut self, event: Event) {
         let is_cut = |one: usize, other: usize| self.cut.contains(&one) || self.cut.contains(&other);
         match event {
-            Event::Input { node, life, from, input } => {
+            Event::Input { node, incarnation, from, input } => {
                 let is_lost = from.is_some_and(|from| is_cut(from, node));
-                if self.lives[node] == life && !is_lost {
+                if self.incarnations[node] == incarnation && !is_lost {
                     self.step(node, input);
                 }
             }
@@ -256,7 +265,7 @@ impl<N: Node> Network<N> {
         }
     }
 
-    /// A request of a client that the test plays.
+    /// Sends a request to a node from a client that the test simulates.
     pub fn ask(&mut self, node: usize, version: i16, request: Request) {
         let reply_to = ReplyTo { connection: CLIENT, ordinal: 0 };
         self.step(node, Input::Request { reply_to, from: NodeId(99), version, request });
