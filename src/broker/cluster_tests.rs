@@ -1,5 +1,5 @@
-//! Whole brokers with ZooKeeper between them, over a network of one millisecond that loses nothing: the parts work together
-//! in every era. Clocks, faults and stories are the simulator's.
+//! Tests of whole brokers with ZooKeeper in every release, over a lossless network with a latency of 1 ms. Clock skew,
+//! faults and stories are tested in the simulator.
 
 mod groups;
 mod kraft;
@@ -8,7 +8,7 @@ mod requests;
 mod transactions;
 
 use crate::broker::Broker;
-use crate::broker::view::Role;
+use crate::broker::replica::view::Role;
 use crate::config::BrokerConfig;
 use crate::disk::Disk;
 use crate::era::Era;
@@ -124,7 +124,7 @@ impl Cluster {
         self.run(3_000);
     }
 
-    /// Sends a record to whoever leads; what comes back in the next second.
+    /// Sends a record to the partition's leader. Returns the response, if one arrives within a second.
     fn produce(&mut self, partition: &str, value: &str) -> Option<Response> {
         let leader = self.leader(partition)?;
         let batch = batch(Offset(0), LeaderEpoch::NONE, Bytes::from(value.to_owned()));
@@ -148,7 +148,7 @@ impl Cluster {
         (1..self.nodes.len()).filter(leads).max_by_key(|node| view(*node).map(|view| view.leader_epoch))
     }
 
-    /// A replica in a line: role, epoch, log end, high watermark, ISR.
+    /// Describes a replica in one line: role, log end offset, high watermark and ISR.
     fn replica(&self, node: usize, partition: &str) -> String {
         let Some(broker) = self.broker(node) else { return "down".to_owned() };
         let Some(view) = broker.replica(tp(partition)) else { return "none".to_owned() };
@@ -181,7 +181,7 @@ const ERAS: [&str; 13] = [
 ];
 
 #[test]
-fn a_record_survives_its_leader_in_every_era() {
+fn a_record_survives_a_leader_crash_in_every_era() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
@@ -205,7 +205,7 @@ fn a_record_survives_its_leader_in_every_era() {
 }
 
 #[test]
-fn a_broker_that_stops_in_order_hands_over_first_in_every_era() {
+fn controlled_shutdown_moves_leadership_first_in_every_era() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
@@ -233,7 +233,7 @@ fn a_broker_that_stops_in_order_hands_over_first_in_every_era() {
 }
 
 #[test]
-fn a_restart_before_the_old_session_has_expired_ends_with_node_exists() {
+fn a_restart_before_the_old_session_has_expired_exits_with_node_exists() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
@@ -241,8 +241,9 @@ fn a_restart_before_the_old_session_has_expired_ends_with_node_exists() {
         cluster.run(6_000);
         let checkpoint = |cluster: &mut Cluster| {
             let disk = &mut cluster.envs[2].disk;
-            let file = disk.open("/kafka-logs/replication-offset-checkpoint", false).expect("it is there");
-            disk.read(file, 0, disk.length(file) as usize).expect("it can be read")
+            let file =
+                disk.open("/kafka-logs/replication-offset-checkpoint", false).expect("the checkpoint exists");
+            disk.read(file, 0, disk.length(file) as usize).expect("the checkpoint is readable")
         };
         let is_clean =
             |cluster: &Cluster| cluster.envs[2].disk.exists(&format!("/kafka-logs/{CLEAN_SHUTDOWN}"));
@@ -253,15 +254,19 @@ fn a_restart_before_the_old_session_has_expired_ends_with_node_exists() {
         cluster.start(2);
         cluster.run(1_000);
         assert_eq!(cluster.exits, [(2, ExitReason::NodeExists)], "{release}");
-        // It has shut down: what it recovered is marked clean; high watermarks are those of the life before.
+        // The broker has shut down: its recovered logs are marked clean, and the high watermark checkpoint is
+        // unchanged.
         assert!(is_clean(&cluster), "{release}");
         assert_eq!(checkpoint(&mut cluster), before, "{release}");
-        assert!(cluster.zookeeper().get("/brokers/ids/2").is_some(), "{release}: the old session's");
+        assert!(
+            cluster.zookeeper().get("/brokers/ids/2").is_some(),
+            "{release}: the old session's znode remains"
+        );
     }
 }
 
 #[test]
-fn a_broker_whose_session_expires_goes_on_and_registers_again() {
+fn a_broker_whose_session_expires_keeps_running_and_registers_again() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
@@ -278,7 +283,7 @@ fn a_broker_whose_session_expires_goes_on_and_registers_again() {
 }
 
 #[test]
-fn the_controllers_death_is_survived_in_every_era() {
+fn the_cluster_survives_a_controller_crash_in_every_era() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);
         cluster.create_topic("t", &[2, 3, 1]);
@@ -286,13 +291,13 @@ fn the_controllers_death_is_survived_in_every_era() {
             (1..=3)
                 .find(|node| cluster.broker(*node).is_some_and(|broker| broker.controller_epoch().is_some()))
         };
-        let first = active(&cluster).expect("there is one");
+        let first = active(&cluster).expect("a controller is active");
         cluster.kill(first);
         cluster.run(20_000);
-        let second = active(&cluster).expect("another one");
+        let second = active(&cluster).expect("a new controller is active");
         assert_ne!(first, second, "{release}");
-        // The dead broker may still be in the ISR: up to 2.2 a new controller leaves it there, and from 2.1 on a follower
-        // that had everything begins to lag only now.
+        // The dead broker may still be in the ISR: up to 2.2 a new controller does not remove it, and from 2.1 on a
+        // caught-up follower starts to lag only when a new record is appended.
         let answer = cluster.produce("t-0", "m1").or_else(|| {
             cluster.run(20_000);
             cluster.replies.pop()
@@ -305,7 +310,7 @@ fn the_controllers_death_is_survived_in_every_era() {
 }
 
 #[test]
-fn a_change_of_settings_reaches_the_replica() {
+fn a_topic_config_change_reaches_the_replica() {
     let mut cluster = Cluster::of("2.4");
     cluster.create_topic("t", &[2, 3, 1]);
     let minimum = |cluster: &Cluster| {
@@ -335,7 +340,7 @@ fn requests_wait_until_the_broker_is_registered() {
 }
 
 #[test]
-fn a_deposed_controller_and_one_that_means_an_earlier_life_are_refused() {
+fn stale_controller_epochs_and_stale_broker_epochs_are_refused() {
     use crate::error::KafkaError;
     use crate::ids::{BrokerEpoch, ControllerEpoch};
     use crate::messages::update_metadata::UpdateMetadataRequest;
@@ -360,8 +365,12 @@ fn a_deposed_controller_and_one_that_means_an_earlier_life_are_refused() {
     };
     assert_eq!(told(9, Some(0)), Some(KafkaError::StaleBrokerEpoch));
     let later = Some(i64::MAX);
-    assert_eq!(told(9, later), Some(KafkaError::UnknownServerError), "2.4 takes it for a bug (KAFKA-9839)");
+    assert_eq!(
+        told(9, later),
+        Some(KafkaError::UnknownServerError),
+        "2.4 treats a newer epoch as a bug (KAFKA-9839)"
+    );
     assert_eq!(told(0, None), Some(KafkaError::StaleControllerEpoch));
     assert_eq!(told(9, None), None);
-    assert_eq!(told(1, None), Some(KafkaError::StaleControllerEpoch), "now it is older than the newest");
+    assert_eq!(told(1, None), Some(KafkaError::StaleControllerEpoch), "epoch 1 is stale after epoch 9");
 }

@@ -2,14 +2,14 @@
 //! `PartitionWriter`).
 
 use crate::broker::data_plane::DataPlane;
-use crate::broker::produce::{ForCoordinator, Owner};
+use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::coordinator::{End, Reading, Store};
 use crate::ids::{Offset, TopicPartition};
 use crate::log::batch::{MessageFormat, RecordSet};
 use crate::node::Env;
 
 impl DataPlane {
-    /// A partition of an internal topic, from its start up to `end`, read `buffer` bytes at a time.
+    /// Reads a partition of an internal topic from its log start offset up to `end`, `buffer` bytes at a time.
     pub(super) fn read_state(
         &mut self,
         tp: TopicPartition,
@@ -40,7 +40,7 @@ impl DataPlane {
         }
     }
 
-    /// Appends what a coordinator wants written.
+    /// Appends a coordinator's records to a partition of its internal topic.
     pub(super) fn store_for(&mut self, owner: Owner, store: Store, env: &mut Env<'_>) {
         let Store { ticket, partition, records, producer, acks, timeout } = store;
         let record =

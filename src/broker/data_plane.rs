@@ -1,21 +1,22 @@
-//! What a broker does for clients and followers, whoever runs the cluster; and the one place where a control plane meets it
-//! (`KafkaApis`, `ReplicaManager.applyDelta` and `becomeLeaderOrFollower`, `AlterPartitionManager`, `ConfigRepository`).
+//! The part of a broker that serves clients and followers in both ZooKeeper and KRaft mode, and its interface to the
+//! control plane (`KafkaApis`, `ReplicaManager.applyDelta` and `becomeLeaderOrFollower`, `AlterPartitionManager`,
+//! `ConfigRepository`).
 //!
-//! | a control plane       | by                         | with ZooKeeper                              | with a quorum              |
-//! |-----------------------|----------------------------|---------------------------------------------|----------------------------|
-//! | gives replicas a role | `DataPlane::take_roles`    | LeaderAndIsr                                | Partition, PartitionChange |
-//! | ends replicas         | `DataPlane::stop_replicas` | StopReplica                                 | the same, RemoveTopic      |
-//! | describes the cluster | `replicas.metadata`        | UpdateMetadata                              | all records                |
-//! | knows settings        | [`ConfigRepository`]       | `/config/topics`                            | Config                     |
-//! | is asked for things   | `DataPlane::next_wish`     | state znodes, or AlterPartition from 2.7 on | AlterPartition             |
+//! | the control plane | through                    | ZooKeeper mode                     | KRaft mode                 |
+//! |-------------------|----------------------------|------------------------------------|----------------------------|
+//! | assigns roles     | `DataPlane::take_roles`    | LeaderAndIsr                       | Partition, PartitionChange |
+//! | stops replicas    | `DataPlane::stop_replicas` | StopReplica                        | those two, RemoveTopic     |
+//! | updates metadata  | `replicas.metadata`        | UpdateMetadata                     | all records                |
+//! | provides configs  | [`ConfigRepository`]       | `/config/topics`                   | Config                     |
+//! | takes requests    | `DataPlane::next_wish`     | state znodes; 2.7+: AlterPartition | AlterPartition             |
 //!
-//! Epochs, and who may tell a broker anything at all, are the control plane's to check. Nothing behind this file knows which
-//! one there is.
+//! The control plane validates epochs and senders. The code behind this interface does not know which control plane is
+//! in use.
 
-use crate::broker::fetcher_manager::{FetcherManager, ToFetch};
+use crate::broker::follower::fetcher_manager::{FetcherManager, ToFetch};
 use crate::broker::groups::{Groups, InternalTopic};
-use crate::broker::isr_change::IsrWrite;
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::replica::isr_change::IsrWrite;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::transactions::Transactions;
 use crate::common::Component;
 use crate::config::{BrokerConfig, TopicConfig};
@@ -33,29 +34,31 @@ use crate::time::{Time, earliest};
 use crate::transaction::producer_ids::ProducerIds;
 use std::sync::Arc;
 
-/// Settings of topics, as the control plane knows them.
+/// The topic configs that the control plane provides.
 pub trait ConfigRepository {
-    /// Those of a topic that this broker has, or is to have, a replica of.
+    /// Returns the config of a topic of which this broker hosts, or is about to host, a replica.
     fn topic_config(&self, topic: Topic) -> &TopicConfig;
 }
 
-/// Which leaders a replica follows, and what it does about any other.
+/// Which leaders a replica can follow, and what it does when its leader is unavailable.
 #[derive(Copy, Clone)]
 pub(in crate::broker) enum Leaders<'a> {
-    /// Those that its broker knows to be alive. Told of another one, or of none, it stays as it is (`makeFollowers`).
+    /// Only leaders that are live in the metadata cache. With any other leader, or none, the replica keeps its role
+    /// (`makeFollowers`).
     Alive,
-    /// Those that are registered, and where they are. It steps down in any case (`applyLocalFollowersDelta`).
+    /// Registered brokers, whose address the function returns. The replica becomes a follower even if its leader is not
+    /// registered (`applyLocalFollowersDelta`).
     Registered(&'a dyn Fn(BrokerId) -> Option<NodeId>),
 }
 
-/// What the data plane wants of the control plane.
+/// A request from the data plane to the control plane.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Wish {
-    /// Up to 2.6: an ISR is to stand in ZooKeeper. The partition is locked until [`ReplicaManager::on_isr_written`].
+    /// Up to 2.6: write an ISR to ZooKeeper. The partition is locked until [`ReplicaManager::on_isr_written`].
     WriteIsr(IsrWrite),
-    /// An internal topic does not exist.
+    /// Create an internal topic that does not exist yet.
     InternalTopic(InternalTopic),
-    /// Producers wait for ids, and there are none left.
+    /// Allocate a block of producer ids, because producers are waiting and none are left.
     ProducerIds,
 }
 
@@ -64,24 +67,24 @@ pub enum Wish {
 pub struct DataPlane {
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) era: Arc<Era>,
-    /// Its own address.
+    /// This broker's network address.
     pub(in crate::broker) node: NodeId,
     pub(in crate::broker) replicas: ReplicaManager,
     pub(in crate::broker) fetchers: FetcherManager,
     pub(in crate::broker) groups: Groups,
     pub(in crate::broker) producer_ids: ProducerIds,
-    /// What it has for transactions, if the cluster has any.
+    /// The transaction coordinator and related state. Created on first use.
     pub(in crate::broker) transactions: Option<Box<Transactions>>,
     /// The cluster's level of `transaction.version` (KIP-890).
     pub(in crate::broker) transaction_version: i16,
-    /// An internal topic that somebody has looked for in vain.
+    /// An internal topic that a request needed but that does not exist yet.
     pub(in crate::broker) missing_topic: Option<InternalTopic>,
-    /// From then on it follows nobody new.
+    /// Whether the broker is shutting down. It then starts no new fetchers.
     pub(in crate::broker) is_shutting_down: bool,
 }
 
 impl DataPlane {
-    /// Without any replica.
+    /// Creates a data plane that hosts no replicas.
     pub fn new(config: Arc<BrokerConfig>, era: Arc<Era>, node: NodeId) -> DataPlane {
         DataPlane {
             replicas: ReplicaManager::new(&config, &era),
@@ -98,7 +101,7 @@ impl DataPlane {
         }
     }
 
-    /// The process has started: opens the log directory. False if it cannot; then the process ends.
+    /// Opens the log directory at start-up. On failure, makes the process exit and returns false.
     pub(in crate::broker) fn load(&mut self, env: &mut Env<'_>) -> bool {
         self.groups.make_mut().start(env.now);
         match self.replicas.load(env) {
@@ -116,14 +119,14 @@ impl DataPlane {
         false
     }
 
-    /// What it answers to Metadata of this version now.
+    /// Returns the current response to a Metadata request of this version.
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         let answer = self.replicas.metadata.answer(request, version, self.config.id, &self.era.rules);
         answer.for_version(version)
     }
 
-    /// The next thing that the control plane is asked for. ISR changes since 2.7 wait in the replica manager
-    /// ([`ReplicaManager::take_alter_partition_request`]) until the last request has been answered.
+    /// Returns the next request for the control plane. From 2.7 on, ISR changes instead wait in the replica manager
+    /// ([`ReplicaManager::take_alter_partition_request`]) until the previous AlterPartition has completed.
     #[inline]
     pub(in crate::broker) fn next_wish(&mut self) -> Option<Wish> {
         if let Some(write) = self.replicas.take_isr_write() {
@@ -135,7 +138,8 @@ impl DataPlane {
         self.producer_ids.take_wish().then_some(Wish::ProducerIds)
     }
 
-    /// Replicas lead and follow as they are told. Returns those that could not, because the disk failed.
+    /// Makes replicas leaders and followers as the controller has decided. Returns the partitions that failed with a
+    /// disk error.
     pub(in crate::broker) fn take_roles(
         &mut self,
         to_lead: &[LeaderAndIsrPartition],
@@ -151,7 +155,7 @@ impl DataPlane {
         for state in to_lead.iter().filter(works) {
             self.on_leadership(state.partition, Some(state.leader_epoch), env);
         }
-        // Who cannot follow because the leader is unavailable has not changed its role.
+        // A replica whose new leader is unavailable has kept its role, so the coordinators are not notified.
         for state in to_follow.iter().filter(works) {
             if self.place_of(state.leader, leaders).is_some() {
                 self.on_leadership(state.partition, None, env);
@@ -161,7 +165,7 @@ impl DataPlane {
         failed
     }
 
-    /// The same, but it breaks off after so many replicas: no fetcher starts, and no coordinator hears of it.
+    /// Like `take_roles`, but aborts after `count` replicas: no fetcher starts, and the coordinators are not notified.
     pub(in crate::broker) fn take_first_roles(
         &mut self,
         count: usize,
@@ -175,7 +179,7 @@ impl DataPlane {
         self.make_leaders(&to_lead[..leaders], configs, env);
         for state in &to_follow[..count - leaders] {
             if self.replicas.metadata.live_broker(state.leader).is_some() {
-                // If the disk fails, the process ends.
+                // The result can be ignored, because a disk failure makes the process exit.
                 let _ = self.replicas.make_follower(state, configs.topic_config(state.partition.topic), env);
             }
         }
@@ -198,7 +202,7 @@ impl DataPlane {
         failed
     }
 
-    /// Whether a replica becomes the follower of this leader, and where it fetches then.
+    /// Returns `None` if a replica cannot follow this leader. Otherwise returns the leader's address, if it is known.
     fn place_of(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
         match leaders {
             Leaders::Alive => self.replicas.metadata.live_broker(leader).map(Some),
@@ -225,7 +229,7 @@ impl DataPlane {
                     None => self.fetchers.remove(partition),
                 }),
                 None => {
-                    // Kafka logs it and answers no error.
+                    // Kafka logs the unavailable leader and returns no error.
                     env.note(|| Note::Replica(partition, ReplicaNote::LeaderUnavailable { epoch, leader }));
                     self.replicas.start_high_watermark_checkpoint(env.now);
                     let made = match self.era.rules.leaderless_checkpoint.makes_replica() {
@@ -245,19 +249,20 @@ impl DataPlane {
         failed
     }
 
-    /// Before KIP-101: who begins to follow cuts its log at its own high watermark.
+    /// Truncates the logs of new followers to their own high watermarks, as releases before KIP-101 do.
     fn cut_at_high_watermarks(&mut self, followers: &mut Vec<ToFetch>, env: &mut Env<'_>) {
         let rule = self.era.rules.truncation;
         if truncation::cuts_on_becoming_follower(rule) {
             followers.retain(|follower| {
-                let replica = self.replicas.partition(follower.partition).expect("it follows");
+                let replica = self.replicas.partition(follower.partition).expect("a new follower is hosted");
                 let to = replica.high_watermark;
                 self.replicas.truncate(follower.partition, to, Decided::by(rule), env).is_ok()
             });
         }
     }
 
-    /// Replicas end: each with its files, or only its fetcher. Returns the topics that have no replica here any more.
+    /// Stops replicas, and deletes the files of those whose flag is true. Returns the topics that have no replica left
+    /// on this broker.
     pub(in crate::broker) fn stop_replicas(
         &mut self,
         stopped: &[(TopicPartition, bool)],
@@ -286,7 +291,7 @@ impl DataPlane {
         gone
     }
 
-    /// Time has passed, for replicas and fetchers.
+    /// Handles the timeouts that are due for replicas, fetchers and producer id requests.
     #[inline]
     pub(in crate::broker) fn on_wake(&mut self, env: &mut Env<'_>) {
         let now = env.now;
@@ -302,7 +307,7 @@ impl DataPlane {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which the data plane has work to do.
     #[inline]
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let gives_none = self.era.rules.missing_producer_ids.error().is_some();

@@ -1,20 +1,22 @@
-//! Consumer groups in this broker (`KafkaApis`, and what `GroupMetadataManager` asks of `ReplicaManager`): requests go to
-//! the coordinator, what it wants written goes into the log, and leadership tells it which groups are its own.
+//! Connects the group coordinator to the rest of the broker (`KafkaApis`, and the calls from `GroupMetadataManager` to
+//! `ReplicaManager`): routes requests to it, appends its records, and notifies it of leadership changes.
 //!
-//! 1. FindCoordinator: the leader of the group's partition of `__consumer_offsets`, as this broker's metadata has it. If
-//!    there is no such topic it is made (rule `offsets-topic`), compacted; meanwhile COORDINATOR_NOT_AVAILABLE.
-//! 2. All other requests of members are the coordinator's ([`crate::group`]). Commits, transactional or not, for partitions that
-//!    this broker's metadata does not know (rule `committed-partition`) are UNKNOWN_TOPIC_OR_PARTITION; the rest is carried out.
-//! 3. What the coordinator wants written is appended as `acks=all`; when the high watermark has passed it, or it was
-//!    refused, the coordinator is told.
-//! 4. Leadership of a partition of `__consumer_offsets` that comes: its groups are read from the log, in the next turn.
-//!    Leadership that goes, or a replica that is deleted: they are forgotten.
+//! 1. FindCoordinator returns the leader of the group's partition of `__consumer_offsets`, according to this broker's
+//!    metadata. If that topic does not exist, the broker creates it as a compacted topic (rule `offsets-topic`) and
+//!    returns COORDINATOR_NOT_AVAILABLE in the meantime.
+//! 2. All other group requests go to the coordinator ([`crate::group`]). An offset commit, transactional or not, gets
+//!    UNKNOWN_TOPIC_OR_PARTITION for partitions that are not in this broker's metadata (rule `committed-partition`).
+//!    Its other partitions are committed.
+//! 3. The coordinator's records are appended with `acks=all`. The coordinator is notified when the high watermark has
+//!    passed them or the append has failed.
+//! 4. When this broker becomes leader of a partition of `__consumer_offsets`, the partition's groups are loaded from
+//!    the log in the next step. When it loses leadership or the replica is deleted, they are unloaded.
 //!
-//! How many partitions the topic has Kafka reads when a broker starts; here it is asked for when it matters.
+//! Kafka reads the topic's partition count at start-up. This broker looks it up whenever it is needed.
 
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
-use crate::broker::produce::Owner;
+use crate::broker::replica::produce::Owner;
 use crate::command::Placement;
 use crate::coordinator::Reading;
 use crate::error::KafkaError;
@@ -30,37 +32,37 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-/// A topic that brokers keep for themselves.
+/// An internal topic, in which coordinators store their state.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum InternalTopic {
-    /// `__consumer_offsets`.
+    /// `__consumer_offsets`, which stores groups and their committed offsets.
     Offsets,
-    /// `__transaction_state`.
+    /// `__transaction_state`, which stores the state of transactions.
     TransactionState,
 }
 
-/// The coordinator, and when it next has something to do: that is asked after every step, and few steps change it.
+/// The group coordinator with its cached deadline. The deadline is read after every step, but few steps change it.
 #[derive(Clone, Debug)]
 pub(super) struct Groups {
     coordinator: Arc<GroupCoordinator>,
     deadline: Option<Time>,
-    /// Whether that is so since the coordinator was changed last.
+    /// Whether `deadline` is up to date.
     is_known: bool,
 }
 
 impl Groups {
-    /// This coordinator.
+    /// Wraps a coordinator whose deadline is not cached yet.
     pub(super) fn new(coordinator: GroupCoordinator) -> Groups {
         Groups { coordinator: Arc::new(coordinator), deadline: None, is_known: false }
     }
 
-    /// The coordinator, to be changed.
+    /// Returns the coordinator for modification, and invalidates the cached deadline.
     pub(super) fn make_mut(&mut self) -> &mut GroupCoordinator {
         self.is_known = false;
         Arc::make_mut(&mut self.coordinator)
     }
 
-    /// A step is over.
+    /// Recomputes the cached deadline at the end of a step, if the coordinator was modified.
     #[inline]
     pub(super) fn settle(&mut self) {
         if !self.is_known {
@@ -137,7 +139,8 @@ impl DataPlane {
         unknown
     }
 
-    /// How many partitions the topic of groups has, if it is known.
+    /// Passes the partition count of the offsets topic from the metadata cache to the group coordinator, if it is
+    /// known.
     pub(super) fn count_offsets_partitions(&mut self) {
         let count = self.replicas.metadata.partitions_of(self.groups.topic());
         if let Some(count) = count.filter(|count| *count != self.groups.partitions()) {
@@ -166,7 +169,8 @@ impl DataPlane {
         self.replicas.metadata.live_leader(partition).ok_or(KafkaError::CoordinatorNotAvailable)
     }
 
-    /// How an internal topic is to be made: its name, placement and settings. Nothing while there are too few brokers for it.
+    /// Returns the name, placement and config with which to create an internal topic, or `None` while too few brokers
+    /// are live.
     pub(super) fn internal_topic(
         &self,
         which: InternalTopic,
@@ -201,7 +205,8 @@ impl DataPlane {
         Some((topic, placement, settings.collect()))
     }
 
-    /// This broker leads a partition in this epoch; `None`: it does not, or its replica is gone.
+    /// Notifies the coordinators of a leadership change. `leads` is the new leader epoch, or `None` if this broker is
+    /// not the leader or its replica was deleted.
     pub(super) fn on_leadership(
         &mut self,
         partition: TopicPartition,
@@ -223,20 +228,20 @@ impl DataPlane {
         }
     }
 
-    /// Topics are being deleted: what groups have committed there goes too.
+    /// Removes the groups' committed offsets for partitions that are being deleted.
     pub(super) fn on_deleted_partitions(&mut self, deleted: &[TopicPartition], env: &mut Env<'_>) {
         if !deleted.is_empty() && self.groups.groups().next().is_some() {
             self.groups.make_mut().on_deleted_partitions(deleted, env);
         }
     }
 
-    /// When the coordinator has something to do without being asked.
+    /// Returns the next time at which the group coordinator has work to do.
     #[inline]
     pub(super) fn groups_deadline(&self) -> Option<Time> {
         if self.groups.is_known { self.groups.deadline } else { self.groups.coordinator.deadline() }
     }
 
-    /// Time has passed: reads partitions that were taken over, and looks at members.
+    /// Loads the offsets partitions that this broker has become leader of, and handles the group timeouts that are due.
     pub(super) fn wake_groups(&mut self, env: &mut Env<'_>) {
         while let Some(partition) = self.groups.to_load() {
             let reading = self.read_offsets(partition, env);
@@ -246,14 +251,14 @@ impl DataPlane {
         self.groups.make_mut().on_wake(env);
     }
 
-    /// A partition of the topic of groups, from its start.
+    /// Reads a partition of the offsets topic from its log start offset.
     fn read_offsets(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> Reading {
         let Some(partition) = self.replicas.partition(tp) else { return Reading::default() };
         let end = self.groups.end_of_loading(partition.high_watermark, partition.log.end_offset());
         self.read_state(tp, end, self.config.offsets_load_buffer_size, env)
     }
 
-    /// Writes what the coordinator wants written, and tells it what became of it.
+    /// Appends the group coordinator's pending records, and reports completed appends to it.
     #[inline]
     pub(super) fn serve_groups(&mut self, env: &mut Env<'_>) {
         if self.groups.wants_to_store() || !self.replicas.stored.is_empty() {

@@ -28,7 +28,7 @@ mod transactions;
 mod txn_markers;
 mod verification;
 
-// Each part is known by its own name, whatever room it stands in.
+// Re-exports that keep the short public paths (`broker::fetch`) valid. Code in this crate uses the real paths.
 #[doc(no_inline)]
 pub use control::{alter_partition_queue, metadata_cache, zookeeper::*};
 #[doc(no_inline)]
@@ -56,8 +56,8 @@ use control::ControlPlane;
 use control::kraft::KRaftControl;
 use control::zookeeper::ZooKeeperControl;
 use data_plane::DataPlane;
+use replica::view::ReplicaView;
 use std::sync::Arc;
-use view::ReplicaView;
 
 /// One broker process.
 #[derive(Clone, Debug)]
@@ -69,14 +69,14 @@ pub struct Broker {
 }
 
 impl Broker {
-    /// A broker that has not started, of a cluster with ZooKeeper. `node` is its own address.
+    /// Creates a broker in ZooKeeper mode that has not started. `node` is its network address.
     pub fn new(config: BrokerConfig, era: Era, node: NodeId) -> Broker {
         let (config, era) = (Arc::new(config), Arc::new(era));
         let control = ControlPlane::ZooKeeper(ZooKeeperControl::new(&config, &era, node));
         Broker { control, data: DataPlane::new(config, era, node), parked: Vec::new() }
     }
 
-    /// A broker that has not started, of a cluster with this quorum of controllers.
+    /// Creates a broker in KRaft mode that has not started, for this controller quorum.
     pub fn in_quorum(config: BrokerConfig, mut era: Era, node: NodeId, quorum: &Arc<QuorumConfig>) -> Broker {
         era.rules.isr_writer = IsrWriter::WITH_KRAFT;
         let (config, era) = (Arc::new(config), Arc::new(era));
@@ -84,7 +84,7 @@ impl Broker {
         Broker { control, data: DataPlane::new(config, era, node), parked: Vec::new() }
     }
 
-    /// The cluster as the metadata log has told it, if there is one.
+    /// Returns the broker's metadata image, or `None` in ZooKeeper mode.
     pub fn metadata_image(&self) -> Option<&MetadataImage> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -92,7 +92,7 @@ impl Broker {
         }
     }
 
-    /// The controller of a quorum in the same process, if this node is both, and its part in the quorum.
+    /// Returns the KRaft controller and its Raft client, if this node is both broker and controller.
     pub fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -100,7 +100,8 @@ impl Broker {
         }
     }
 
-    /// What it reads the metadata log with, if there is one, and up to where it has taken it in.
+    /// Returns the Raft client that reads the metadata log and the offset of the last replayed record, or `None` in
+    /// ZooKeeper mode.
     pub fn metadata_log(&self) -> Option<(&RaftClient, Offset)> {
         match &self.control {
             ControlPlane::ZooKeeper(_) => None,
@@ -108,7 +109,7 @@ impl Broker {
         }
     }
 
-    /// What ties it to ZooKeeper, if anything does.
+    /// Returns the ZooKeeper control plane, or `None` in KRaft mode.
     fn with_zookeeper(&self) -> Option<&ZooKeeperControl> {
         match &self.control {
             ControlPlane::ZooKeeper(control) => Some(control),
@@ -116,12 +117,12 @@ impl Broker {
         }
     }
 
-    /// `broker.id`.
+    /// Returns the broker's `broker.id`.
     pub fn id(&self) -> BrokerId {
         self.data.config.id
     }
 
-    /// Its default of `unclean.leader.election.enable`.
+    /// Returns the broker's default for `unclean.leader.election.enable`.
     pub fn allows_unclean_elections(&self) -> bool {
         match &self.control {
             ControlPlane::ZooKeeper(_) => self.data.config.topic_defaults.unclean_leader_election,
@@ -129,43 +130,43 @@ impl Broker {
         }
     }
 
-    /// Whether it starts, and its ports are closed so long.
+    /// Returns whether the broker is still starting and its ports are closed.
     pub fn is_closed(&self) -> bool {
         !self.control.is_running() && !self.control.is_closing() && self.control.refuses_while_starting()
     }
 
-    /// Whether it has closed its ports for good, and its process does not end (rule `halting-follower`).
+    /// Returns whether the broker has closed its ports but is deadlocked and never exits (rule `halting-follower`).
     pub fn hangs(&self) -> bool {
         self.with_zookeeper().is_some_and(ZooKeeperControl::hangs)
     }
 
-    /// The epoch of the newest controller that it has listened to, in this life.
+    /// Returns the newest controller epoch that this incarnation of the broker has accepted.
     pub fn obeyed_controller(&self) -> ControllerEpoch {
         self.control.obeyed_controller()
     }
 
-    /// The last control request that it has carried out, in this life.
+    /// Returns the last control request that this incarnation of the broker has applied.
     pub fn carried_out(&self) -> CarriedOut {
         self.with_zookeeper().map(ZooKeeperControl::carried_out).unwrap_or_default()
     }
 
-    /// When the members of a partition's ISR were last to be looked at for lagging, and how far they may lag; nothing
-    /// while a change of that ISR is under way.
+    /// Returns the time at which the last check for lagging ISR members was due, and the maximum lag. Returns `None`
+    /// while an ISR change of the partition is pending.
     pub fn lag_check(&self, partition: TopicPartition) -> Option<(Time, Micros)> {
         self.data.replicas.last_lag_check(partition)
     }
 
-    /// Whether it keeps a producer waiting that waits for nothing any more, as far as this partition goes.
+    /// Returns whether a delayed produce for this partition could be completed but is still in the purgatory.
     pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_ripe_produce(partition)
     }
 
-    /// Its controller epoch while it is the active controller.
+    /// Returns the controller epoch if this broker is the active controller in ZooKeeper mode.
     pub fn controller_epoch(&self) -> Option<ControllerEpoch> {
         self.with_zookeeper()?.controller().active_epoch()
     }
 
-    /// Whether its controller knows this broker as alive and not shutting down.
+    /// Returns whether the controller in this broker considers `broker` live and not shutting down.
     pub fn controller_knows(&self, broker: BrokerId) -> bool {
         self.with_zookeeper().is_some_and(|control| control.controller().knows_live(broker))
     }
@@ -180,35 +181,35 @@ impl Broker {
         self.data.replicas.last_fetch(partition, follower)
     }
 
-    /// What it answers to Metadata of this version now.
+    /// Returns the broker's current response to a Metadata request of this version.
     pub fn metadata(&self, request: &MetadataRequest, version: i16) -> MetadataResponse {
         self.data.metadata(request, version)
     }
 
-    /// What it answers to OffsetsForLeaderEpoch now.
+    /// Returns the broker's current response to OffsetsForLeaderEpoch for one partition.
     ///
     /// # Errors
-    /// The error of the answer.
+    /// The error that the response would contain.
     pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
         self.data.replicas.epoch_end(question)
     }
 
-    /// The groups that it coordinates.
+    /// Returns the broker's group coordinator.
     pub fn groups(&self) -> &GroupCoordinator {
         &self.data.groups
     }
 
-    /// The transactional ids that it coordinates, if there are transactions.
+    /// Returns the broker's transaction coordinator, if it has been created.
     pub fn transactions(&self) -> Option<&TransactionCoordinator> {
         self.data.transaction_coordinator()
     }
 
-    /// The cluster's level of `transaction.version`, as far as it knows.
+    /// Returns the cluster's `transaction.version` level, as known to this broker.
     pub fn transaction_version(&self) -> i16 {
         self.data.transaction_version
     }
 
-    /// The partitions it hosts, in order.
+    /// Returns the partitions that this broker hosts, in sorted order.
     pub fn partitions(&self) -> Vec<TopicPartition> {
         self.data.replicas.partitions.keys().collect()
     }
@@ -274,11 +275,11 @@ impl Node for Broker {
             Input::Start => self.control.on_start(&mut self.data, env),
             Input::Channel { to, channel, event } => self.on_channel(to, channel, event, env),
             Input::Pushed { event, .. } => self.control.on_pushed(event, &mut self.data, env),
-            // What is parked for it is carried out all the same, and answered to nobody.
+            // Delayed requests of a closed connection still complete, but their responses are dropped.
             Input::PeerGone { .. } => {}
             Input::Command(Command::ShutDown) => self.control.start_shutdown(&mut self.data, env),
             Input::Command(Command::ExpireSession(node)) => self.control.give_up(node, env),
-            // Not for a broker.
+            // Other commands do not apply to brokers.
             Input::Command(_) => {}
         }
         self.end_step(env);

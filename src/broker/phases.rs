@@ -1,15 +1,15 @@
-//! A broker's periodic tasks move to other points of their periods ([`crate::phases`]).
+//! Shifts a broker's periodic tasks to different points within their periods ([`crate::phases`]).
 
 use crate::broker::Broker;
-use crate::broker::replica_manager::{ReplicaManager, TimerKey};
+use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
 
-/// Longer than any period that is counted from a broker's start.
+/// A duration that is longer than any period counted from a broker's start.
 const LONG: Micros = Micros::from_millis(24 * 3600 * 1000);
 
 impl Broker {
-    /// It has been up for long: whatever it does periodically is somewhere in its period.
+    /// Simulates a long uptime by shifting each periodic task to the point in its period that `phase` returns.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.data.replicas.shift_phases(now, phase);
         self.control.shift_phases(now, &self.data, phase);
@@ -19,7 +19,7 @@ impl Broker {
 
 impl ReplicaManager {
     fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
-        // Whatever is counted from the start is in step with this moment, before or after it.
+        // Tasks that are scheduled from the start time align with this time, which may be in the past or the future.
         self.started = Time(phase(Periodic::Replicas, LONG).0);
         if self.timers.get(TimerKey::LagCheck).is_some() {
             self.timers.clear(TimerKey::LagCheck);

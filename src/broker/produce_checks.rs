@@ -1,5 +1,5 @@
-//! Checks of a Produce request before any replica is involved (`KafkaApis.handleProduceRequest`, `ProduceRequest.validateRecords`, and
-//! `LogValidator` as far as it reads the header of a batch from a client).
+//! Checks of a Produce request before any replica is involved (`KafkaApis.handleProduceRequest`,
+//! `ProduceRequest.validateRecords`, and the batch header checks of `LogValidator`).
 //!
 //! Left out: the records of a batch are not decoded, and its largest timestamp is taken from its header.
 
@@ -43,7 +43,7 @@ impl DataPlane {
     ) -> Result<(), KafkaError> {
         let lacks_sequence = header.producer_id >= 0 && header.base_sequence < 0;
         match CompressionType::of(header.attributes) {
-            // Kafka answers TRANSACTIONAL_ID_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
+            // Kafka returns TRANSACTIONAL_ID_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
             _ if header.attributes & TRANSACTIONAL != 0 && request.transactional_id.is_none() => {
                 Err(KafkaError::InvalidRequest)
             }

@@ -1,17 +1,18 @@
-//! The coordinator of transactions in this broker (`KafkaApis`, and what `TransactionStateManager` asks of `ReplicaManager`): requests
-//! go to it, what it wants written goes into the log, and markers go to the leaders of partitions.
+//! Connects the transaction coordinator to the rest of the broker (`KafkaApis`, and the calls from
+//! `TransactionStateManager` to `ReplicaManager`): routes requests to it, appends its records, and sends its markers to
+//! partition leaders.
 //!
-//! 1. Leadership of a partition of `__transaction_state` that comes: its ids are read from the log, in the next turn. Leadership that
-//!    goes: they are forgotten.
-//! 2. What the coordinator wants written is appended as `acks=all`; when the high watermark has passed it, or it was refused, the
-//!    coordinator is told.
-//! 3. Markers go over connections of their own, one request at a time to each broker, this one included.
+//! 1. When this broker becomes leader of a partition of `__transaction_state`, the partition's transactional ids are
+//!    loaded from the log in the next step. When it loses leadership, they are unloaded.
+//! 2. The coordinator's records are appended with `acks=all`. The coordinator is notified when the high watermark has
+//!    passed them or the append has failed.
+//! 3. Markers use dedicated connections, with one request in flight to each broker, including this one.
 //!
-//! A broker has none of this until somebody in the cluster uses transactions.
+//! A broker creates this state only when transactions are first used.
 
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
-use crate::broker::produce::Owner;
+use crate::broker::replica::produce::Owner;
 use crate::broker::txn_markers::Writing;
 use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
@@ -43,11 +44,11 @@ const RECONNECT: Micros = Micros::from_millis(50);
 /// The default of `transaction.state.log.load.buffer.size`.
 const LOAD_BUFFER: u32 = 5 << 20;
 
-/// Kafka sends a refused marker again at once, thousands of times a second for as long as an ISR is too small. Here only the first tries
-/// follow each other so closely: then the pause doubles, from the first of these to the second.
+/// The minimum and maximum backoff for resending a refused marker. The backoff doubles with each failure. Kafka resends
+/// immediately, thousands of times per second for as long as an ISR is too small.
 const MARKER_PAUSE: (Micros, Micros) = (Micros(250), Micros::from_millis(100));
 
-/// Markers on their way to a broker.
+/// A WriteTxnMarkers request in flight to a broker.
 #[derive(Clone, Debug)]
 struct Sent {
     call: CallId,
@@ -56,19 +57,19 @@ struct Sent {
     told: Told,
 }
 
-/// All that a broker has for transactions.
+/// A broker's state for transactions: the coordinator, marker requests and verifications.
 #[derive(Clone, Debug)]
 pub(super) struct Transactions {
     pub coordinator: TransactionCoordinator,
     pub network: NetworkClient,
     sent: Vec<Sent>,
-    /// When a broker can be connected to again that markers wait for.
+    /// The next time at which queued markers can be retried after a backoff.
     retry_at: Time,
-    /// Brokers that have refused markers lately: when they are asked again, and the pause after that.
+    /// The brokers that recently refused markers, each with the time of the next attempt and the backoff after that.
     refusing: BTreeMap<NodeId, (Time, Micros)>,
-    /// Markers that this broker writes.
+    /// The markers that this broker is appending as a partition leader.
     pub writing: Writing,
-    /// Records whose transaction is being asked about.
+    /// The requests that are waiting for the verification of their transaction.
     pub verifications: Verifications,
 }
 
@@ -104,7 +105,7 @@ impl Transactions {
 }
 
 impl DataPlane {
-    /// What this broker has for transactions, from now on.
+    /// Returns the broker's state for transactions, and creates it on first use.
     pub(super) fn with_transactions(&mut self) -> &mut Transactions {
         let (config, era) = (&self.config, &self.era);
         let transactions = self.transactions.get_or_insert_with(|| Box::new(Transactions::new(config, era)));
@@ -113,7 +114,7 @@ impl DataPlane {
         transactions
     }
 
-    /// The coordinator of transactions, if it ever had something to do.
+    /// Returns the transaction coordinator, if it has been created.
     pub(super) fn transaction_coordinator(&self) -> Option<&TransactionCoordinator> {
         self.transactions.as_ref().map(|transactions| &transactions.coordinator)
     }
@@ -175,7 +176,7 @@ impl DataPlane {
         coordinator.on_end(context.asker(), request, ids, env);
     }
 
-    /// This broker has a new role in a partition of `__transaction_state`.
+    /// Notifies the transaction coordinator of this broker's new role in a partition of `__transaction_state`.
     pub(super) fn on_transaction_leadership(
         &mut self,
         partition: TopicPartition,
@@ -197,7 +198,7 @@ impl DataPlane {
         }
     }
 
-    /// The metadata log has changed partitions that this broker is to lead.
+    /// Notifies the transaction coordinator that the metadata log has changed partitions that this broker leads.
     pub(super) fn reload_transactions(&mut self, led: &[LeaderAndIsrPartition], env: &mut Env<'_>) {
         let Some(transactions) = &mut self.transactions else { return };
         let topic = transactions.coordinator.topic();
@@ -206,14 +207,14 @@ impl DataPlane {
         }
     }
 
-    /// When something happens for transactions without being asked.
+    /// Returns the next time at which the transaction components have work to do.
     #[inline]
     pub(super) fn transactions_deadline(&self) -> Option<Time> {
         let deadline = self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
         (deadline != Time::NEVER).then_some(deadline)
     }
 
-    /// Time has passed.
+    /// Loads newly led partitions of `__transaction_state`, and handles the transaction timeouts that are due.
     pub(super) fn wake_transactions(&mut self, env: &mut Env<'_>) {
         while let Some(partition) =
             self.transactions.as_ref().and_then(|transactions| transactions.coordinator.to_load(env.now))
@@ -230,13 +231,13 @@ impl DataPlane {
         }
     }
 
-    /// A partition of `__transaction_state`, from its start to its end.
+    /// Reads a partition of `__transaction_state` from its log start offset to its log end offset.
     fn read_transactions(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> Reading {
         let end = self.replicas.partition(tp).map(|partition| partition.log.end_offset());
         end.map(|end| self.read_state(tp, end, LOAD_BUFFER, env)).unwrap_or_default()
     }
 
-    /// A connection for transactions has changed.
+    /// Handles an event on a connection for markers or verifications.
     pub(super) fn on_transaction_channel(
         &mut self,
         to: NodeId,
@@ -249,7 +250,7 @@ impl DataPlane {
         }
     }
 
-    /// A call for transactions was answered.
+    /// Handles the response or disconnect for a WriteTxnMarkers or AddPartitionsToTxn request.
     pub(super) fn on_transaction_answer(
         &mut self,
         call: CallId,
@@ -260,7 +261,9 @@ impl DataPlane {
         match transactions.network.handle(Input::Answer { call, answer }, env) {
             Some((call, Response::WriteTxnMarkers(answer))) => self.on_markers_sent(call, Some(&answer), env),
             Some((call, Response::AddPartitionsToTxn(answer))) => self.on_verified(call, Some(answer), env),
-            Some((_, other)) => unreachable!("nobody has asked for {:?}", other.api()),
+            Some((_, other)) => {
+                unreachable!("a marker or verification request got a {:?} response", other.api())
+            }
             None => {}
         }
     }
@@ -282,7 +285,8 @@ impl DataPlane {
         }
     }
 
-    /// After every step: writes what is to be written, sends what can be sent, until nothing comes of it.
+    /// Runs after every step: appends the coordinator's records and reports results until none remain, then sends
+    /// markers and verifications.
     pub(super) fn serve_transactions(&mut self, env: &mut Env<'_>) {
         while let Some(transactions) = &mut self.transactions {
             if let Some(call) = transactions.network.next_lost() {
@@ -313,7 +317,7 @@ impl DataPlane {
         self.send_verifications(env);
     }
 
-    /// Sends markers to the leaders that are free.
+    /// Sends queued markers to the partition leaders that have no marker request in flight.
     fn send_markers(&mut self, env: &mut Env<'_>) {
         let (metadata, rule) = (&self.replicas.metadata, self.era.rules.unknown_partition);
         let leads = |partition| match metadata.live_leader(partition) {
@@ -360,13 +364,13 @@ impl DataPlane {
     }
 }
 
-/// The version of a request that a rule `needs`. Whoever gives an older release the rule, to see what it would have prevented, gives it
-/// that version too.
+/// Returns the request version to use: `agreed`, or `needs` if this release does not have that version. A rule that is
+/// applied to an older release, to see what it would have prevented, thus gets the version that it needs.
 pub(super) fn with_rule(agreed: i16, api: ApiKey, needs: i16, era: &Era) -> i16 {
     if api.newest_version(era.release) < Some(needs) { needs } else { agreed }
 }
 
-/// A partition that does not exist: none of the others is added, either.
+/// Builds the response to an AddPartitionsToTxn with an unknown partition. The known partitions are not added either.
 fn refuse_unknown(
     request: &AddPartitionsToTxnRequest,
     is_known: impl Fn(&TopicPartition) -> bool,

@@ -1,13 +1,14 @@
-//! A leader writes the ends of transactions into its partitions (`KafkaApis.handleWriteTxnMarkersRequest`).
+//! Handles WriteTxnMarkers: a leader appends commit and abort markers to its partitions
+//! (`KafkaApis.handleWriteTxnMarkersRequest`).
 //!
-//! 1. Each marker is a batch of its own, appended with `acks=all`. The request is answered when the high watermark has passed all of
-//!    them, or they were refused.
-//! 2. In a partition of `__consumer_offsets` it also decides about offsets that were committed with the transaction.
-//! 3. One that is late may have to be refused (rule `late-marker`).
-//! 4. What of the same transaction waits to be verified is out of date.
+//! 1. Each marker is a separate batch, appended with `acks=all`. The response is sent when every marker is below the
+//!    high watermark or has failed.
+//! 2. In a partition of `__consumer_offsets`, a marker also commits or discards the transaction's pending offsets.
+//! 3. A late marker may be refused (rule `late-marker`).
+//! 4. A marker invalidates the pending verifications of the same producer in its partition.
 
 use crate::broker::data_plane::DataPlane;
-use crate::broker::produce::{ForCoordinator, Owner};
+use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 use crate::log::records::ControlRecord;
@@ -20,11 +21,11 @@ use crate::node::{Env, ReplyTo};
 use crate::rules::late_marker::LateMarker;
 use std::collections::BTreeMap;
 
-/// Requests whose markers are being written.
+/// The WriteTxnMarkers requests whose markers are being appended.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Writing {
     tickets: u64,
-    /// Which marker, of which request, a ticket is for.
+    /// The marker that each append ticket belongs to.
     markers: BTreeMap<u64, Marker>,
     requests: BTreeMap<u64, Asked>,
 }
@@ -32,7 +33,7 @@ pub(super) struct Writing {
 #[derive(Clone, Debug)]
 struct Marker {
     request: u64,
-    /// Where its answer stands: the marker in the request, and the partition there.
+    /// The position of the result in the response: the index of the marker, and of the partition within it.
     place: (usize, usize),
     partition: TopicPartition,
     producer: ProducerIdAndEpoch,
@@ -43,12 +44,12 @@ struct Marker {
 struct Asked {
     reply_to: ReplyTo,
     answer: WriteTxnMarkersResponse,
-    /// How many are not decided yet.
+    /// The number of appends that have not completed yet.
     left: usize,
 }
 
 impl DataPlane {
-    /// A coordinator tells how transactions have ended. Replies, now or later.
+    /// Handles WriteTxnMarkers from a transaction coordinator. Sends the response now or later.
     pub(super) fn on_write_txn_markers(
         &mut self,
         reply_to: ReplyTo,
@@ -75,7 +76,7 @@ impl DataPlane {
         }
     }
 
-    /// Who writes to partitions that this broker leads, and whose transactions are open there.
+    /// Handles DescribeProducers: returns the producers and open transactions of partitions that this broker leads.
     pub(super) fn describe_producers(&self, request: &DescribeProducersRequest) -> DescribeProducersResponse {
         let told = |partition: &TopicPartition| {
             let replica = self.replicas.hosted(*partition)?;
@@ -114,8 +115,9 @@ impl DataPlane {
             true => ControlRecord::Commit { coordinator_epoch },
             false => ControlRecord::Abort { coordinator_epoch },
         };
-        let batch =
-            record.build(producer.0, producer.1, env.wall).expect("a transaction ends in one of two ways");
+        let batch = record
+            .build(producer.0, producer.1, env.wall)
+            .expect("a commit or abort marker can always be built");
         let is_hosted = self.replicas.partition(partition).is_some_and(|partition| partition.hosted);
         if !is_hosted && env.decide(self.era.rules.unhosted_marker, |rule| rule.is_lost()) {
             return self.on_marker_written(ticket, Ok(Offset::NONE), env);
@@ -131,7 +133,7 @@ impl DataPlane {
         self.replicas.append_for_coordinator(partition, append, env);
     }
 
-    /// What became of markers since this was asked last.
+    /// Handles the marker appends that have completed since the last call.
     pub(super) fn on_markers_written(&mut self, env: &mut Env<'_>) {
         for (ticket, written) in self.replicas.take_stored(Owner::Markers) {
             self.on_marker_written(ticket, written, env);

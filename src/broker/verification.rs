@@ -1,18 +1,18 @@
-//! Before a leader takes the first records of a transaction it asks the coordinator whether that is still open (`AddPartitionsToTxnManager`,
-//! KIP-890; rule `transaction-verification`). With `transaction.version` 2 the coordinator adds the partition at the same time, and the
-//! producer need not.
+//! Transaction verification (`AddPartitionsToTxnManager`, KIP-890; rule `transaction-verification`). Before a leader
+//! appends a transaction's first records to a partition, it checks with the coordinator that the transaction is
+//! ongoing. With `transaction.version` 2 the same request adds the partition, so the producer does not have to.
 //!
-//! | the coordinator says                   | the producer is told                                                     |
-//! |----------------------------------------|--------------------------------------------------------------------------|
-//! | the partition is in the transaction    | what comes of the append                                                 |
-//! | it is not                              | INVALID_TXN_STATE, or TRANSACTION_ABORTABLE from Produce version 11 on   |
-//! | it does not know the partition         | UNKNOWN_TOPIC_OR_PARTITION: it sends the records again                   |
-//! | another epoch                          | INVALID_PRODUCER_EPOCH                                                   |
-//! | it is busy, loads, or is another one   | NOT_ENOUGH_REPLICAS: it sends the records again                          |
+//! | the coordinator's result            | the producer's result                                                  |
+//! |-------------------------------------|------------------------------------------------------------------------|
+//! | the partition is in the transaction | the result of the append                                               |
+//! | the partition is not in it          | INVALID_TXN_STATE, or TRANSACTION_ABORTABLE from Produce version 11 on |
+//! | unknown partition                   | UNKNOWN_TOPIC_OR_PARTITION, which the producer retries                 |
+//! | different producer epoch            | INVALID_PRODUCER_EPOCH                                                 |
+//! | busy, loading, or not coordinator   | NOT_ENOUGH_REPLICAS, which the producer retries                        |
 //!
-//! A marker that comes meanwhile ends the transaction: then the answer is out of date, and the records are refused (rule
-//! `ended-meanwhile`). A batch must not overtake one that could not be verified (rule `verified-sequence`). If the coordinator cannot be
-//! asked: rules `lost-verification` and `older-coordinator`.
+//! A marker that arrives during verification ends the transaction, so the result is stale and the records are refused
+//! (rule `ended-meanwhile`). A batch must not overtake one that could not be verified (rule `verified-sequence`). The
+//! rules `lost-verification` and `older-coordinator` apply if the request cannot reach the coordinator.
 
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
@@ -35,30 +35,30 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// How long a leader waits before it asks a busy coordinator again (`add.partitions.to.txn.retry.backoff.ms`).
+/// The backoff before a leader retries a busy coordinator (`add.partitions.to.txn.retry.backoff.ms`).
 const RETRY_BACKOFF: Micros = Micros::from_millis(20);
-/// For how long it does (`add.partitions.to.txn.retry.backoff.max.ms`).
+/// How long a leader keeps retrying a busy coordinator (`add.partitions.to.txn.retry.backoff.max.ms`).
 const RETRY_FOR: Micros = Micros::from_millis(100);
-/// The first version of Produce that knows TRANSACTION_ABORTABLE.
+/// The first Produce version that supports TRANSACTION_ABORTABLE.
 const KNOWS_ABORTABLE: i16 = 11;
 
-/// Whether a transaction that the producer has open in another epoch counts as another one.
+/// Whether an open transaction with a different producer epoch counts as a different transaction, by release.
 const BY_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 0, 0), true)];
 
 /// Partitions of a request, each with its error.
 type Refused = Vec<(TopicPartition, KafkaError)>;
 
-/// What waits for an answer.
+/// A request that is waiting for the verification of its transaction.
 #[derive(Clone, Debug)]
 pub(super) enum Held {
-    /// Records of a producer, and the partitions of the request that were refused before verification.
+    /// A Produce request, and its partitions that were refused before verification.
     Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest, invalid: Refused },
-    /// Offsets of a group, and the partitions that were removed from the request because they do not exist.
+    /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
     Offsets { asker: Asker, request: TxnOffsetCommitRequest, unknown: Refused },
 }
 
 impl Held {
-    /// The first sequence number of its records for a partition. Offsets have none.
+    /// Returns the base sequence of the request's records for a partition. An offset commit has none.
     fn sequence_in(&self, partition: TopicPartition) -> Option<i32> {
         let Held::Produce { request, .. } = self else { return None };
         let (_, records) = request.partitions.iter().find(|(of, _)| *of == partition)?;
@@ -66,33 +66,33 @@ impl Held {
     }
 }
 
-/// A question to a coordinator.
+/// A pending verification: one AddPartitionsToTxn request to the transaction coordinator.
 #[derive(Clone, Debug)]
 struct Verifying {
     held: Held,
     id: Arc<str>,
     producer: ProducerIdAndEpoch,
-    /// Whether the partitions are to be added, and not only looked for.
+    /// Whether the coordinator adds the partitions to the transaction instead of only verifying them.
     adds: bool,
     partitions: Vec<TopicPartition>,
     call: Option<CallId>,
     not_before: Time,
-    /// Until when a busy coordinator is asked again.
+    /// The time until which a busy coordinator is retried.
     until: Time,
-    /// Partitions in which the transaction has ended meanwhile.
+    /// The partitions in which the transaction has ended during the verification.
     ended: Vec<TopicPartition>,
 }
 
-/// All questions of a leader.
+/// A leader's pending transaction verifications.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
     asked: Vec<Verifying>,
-    /// Of producers that a partition does not know yet: their epoch, and the lowest sequence number that they have tried in it.
+    /// For producers that a partition has no state for yet: the producer epoch, and the lowest sequence tried in it.
     lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
 }
 
 impl Verifications {
-    /// The transaction of a producer has ended in a partition.
+    /// Records that a marker has ended a producer's transaction in a partition.
     pub fn on_marker(&mut self, partition: TopicPartition, producer_id: i64) {
         self.lowest.remove(&(partition, producer_id));
         for asked in self.asked.iter_mut().filter(|asked| asked.producer.0 == producer_id) {
@@ -102,8 +102,8 @@ impl Verifications {
         }
     }
 
-    /// A replica is deleted. The verification state is part of its log, so a new log with the same name has none, and does not
-    /// accept a verification that began in the deleted log.
+    /// Drops the verification state of a deleted replica. In Kafka that state is part of the log, so a new log with the
+    /// same name does not accept a verification that started in the deleted log.
     pub fn on_replica_deleted(&mut self, partition: TopicPartition) {
         self.lowest.retain(|(of, _), _| *of != partition);
         for asked in self.asked.iter_mut().filter(|asked| asked.partitions.contains(&partition)) {
@@ -111,7 +111,7 @@ impl Verifications {
         }
     }
 
-    /// An unknown producer tries to begin with this sequence number. Returns the lowest that it has tried in its epoch.
+    /// Records the first sequence that an unknown producer tries. Returns the lowest that it has tried in its epoch.
     fn tries(&mut self, partition: TopicPartition, (id, epoch): ProducerIdAndEpoch, sequence: i32) -> i32 {
         let lowest = self.lowest.entry((partition, id)).or_insert((epoch, sequence));
         if epoch > lowest.0 || epoch == lowest.0 && sequence < lowest.1 {
@@ -120,7 +120,7 @@ impl Verifications {
         lowest.1
     }
 
-    /// When the next question can be asked again.
+    /// Returns the next time at which a verification is retried.
     pub fn deadline(&self) -> Time {
         let waiting = self.asked.iter().filter(|asked| asked.call.is_none());
         waiting.map(|asked| asked.not_before).filter(|at| *at != Time::ZERO).min().unwrap_or(Time::NEVER)
@@ -128,7 +128,7 @@ impl Verifications {
 }
 
 impl DataPlane {
-    /// A producer appends, perhaps in a transaction.
+    /// Handles Produce. A transaction's first records for a partition are verified before they are appended.
     pub(super) fn on_produce(&mut self, context: RequestContext, request: ProduceRequest, env: &mut Env<'_>) {
         let RequestContext { reply_to, from, version } = context;
         let invalid = self.invalid_partitions(&request, version);
@@ -161,7 +161,7 @@ impl DataPlane {
         }
     }
 
-    /// Offsets of a group are committed with a transaction.
+    /// Handles TxnOffsetCommit. The transaction is verified first if this is its first write to the offsets partition.
     pub(super) fn on_txn_offset_commit(
         &mut self,
         context: RequestContext,
@@ -187,8 +187,8 @@ impl DataPlane {
         }
     }
 
-    /// Whether this broker leads a partition that has no record of the producer's transaction. The marker of the last one may be
-    /// under way.
+    /// Returns whether this broker leads the partition and the log has no record of the producer's current transaction.
+    /// The marker of the previous transaction may still be in flight.
     fn is_first_of(&self, partition: TopicPartition, producer: ProducerIdAndEpoch) -> bool {
         let Some(replica) = self.replicas.partition(partition).filter(|replica| replica.is_leader()) else {
             return false;
@@ -212,7 +212,7 @@ impl DataPlane {
         self.with_transactions().verifications.asked.push(verifying);
     }
 
-    /// Asks what can be asked now.
+    /// Sends the pending verification requests that are not backing off.
     pub(super) fn send_verifications(&mut self, env: &mut Env<'_>) {
         let mut lost = Vec::new();
         let Some(transactions) = &mut self.transactions else { return };
@@ -221,7 +221,7 @@ impl DataPlane {
             if asked.call.is_some() || asked.not_before > env.now {
                 continue;
             }
-            // From now on it waits for a connection, and not for a time.
+            // The backoff has ended. The request now waits only for the connection.
             asked.not_before = Time::ZERO;
             let partition = coordinator.partition_of(&asked.id);
             let Some((_, node)) = self.replicas.metadata.live_leader(partition) else {
@@ -261,7 +261,7 @@ impl DataPlane {
         }
     }
 
-    /// The coordinator has answered; `None`: the connection was lost.
+    /// Handles the coordinator's response to a verification request. `None` means that the connection was lost.
     pub(super) fn on_verified(
         &mut self,
         call: CallId,
@@ -284,7 +284,7 @@ impl DataPlane {
         let is_busy = errors.iter().any(|(_, error)| *error == KafkaError::ConcurrentTransactions);
         if is_busy && env.now + RETRY_BACKOFF <= all[place].until {
             (all[place].call, all[place].not_before) = (None, env.now + RETRY_BACKOFF);
-            // Each question has a guard of its own: a marker that came before it says nothing of this transaction.
+            // Each attempt has its own verification guard: a marker from before the retry does not affect it.
             all[place].ended.clear();
             return;
         }
@@ -292,7 +292,7 @@ impl DataPlane {
         self.go_on(asked, errors, env);
     }
 
-    /// What was held is carried out, but for what was refused.
+    /// Resumes the request that was waiting for verification. The partitions that failed it get an error.
     fn go_on(&mut self, asked: Verifying, errors: Vec<(TopicPartition, KafkaError)>, env: &mut Env<'_>) {
         let Verifying { held, ended, adds, producer, partitions, .. } = asked;
         let mut refused = Vec::new();
@@ -302,7 +302,8 @@ impl DataPlane {
             let sequence = held.sequence_in(partition).filter(|_| log.is_some() && known.is_none());
             let verifications = &mut self.with_transactions().verifications;
             if known.is_some() {
-                // A batch of it has been appended. One that was verified and then refused has left its number here.
+                // The log has a batch from this producer. Drop any sequence left by a batch that was verified and then
+                // refused.
                 verifications.lowest.remove(&(partition, producer.0));
             }
             let tried = sequence.map(|own| (own, verifications.tries(partition, producer, own)));
@@ -343,7 +344,7 @@ impl DataPlane {
     }
 }
 
-/// What a producer is told.
+/// Maps a coordinator's verification error to the error in the Produce response.
 fn of_produce(error: KafkaError, version: i16, adds: bool) -> KafkaError {
     match error {
         KafkaError::InvalidTxnState | KafkaError::TransactionAbortable if version >= KNOWS_ABORTABLE => {
@@ -360,7 +361,7 @@ fn of_produce(error: KafkaError, version: i16, adds: bool) -> KafkaError {
     }
 }
 
-/// What a producer that commits offsets is told.
+/// Maps a coordinator's verification error to the error in the TxnOffsetCommit response.
 fn of_offsets(error: KafkaError) -> KafkaError {
     match error {
         KafkaError::ProducerFenced => KafkaError::InvalidProducerEpoch,

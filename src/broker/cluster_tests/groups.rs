@@ -1,7 +1,8 @@
-//! A group in a whole cluster: its topic is made, its coordinator found, its state written, and read again elsewhere.
+//! Tests of a consumer group in a whole cluster: creating the offsets topic, finding the coordinator, writing the
+//! group's state, and loading that state on another broker.
 
 use super::*;
-use crate::broker::metadata_cache::LEADER_DURING_DELETE;
+use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::error::KafkaError;
 use crate::group::OFFSETS_TOPIC;
 use crate::group::metadata::GroupState;
@@ -17,7 +18,7 @@ use crate::messages::sync_group::SyncGroupRequest;
 use crate::messages::update_metadata::UpdateMetadataRequest;
 
 impl Cluster {
-    /// Asks in the newest version, and lets so many milliseconds pass.
+    /// Sends a request in the newest version and runs the cluster for `millis` ms. Returns the response.
     fn answer(&mut self, node: usize, request: impl Into<Request>, millis: i64) -> Option<Response> {
         let request = request.into();
         let version = request.api().newest_version(self.era.release).expect("known");
@@ -99,15 +100,15 @@ fn three(release: &str, settings: &[(&str, &str)]) -> Cluster {
 }
 
 #[test]
-fn a_group_lives_in_its_topic_and_outlives_its_coordinator() {
+fn a_group_is_stored_in_the_offsets_topic_and_survives_a_coordinator_crash() {
     for release in ["0.10.2", "0.11.0", "2.0", "2.8", "3.9"] {
         let mut cluster = three(release, &[]);
         cluster.create_topic("orders", &[1, 2, 3]);
-        // Two brokers make the topic at once; one of them is too late, and nobody minds.
+        // Two brokers create the offsets topic concurrently. The second creation fails, which is harmless.
         assert_eq!(cluster.coordinator(1), Err(KafkaError::CoordinatorNotAvailable), "{release}: none yet");
         assert_eq!(cluster.coordinator(2), Err(KafkaError::CoordinatorNotAvailable), "{release}: none yet");
         cluster.run(3_000);
-        let coordinator = cluster.coordinator(1).expect("made by now");
+        let coordinator = cluster.coordinator(1).expect("the offsets topic exists");
         let partition = crate::group::partition_for("g", 4);
         let partition = format!("{OFFSETS_TOPIC}-{partition}");
         assert_eq!(cluster.leader(&partition), Some(coordinator), "{release}");
@@ -141,20 +142,20 @@ fn a_group_lives_in_its_topic_and_outlives_its_coordinator() {
 
         cluster.kill(coordinator);
         cluster.run(9_000);
-        let next = cluster.coordinator(other).expect("another leads");
+        let next = cluster.coordinator(other).expect("a new coordinator exists");
         assert_ne!(next, coordinator, "{release}");
         assert_eq!(cluster.committed(next), Ok(42), "{release}");
-        let groups = cluster.broker(next).expect("it runs").groups();
-        let group = groups.group("g").expect("it was read from the log");
+        let groups = cluster.broker(next).expect("the broker runs").groups();
+        let group = groups.group("g").expect("the group was loaded from the log");
         assert_eq!((group.state, group.generation), (GroupState::Stable, 1), "{release}");
         let heartbeat =
             HeartbeatRequest { group: "g".into(), generation: 1, member: member.clone(), instance: None };
         let Some(Response::Heartbeat(answer)) = cluster.answer(next, heartbeat, 0) else {
             panic!("{release}")
         };
-        assert_eq!(answer.error, None, "{release}: nobody has to join again");
+        assert_eq!(answer.error, None, "{release}: the member need not rejoin");
 
-        // The old one is back, leads nothing, and knows that.
+        // The old coordinator restarts as a follower and rejects requests for the group.
         cluster.start(coordinator);
         cluster.run(5_000);
         assert_eq!(cluster.committed(coordinator), Err(KafkaError::NotCoordinator), "{release}");
@@ -162,12 +163,12 @@ fn a_group_lives_in_its_topic_and_outlives_its_coordinator() {
 }
 
 #[test]
-fn a_coordinator_goes_on_until_it_can_follow_and_forgets_deleted_topics() {
+fn a_coordinator_resigns_only_for_a_live_leader_and_drops_offsets_of_deleted_topics() {
     let mut cluster = three("2.0", &[]);
     cluster.create_topic("orders", &[1, 2, 3]);
     assert!(cluster.coordinator(1).is_err());
     cluster.run(3_000);
-    let coordinator = cluster.coordinator(1).expect("made by now");
+    let coordinator = cluster.coordinator(1).expect("the offsets topic exists");
     assert_eq!(cluster.commit(coordinator, "", "orders-0", 42), None);
     let partition = tp(&format!("{OFFSETS_TOPIC}-{}", crate::group::partition_for("g", 4)));
     let state = |partition, leader, epoch| LeaderAndIsrPartition {
@@ -183,7 +184,7 @@ fn a_coordinator_goes_on_until_it_can_follow_and_forgets_deleted_topics() {
         is_new: false,
     };
     let next = if coordinator == 1 { 2 } else { 1 };
-    // Broker 9 is not alive: the coordinator stays what it was.
+    // Broker 9 is not alive, so the coordinator does not become its follower and does not resign.
     for (leader, epoch, committed) in [(9, 20, Ok(42)), (next, 21, Err(KafkaError::NotCoordinator))] {
         if leader == next {
             let deleted = state(tp("orders-0"), LEADER_DURING_DELETE.0, 9);
@@ -213,12 +214,12 @@ fn a_coordinator_goes_on_until_it_can_follow_and_forgets_deleted_topics() {
 }
 
 #[test]
-fn a_commit_that_too_few_replicas_have_is_not_taken() {
+fn an_offset_commit_fails_without_enough_replicas() {
     let mut cluster = three("2.8", &[("min.insync.replicas", "3"), ("offsets.commit.timeout.ms", "1000")]);
     cluster.create_topic("orders", &[1, 2, 3]);
     assert!(cluster.coordinator(1).is_err());
     cluster.run(3_000);
-    let coordinator = cluster.coordinator(1).expect("made by now");
+    let coordinator = cluster.coordinator(1).expect("the offsets topic exists");
     let follower = if coordinator == 3 { 2 } else { 3 };
     cluster.kill(follower);
     let commit = |cluster: &mut Cluster| {
@@ -240,7 +241,7 @@ fn a_commit_that_too_few_replicas_have_is_not_taken() {
             other => panic!("{other:?}"),
         }
     };
-    assert_eq!(commit(&mut cluster), Some(KafkaError::RequestTimedOut), "one is silent, and still in sync");
+    assert_eq!(commit(&mut cluster), Some(KafkaError::RequestTimedOut), "a dead follower is in the ISR");
     assert_eq!(cluster.committed(coordinator), Ok(-1));
     cluster.run(40_000);
     assert_eq!(commit(&mut cluster), Some(KafkaError::CoordinatorNotAvailable), "NOT_ENOUGH_REPLICAS");
@@ -248,7 +249,7 @@ fn a_commit_that_too_few_replicas_have_is_not_taken() {
 }
 
 #[test]
-fn its_topic_is_made_with_fewer_replicas_only_before_0_11() {
+fn the_offsets_topic_is_created_with_fewer_replicas_only_before_0_11() {
     for (release, made) in [("0.10.2", true), ("0.11.0", false)] {
         let settings = [("offsets.topic.num.partitions", "1")];
         let mut cluster = Cluster::new(Era::parse(release).expect("a release"), 2, &settings);

@@ -1,8 +1,8 @@
-//! Brokers and a quorum of three controllers, without ZooKeeper.
+//! Tests of brokers with a KRaft quorum of three controllers.
 
 use super::{is_acked, tp};
 use crate::broker::Broker;
-use crate::broker::view::Role;
+use crate::broker::replica::view::Role;
 use crate::command::Placement;
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -59,7 +59,7 @@ impl Cluster {
         Cluster::formatted(release, None)
     }
 
-    /// With this `metadata.version`, if not with that of the release.
+    /// Starts a cluster formatted with this `metadata.version` level, or with the release's own level for `None`.
     pub fn formatted(release: &str, level: Option<i16>) -> Cluster {
         let voter = |node: usize| Voter::fixed(BrokerId(97 + node as i32), NodeId(node as u16));
         let mut quorum = QuorumConfig::new(CONTROLLERS.map(voter).collect());
@@ -68,7 +68,7 @@ impl Cluster {
         let mut cluster =
             Cluster { network: Network::new(Era::parse(release).expect("a release"), 7), quorum };
         for node in 1..=6 {
-            // Else all would draw the same time-outs.
+            // With equal seeds, all nodes would generate the same election timeouts.
             cluster.network.envs[node].entropy.0 = 7_919 * node as u64 * 104_729;
             cluster.start(node);
         }
@@ -76,7 +76,7 @@ impl Cluster {
         cluster
     }
 
-    /// Three nodes that are broker and controller at once.
+    /// Starts three nodes that are both broker and controller.
     fn combined(release: &str) -> Cluster {
         let voter = |node: usize| Voter::fixed(BrokerId(node as i32), NodeId(node as u16));
         let quorum = Arc::new(QuorumConfig::new((1..=3).map(voter).collect()));
@@ -143,10 +143,10 @@ impl Cluster {
         }
     }
 
-    /// Leader, its epoch and the ISR, as this broker has read them.
+    /// Returns the leader, leader epoch and ISR of a partition in this broker's metadata image.
     fn partition(&self, node: usize, partition: &str) -> (i32, i32, Vec<i32>) {
         let image = self.broker(node).metadata_image().expect("there is no ZooKeeper");
-        let state = image.partition(tp(partition)).expect("it exists");
+        let state = image.partition(tp(partition)).expect("the partition exists");
         (state.leader.0, state.leader_epoch.0, state.isr.iter().map(|id| id.0).collect())
     }
 
@@ -178,7 +178,7 @@ fn a_dead_leader_is_replaced_and_comes_back_into_the_isr_in_every_era() {
         assert!(is_acked(cluster.produce(1, "t-0")), "{release}");
         cluster.network.kill(1);
         cluster.network.run(6_500);
-        assert_eq!(cluster.partition(2, "t-0").0, 1, "{release}: nobody knows yet");
+        assert_eq!(cluster.partition(2, "t-0").0, 1, "{release}: the broker is not fenced yet");
         cluster.network.run(5_000);
         assert_eq!(cluster.partition(2, "t-0"), (2, 1, vec![2, 3]), "{release}");
         assert!(is_acked(cluster.produce(2, "t-0")), "{release}");
@@ -193,7 +193,7 @@ fn a_dead_leader_is_replaced_and_comes_back_into_the_isr_in_every_era() {
 }
 
 #[test]
-fn a_broker_that_stops_in_order_hands_over_first_in_every_era() {
+fn controlled_shutdown_moves_leadership_first_in_every_era() {
     for release in RELEASES {
         let mut cluster = Cluster::new(release);
         cluster.create_topic("t", &[1, 2, 3]);
@@ -206,11 +206,11 @@ fn a_broker_that_stops_in_order_hands_over_first_in_every_era() {
 }
 
 #[test]
-fn the_death_of_the_active_controller_is_survived() {
+fn the_cluster_survives_a_crash_of_the_active_controller() {
     for release in RELEASES {
         let mut cluster = Cluster::new(release);
         cluster.create_topic("t", &[1, 2, 3]);
-        let first = cluster.controller().expect("one is active");
+        let first = cluster.controller().expect("a controller is active");
         cluster.network.kill(first);
         cluster.network.run(10_000);
         assert!(cluster.controller().is_some_and(|node| node != first), "{release}");
@@ -228,7 +228,7 @@ fn the_death_of_the_active_controller_is_survived() {
 }
 
 #[test]
-fn a_combined_node_takes_controller_and_leader_with_it() {
+fn a_crash_of_a_combined_node_moves_both_controller_and_leader() {
     for release in RELEASES {
         let mut cluster = Cluster::combined(release);
         let first = cluster.controller().expect("elected");
@@ -238,7 +238,7 @@ fn a_combined_node_takes_controller_and_leader_with_it() {
         assert!(is_acked(cluster.produce(first, "t-0")), "{release}");
         cluster.network.kill(first);
         cluster.network.run(9_500);
-        let second = cluster.controller().expect("another one");
+        let second = cluster.controller().expect("a new controller is active");
         assert_ne!(second, first, "{release}");
         assert_eq!(
             cluster.partition(second, "t-0").0,
@@ -249,8 +249,8 @@ fn a_combined_node_takes_controller_and_leader_with_it() {
         assert_eq!(cluster.partition(second, "t-0").0, others[0] as i32, "{release}");
         cluster.start(first);
         cluster.network.run(20_000);
-        assert_eq!(cluster.partition(second, "t-0").2.len(), 3, "{release}: it is back");
-        // It stops as a broker, then as a controller.
+        assert_eq!(cluster.partition(second, "t-0").2.len(), 3, "{release}: the broker rejoined the ISR");
+        // A combined node shuts down its broker first, then its controller.
         cluster.network.step(second, Input::Command(Command::ShutDown));
         cluster.network.run(8_000);
         assert_eq!(cluster.network.exits, [(second, ExitReason::ShutDown)], "{release}");
@@ -259,7 +259,7 @@ fn a_combined_node_takes_controller_and_leader_with_it() {
 }
 
 #[test]
-fn a_level_goes_up_when_all_know_it_and_does_not_come_down_again() {
+fn a_feature_upgrade_needs_support_on_all_nodes_and_lossy_downgrades_are_refused() {
     let mut cluster = Cluster::formatted("4.0", Some(11));
     let level = |cluster: &Cluster| {
         cluster.broker(1).metadata_image().expect("there is no ZooKeeper").metadata_version().feature_level()
@@ -290,7 +290,7 @@ fn a_level_goes_up_when_all_know_it_and_does_not_come_down_again() {
 }
 
 #[test]
-fn the_oldest_level_is_enough_for_a_failover_and_an_orderly_end() {
+fn the_oldest_metadata_version_supports_failover_and_controlled_shutdown() {
     let mut cluster = Cluster::formatted("3.3", Some(4));
     cluster.create_topic("t", &[1, 2, 3]);
     cluster.network.kill(1);
@@ -302,5 +302,5 @@ fn the_oldest_level_is_enough_for_a_failover_and_an_orderly_end() {
     cluster.network.step(2, Input::Command(Command::ShutDown));
     cluster.network.run(10_000);
     assert_eq!(cluster.network.exits, [(2, ExitReason::ShutDown)]);
-    assert_ne!(cluster.partition(3, "t-0").0, 2, "it hands over first");
+    assert_ne!(cluster.partition(3, "t-0").0, 2, "leadership moved before the exit");
 }

@@ -1,12 +1,13 @@
-//! For every API, the requests that Kafka's handler refuses before it changes anything, and the error of each (`KafkaApis`,
-//! `ControllerApis`, and the validation at the entry of the replica manager, the coordinators and the controllers).
+//! For every API, the requests that Kafka's handler refuses before it changes anything, and the error of each
+//! (`KafkaApis`, `ControllerApis`, and the validation at the entry of the replica manager, the coordinators and the
+//! controllers).
 //!
-//! The table is a `match` over [`ApiKey`], so a new API does not compile until it has a row. Every case runs against clusters with
-//! ZooKeeper and with KRaft. Each cluster has the topics `t`, `a.b` and the two internal topics, with one partition each. Broker 1 leads
-//! them all, broker 2 follows, and broker 3 has no replica.
+//! The table is a `match` over [`ApiKey`], so a new API does not compile until it has a row. Every case runs against
+//! clusters with ZooKeeper and with KRaft. Each cluster has the topics `t`, `a.b` and the two internal topics, with one
+//! partition each. Broker 1 leads all partitions, broker 2 follows, and broker 3 has no replica.
 //!
-//! Not in the table: authorization, quotas and policies; fields that Trial's requests do not have; and refusals that depend on the
-//! members of a group, which `group::tests` covers.
+//! Not in the table: authorization, quotas and policies; fields that Trial's requests do not have; and refusals that
+//! depend on the members of a group, which `group::tests` covers.
 
 use super::requests::*;
 use super::{Cluster, kraft, tp};
@@ -30,9 +31,9 @@ const TOPICS: [&str; 4] = ["t", "a.b", "__consumer_offsets", "__transaction_stat
 enum To {
     /// Broker 1: the leader of all partitions, and the coordinator of all groups and transactions.
     Leader,
-    /// Broker 2.
+    /// Broker 2, which follows all partitions.
     Follower,
-    /// Broker 3.
+    /// Broker 3, which hosts no replica.
     NoReplica,
     /// Broker 2 of a cluster with ZooKeeper.
     ZkBroker,
@@ -58,7 +59,7 @@ struct Facts {
     quorum_epoch: LeaderEpoch,
 }
 
-/// What is wrong with a request, its receiver, the request, and the error that Kafka answers.
+/// A test case: what is wrong with the request, its receiver, the request, and the error that Kafka returns.
 type Case = (&'static str, To, Request, KafkaError);
 
 #[rustfmt::skip]
@@ -109,7 +110,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
         ApiKey::ControlledShutdown => vec![
             ("not the controller", Standby, of_broker(api, 1), StaleControllerEpoch),
             ("older broker epoch", ZkController, of_broker(api, 1), StaleBrokerEpoch),
-            // Kafka throws when it looks up the broker's epoch, before it would answer BROKER_NOT_AVAILABLE.
+            // Kafka throws when it looks up the broker's epoch, before it would return BROKER_NOT_AVAILABLE.
             ("unknown broker", ZkController, of_broker(api, 9), UnknownServerError),
         ],
         // Both kinds of commit have the same checks, except for the empty group id.
@@ -124,7 +125,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
                 ("unknown member", Leader, commit(by, ("g", 1, "member"), "t-0", 0), UnknownMemberId),
                 ("group id too long", Leader, commit(by, (&long, -1, ""), "t-0", 0), InvalidGroupId),
             ];
-            // Kafka answers GROUP_ID_NOT_FOUND to OffsetCommit version 9 and later, from 4.0 on.
+            // From 4.0 on, Kafka returns GROUP_ID_NOT_FOUND for OffsetCommit version 9 and later.
             let of_unknown = if by.is_some() && facts.era.has_zookeeper() { UnknownMemberId } else { IllegalGeneration };
             cases.push(("unknown group", Leader, commit(by, ("none", 1, "member"), "t-0", 0), of_unknown));
             cases.extend(by.map(|_| ("empty group id", Leader, commit(by, ("", -1, ""), "t-0", 0), InvalidGroupId)));
@@ -134,7 +135,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             let request = offset_fetch::OffsetFetchRequest { group: "g".into(), partitions: None, require_stable: false };
             vec![("not the coordinator", Follower, request.into(), NotCoordinator)]
         }
-        // Its refusal needs a cluster without the internal topics: see `run_in_an_empty_cluster`.
+        // Refusing FindCoordinator needs a cluster without internal topics: see `run_in_an_empty_cluster`.
         ApiKey::FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest::of_group(&"g".into());
             vec![("no offsets topic", Leader, request.into(), CoordinatorNotAvailable)]
@@ -298,7 +299,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
                 ("unknown id", Leader, request("none"), TransactionalIdNotFound),
             ]
         }
-        // Its refusal needs a coordinator that is loading: see `run_in_an_empty_cluster`.
+        // Refusing ListTransactions needs a coordinator that is loading: see `run_in_an_empty_cluster`.
         ApiKey::ListTransactions => {
             vec![("loading", Leader, list_transactions::ListTransactionsRequest.into(), CoordinatorLoadInProgress)]
         }
@@ -438,7 +439,8 @@ fn clusters_with_kraft_refuse_what_kafka_refuses() {
     }
 }
 
-/// FindCoordinator is refused before the offsets topic exists, and ListTransactions while the new transaction topic is loaded.
+/// FindCoordinator is refused before the offsets topic exists, and ListTransactions while the new transaction topic is
+/// loading.
 #[test]
 fn run_in_an_empty_cluster() {
     let mut cluster = kraft::Cluster::new("4.3");

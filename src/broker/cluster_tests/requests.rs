@@ -126,7 +126,8 @@ pub fn control(api: ApiKey, controller_epoch: i32, broker_epoch: Option<i64>) ->
     }
 }
 
-/// An OffsetCommit, or a TxnOffsetCommit of this producer of the transactional id `known`, with so many bytes of metadata.
+/// Builds an OffsetCommit with `metadata` bytes of metadata. With a `producer`, builds a TxnOffsetCommit for the
+/// transactional id `known`.
 pub fn commit(
     producer: Option<ProducerIdAndEpoch>,
     (group, generation, member): (&str, i32, &str),
@@ -309,7 +310,7 @@ pub fn register(broker: i32) -> Request {
     .into()
 }
 
-/// A BrokerHeartbeat, AllocateProducerIds, AssignReplicasToDirs or ControlledShutdown with a broker epoch that no broker has.
+/// A BrokerHeartbeat, AllocateProducerIds, AssignReplicasToDirs or ControlledShutdown with an invalid broker epoch.
 pub fn of_broker(api: ApiKey, broker: i32) -> Request {
     let (broker, epoch) = (BrokerId(broker), BrokerEpoch(0));
     match api {

@@ -1,4 +1,5 @@
-//! Transactions in a whole cluster: their topic is made, their coordinator found, markers are written, and another coordinator goes on.
+//! Tests of transactions in a whole cluster: creating the transaction topic, finding the coordinator, writing markers,
+//! and coordinator failover.
 
 use super::*;
 use crate::error::KafkaError;
@@ -10,7 +11,7 @@ use crate::messages::find_coordinator::FindCoordinatorRequest;
 use crate::messages::init_producer_id::InitProducerIdRequest;
 use crate::transaction::records::TransactionState;
 
-/// Clients and brokers of the same release, but that AddPartitionsToTxn is a producer's.
+/// The highest AddPartitionsToTxn version that producers use. Later versions are for brokers only.
 const CLIENTS_ADD_WITH: i16 = 3;
 
 impl Cluster {
@@ -38,7 +39,7 @@ impl Cluster {
                 other => panic!("{other:?}"),
             }
         }
-        panic!("nobody coordinates")
+        panic!("no transaction coordinator was found")
     }
 
     fn init(&mut self, node: usize) -> Result<ProducerIdAndEpoch, KafkaError> {
@@ -66,9 +67,9 @@ impl Cluster {
         }
     }
 
-    /// Writes a record, the first or the second of this producer.
+    /// Produces this producer's first or second record.
     fn write(&mut self, producer: ProducerIdAndEpoch, is_first: bool) -> Result<Offset, KafkaError> {
-        let leader = self.leader("orders-0").expect("somebody leads");
+        let leader = self.leader("orders-0").expect("the partition has a leader");
         let records = batch(Offset(0), LeaderEpoch::NONE, Bytes::from_static(b"m"));
         let records = transactional(&records, producer);
         let records = numbered(&records, producer, i32::from(!is_first));
@@ -97,10 +98,10 @@ impl Cluster {
         Some(self.broker(node)?.transactions()?.transaction("a")?.now.state)
     }
 
-    /// Where the log of the only partition ends, and its last stable offset.
+    /// Returns the log end offset and the last stable offset of `orders-0`.
     fn ends(&self) -> (i64, i64) {
-        let leader = self.leader("orders-0").expect("somebody leads");
-        let view = self.broker(leader).and_then(|broker| broker.replica(tp("orders-0"))).expect("it leads");
+        let leader = self.leader("orders-0").expect("the partition has a leader");
+        let view = self.broker(leader).and_then(|broker| broker.replica(tp("orders-0"))).expect("hosted");
         (view.log.end_offset().0, view.log.last_stable_offset(view.high_watermark).0)
     }
 }
@@ -121,14 +122,14 @@ fn a_transaction_is_committed_and_the_next_one_aborted() {
     for release in ["0.11.0.3", "2.4", "2.8", "3.6.0", "3.9"] {
         let mut cluster = cluster(release);
         let coordinator = cluster.transaction_coordinator();
-        let producer = cluster.init(coordinator).expect("it is new");
+        let producer = cluster.init(coordinator).expect("a new producer id");
         assert_eq!(producer.1, 0, "{release}");
         for (committed, end) in [(true, 2), (false, 4)] {
             assert_eq!(cluster.add(coordinator, producer), None, "{release}");
             assert_eq!(cluster.write(producer, committed), Ok(Offset(end - 2)), "{release}");
-            assert_eq!(cluster.ends(), (end - 1, end - 2), "{release}: it is open");
+            assert_eq!(cluster.ends(), (end - 1, end - 2), "{release}: the transaction is open");
             assert_eq!(cluster.end(coordinator, producer, committed), None, "{release}");
-            assert_eq!(cluster.ends(), (end, end), "{release}: its marker stands in the log");
+            assert_eq!(cluster.ends(), (end, end), "{release}: the marker is in the log");
             let (commit, abort) = (TransactionState::CompleteCommit, TransactionState::CompleteAbort);
             assert_eq!(cluster.state(coordinator), Some(if committed { commit } else { abort }), "{release}");
         }
@@ -137,23 +138,23 @@ fn a_transaction_is_committed_and_the_next_one_aborted() {
 }
 
 #[test]
-fn another_coordinator_goes_on_and_fences_who_was_there() {
+fn a_new_coordinator_loads_the_transaction_and_fences_the_old_producer() {
     for release in ["0.11.0.3", "2.8", "3.9"] {
         let mut cluster = cluster(release);
         let first = cluster.transaction_coordinator();
-        let producer = cluster.init(first).expect("it is new");
+        let producer = cluster.init(first).expect("a new producer id");
         assert_eq!(cluster.add(first, producer), None, "{release}");
         assert_eq!(cluster.write(producer, true), Ok(Offset(0)), "{release}");
         cluster.kill(first);
         cluster.run(20_000);
         let second = cluster.transaction_coordinator();
-        assert_eq!(cluster.state(second), Some(TransactionState::Ongoing), "{release}: it has read that");
-        // A successor has the transaction aborted first, and gets the epoch after that.
+        assert_eq!(cluster.state(second), Some(TransactionState::Ongoing), "{release}: loaded from the log");
+        // InitProducerId first aborts the open transaction. The new producer gets the epoch after that of the abort.
         assert_eq!(cluster.init(second), Err(KafkaError::ConcurrentTransactions), "{release}");
         let next = cluster.init(second);
         assert_eq!(next, Ok((producer.0, 2)), "{release}");
-        assert!(cluster.write(producer, false).is_err(), "{release}: it is fenced");
-        let stands = cluster.said(second, "StateChanged");
-        assert!(stands >= 3, "{release}: aborted, complete, and given to the successor");
+        assert!(cluster.write(producer, false).is_err(), "{release}: the old producer is fenced");
+        let state_changes = cluster.said(second, "StateChanged");
+        assert!(state_changes >= 3, "{release}: PrepareAbort, CompleteAbort, and the new producer's epoch");
     }
 }

@@ -1,16 +1,18 @@
-//! ISR changes on their way to the controller (`AlterIsrManager`, KIP-497).
+//! The queue of ISR changes that leaders send to the controller (`AlterIsrManager`, KIP-497).
 //!
-//! 1. A leader queues a change; a partition has at most one here, counted until it is answered.
-//! 2. All changes go out in one request; there is one request in flight at a time.
-//! 3. A lost connection, or NOT_CONTROLLER: the *same* request goes out again, to whoever is controller then. Whether
-//!    it was carried out the first time is unknown.
-//! 4. Another error for the whole request: what is queued then goes out after 50 ms.
-//! 5. An answer takes the partition's change out: its own, or (rule `isr-answer`) whatever is there by then.
-//! 6. The change of a replica that is deleted stays queued and is sent, with the id of its topic. Its answer is ignored.
+//! 1. A leader queues a change. A partition has at most one change in the queue, which stays until its response
+//!    arrives.
+//! 2. All queued changes are sent in one request. One request is in flight at a time.
+//! 3. After a disconnect or NOT_CONTROLLER, the *same* request is resent to the current controller. The broker does not
+//!    know whether the first attempt was applied.
+//! 4. After any other top-level error, the queued changes are sent after 50 ms.
+//! 5. A response removes the partition's change from the queue: the change that it responds to, or (rule `isr-answer`)
+//!    any change that is queued by then.
+//! 6. The change of a deleted replica stays queued and is sent with its topic id. The response to it is ignored.
 //!
-//! Left out: 2.7 looks for changes to send every 50 ms; here it sends at once, as 2.8 does.
+//! Left out: 2.7 polls for changes to send every 50 ms. This queue sends immediately, as 2.8 does.
 
-use crate::broker::leader::IsrProposal;
+use crate::broker::replica::leader::IsrProposal;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -22,13 +24,13 @@ use crate::rules::quorum::isr_order::IsrOrder;
 use crate::time::Micros;
 use std::collections::BTreeMap;
 
-/// In which life each member of a partition's ISR was in sync.
+/// Returns, for each member of a partition's ISR, the broker epoch at which that member was in sync.
 pub type LivesOf<'a> = dyn Fn(TopicPartition, &[BrokerId]) -> Vec<Option<BrokerEpoch>> + 'a;
 
-/// How long the queue waits after an error for the whole request.
+/// The backoff after a top-level error in an AlterPartition response.
 pub const RETRY_BACKOFF: Micros = Micros::from_millis(50);
 
-/// The queue of one broker.
+/// One broker's queue of ISR changes for the controller.
 #[derive(Clone, Debug, Default)]
 pub struct AlterPartitionQueue {
     queued: BTreeMap<TopicPartition, QueuedChange>,
@@ -37,16 +39,16 @@ pub struct AlterPartitionQueue {
     count: u64,
 }
 
-/// A change that is not answered yet.
+/// An ISR change that is waiting for the controller's response.
 #[derive(Clone, Debug)]
 pub struct QueuedChange {
-    /// What is wanted.
+    /// The proposed ISR change.
     pub proposal: IsrProposal,
     leader_epoch: LeaderEpoch,
     zk_version: ZkVersion,
     number: u64,
     topic_id: Option<TopicId>,
-    /// Whether the replica that proposed it has been deleted.
+    /// Whether the replica that proposed the change has been deleted.
     is_deleted: bool,
 }
 
@@ -54,20 +56,20 @@ pub struct QueuedChange {
 struct InFlight {
     request: AlterPartitionRequest,
     changes: Vec<(TopicPartition, QueuedChange)>,
-    /// False once the connection that carried it is lost, until it is handed out again.
+    /// False from a disconnect or NOT_CONTROLLER until `take_request` returns the request again.
     sent: bool,
 }
 
-/// An answered change.
+/// An ISR change with its partition and the controller's result for it.
 pub type Answered = (TopicPartition, QueuedChange, Result<AlteredPartition, KafkaError>);
 
 impl AlterPartitionQueue {
-    /// Whether a change of this partition is not answered yet.
+    /// Returns whether this partition has an ISR change that is waiting for a response.
     pub fn has(&self, partition: TopicPartition) -> bool {
         self.queued.contains_key(&partition)
     }
 
-    /// Queues a change of a partition without a topic id. False if the partition has one here already.
+    /// Queues an ISR change for a partition without a topic id. Returns false if the partition already has one queued.
     pub fn submit(
         &mut self,
         partition: TopicPartition,
@@ -78,7 +80,7 @@ impl AlterPartitionQueue {
         self.submit_with_id(partition, None, proposal, leader_epoch, zk_version)
     }
 
-    /// Queues a change. False if a partition with this name has one here already, whatever its topic id.
+    /// Queues an ISR change. Returns false if a partition with this name already has one queued, whatever its topic id.
     pub(in crate::broker) fn submit_with_id(
         &mut self,
         partition: TopicPartition,
@@ -103,21 +105,21 @@ impl AlterPartitionQueue {
         true
     }
 
-    /// The controller has told this broker a new state of the partition.
+    /// Handles a new partition state from the controller. Depending on `rule`, drops the partition's queued change.
     pub fn on_leader_and_isr(&mut self, partition: TopicPartition, rule: IsrAnswer) {
         if rule.leader_and_isr_clears() {
             self.queued.remove(&partition);
         }
     }
 
-    /// The replica of a partition is deleted. The answer to its change does not apply to a new replica with the same name.
+    /// Marks the changes of a deleted replica, so that their response is not applied to a new replica of the same name.
     pub(in crate::broker) fn on_replica_deleted(&mut self, partition: TopicPartition) {
         let sent = self.in_flight.iter_mut().flat_map(|in_flight| &mut in_flight.changes);
         let sent = sent.filter(|(of, _)| *of == partition).map(|(_, change)| change);
         sent.chain(self.queued.get_mut(&partition)).for_each(|change| change.is_deleted = true);
     }
 
-    /// The request to send now, if there is one. `lives`: those in which the members of an ISR were in sync.
+    /// Returns the AlterPartition request to send now, if any. `lives` supplies the broker epochs of the ISR members.
     #[inline]
     pub fn take_request(
         &mut self,
@@ -151,7 +153,8 @@ impl AlterPartitionQueue {
         Some(request)
     }
 
-    /// What became of the request. Returns the changes that are answered, and whether to back off.
+    /// Handles the response or disconnect for the request in flight. Returns the completed changes, and whether to back
+    /// off.
     pub fn on_answer(
         &mut self,
         answer: Result<AlterPartitionResponse, Disconnected>,
@@ -171,7 +174,7 @@ impl AlterPartitionQueue {
             Ok(AlterPartitionResponse { error: None, partitions }) => {
                 let mut answered = Vec::new();
                 for (tp, change) in in_flight.changes {
-                    // One that the answer leaves out stays queued and goes out again.
+                    // A change that is missing from the response stays queued and is resent.
                     let Some((_, result)) = partitions.iter().find(|(answered, _)| *answered == tp) else {
                         continue;
                     };
@@ -188,7 +191,7 @@ impl AlterPartitionQueue {
         }
     }
 
-    /// The back-off is over.
+    /// Ends the backoff, so that the queued changes can be sent again.
     pub fn on_retry(&mut self) {
         self.backing_off = false;
     }
@@ -220,10 +223,10 @@ mod tests {
     }
 
     #[test]
-    fn the_same_request_goes_out_again_after_a_lost_connection() {
+    fn the_same_request_is_resent_after_a_disconnect() {
         let mut queue = AlterPartitionQueue::default();
         assert!(submit(&mut queue, 1, 2));
-        assert!(!submit(&mut queue, 1, 3), "one change a partition");
+        assert!(!submit(&mut queue, 1, 3), "one change per partition");
         assert_eq!(take(&mut queue), Some(vec![BrokerId(1), BrokerId(2)]));
         assert_eq!(take(&mut queue), None, "one request at a time");
         for lost in [Err(Disconnected), answer(Some(KafkaError::NotController))] {
@@ -235,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_for_all_is_waited_out() {
+    fn a_top_level_error_causes_a_backoff() {
         let mut queue = AlterPartitionQueue::default();
         submit(&mut queue, 1, 2);
         take(&mut queue);
@@ -246,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_comes_after_a_leader_and_isr() {
+    fn a_response_after_a_leader_and_isr_may_drop_a_newer_change() {
         for (rule, accepted_meanwhile, sent_afterwards) in [
             (IsrAnswer::ClearsWhateverIsPending, true, false),
             (IsrAnswer::ClearsItsOwnRequest, false, false),
@@ -260,7 +263,7 @@ mod tests {
             assert_eq!(
                 take(&mut queue).is_some(),
                 sent_afterwards,
-                "{rule}: KAFKA-12686 forgets the new one"
+                "{rule}: KAFKA-12686 drops the new change"
             );
             assert!(submit(&mut queue, 2, 3), "{rule}");
         }

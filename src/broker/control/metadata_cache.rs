@@ -1,12 +1,13 @@
-//! What the controller last told this broker of the cluster (`MetadataCache`), and the answers to Metadata made from it.
+//! The cluster metadata that the controller last sent to this broker (`MetadataCache`), and the Metadata responses
+//! built from it.
 //!
-//! 1. UpdateMetadata brings all live brokers, and those partitions that changed. The brokers replace what was known; the
-//!    partitions are laid over it; a partition with leader -2 is being deleted and goes.
-//! 2. A client's Metadata is answered from here by every broker, however old its knowledge is.
-//! 3. A follower refuses a leader that is not among the live brokers here, so UpdateMetadata has to come before
-//!    LeaderAndIsr when a broker has just started.
+//! 1. UpdateMetadata contains all live brokers and the partitions that changed. The brokers replace the cached list.
+//!    The partitions are merged into the cache. A partition with leader -2 is being deleted and is removed.
+//! 2. Every broker responds to a client's Metadata request from its cache, however stale the cache is.
+//! 3. A replica does not follow a leader that is missing from the cached live brokers. A broker that has just started
+//!    must therefore receive UpdateMetadata before LeaderAndIsr.
 //!
-//! Left out: listeners (a broker has one), automatic creation of the topics asked for.
+//! Left out: multiple listeners (a broker has one), automatic creation of requested topics.
 
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
@@ -20,7 +21,7 @@ use std::sync::Arc;
 /// `LeaderAndIsr.LeaderDuringDelete`: the partition's topic is being deleted.
 pub const LEADER_DURING_DELETE: BrokerId = BrokerId(-2);
 
-/// What the controller told. Shared by the copies of a broker until the next UpdateMetadata.
+/// A broker's cache of cluster metadata. Clones of a broker share the data until the next UpdateMetadata.
 #[derive(Clone, Debug, Default)]
 pub struct MetadataCache {
     told: Arc<Told>,
@@ -36,7 +37,7 @@ struct Told {
 }
 
 impl MetadataCache {
-    /// Takes in what the controller tells.
+    /// Applies an UpdateMetadata request to the cache.
     pub fn update(&mut self, request: UpdateMetadataRequest) {
         let told = Arc::make_mut(&mut self.told);
         told.controller = (request.controller.0 >= 0).then_some(request.controller);
@@ -59,7 +60,7 @@ impl MetadataCache {
             .extend(request.topic_ids.into_iter().filter(|(topic, _)| told.topics.contains_key(topic)));
     }
 
-    /// Whether the controller has told of this partition.
+    /// Returns whether the cache contains this partition.
     pub fn contains(&self, partition: TopicPartition) -> bool {
         let known = self.told.topics.get(&partition.topic);
         known.is_some_and(|partitions| partitions.contains_key(&partition.partition))
@@ -70,52 +71,52 @@ impl MetadataCache {
         self.told.topic_ids.get(&topic).copied()
     }
 
-    /// How many partitions a topic has, if the controller has told of it.
+    /// Returns the partition count of a topic, if the cache contains the topic.
     pub fn partitions_of(&self, topic: Topic) -> Option<i32> {
         self.told.topics.get(&topic).map(|partitions| partitions.len() as i32)
     }
 
-    /// The leader of a partition, and where it is, if it is among the live brokers.
+    /// Returns the id and address of a partition's leader, if the leader is a live broker.
     pub fn live_leader(&self, partition: TopicPartition) -> Option<(BrokerId, NodeId)> {
         let leader = self.told.topics.get(&partition.topic)?.get(&partition.partition)?.leader;
         Some((leader, self.live_broker(leader)?))
     }
 
-    /// The leader of a partition and its epoch, as the controller has told them.
+    /// Returns the cached leader and leader epoch of a partition.
     pub fn leader_and_epoch(&self, partition: TopicPartition) -> Option<(BrokerId, crate::ids::LeaderEpoch)> {
         let state = self.told.topics.get(&partition.topic)?.get(&partition.partition)?;
         Some((state.leader, state.leader_epoch))
     }
 
-    /// How many brokers are alive.
+    /// Returns the number of live brokers.
     pub fn live_count(&self) -> usize {
         self.told.live.len()
     }
 
-    /// The live brokers, and where they are.
+    /// Returns the ids and addresses of the live brokers.
     pub fn live(&self) -> &[(BrokerId, NodeId)] {
         &self.told.live
     }
 
-    /// Where a live broker is.
+    /// Returns the address of a broker, if it is live.
     pub fn live_broker(&self, broker: BrokerId) -> Option<NodeId> {
         let live = &self.told.live;
         live.binary_search_by_key(&broker, |(known, _)| *known).ok().map(|index| live[index].1)
     }
 
-    /// Whether a live broker stands in this rack.
+    /// Returns whether a live broker is in this rack.
     pub fn is_in_rack(&self, broker: BrokerId, rack: &str) -> bool {
         self.told.racks.iter().any(|(known, of)| *known == broker && **of == *rack)
     }
 
-    /// The controller, and where it is, if it is among the live brokers.
+    /// Returns the id and address of the controller, if it is a live broker.
     pub fn controller(&self) -> Option<(BrokerId, NodeId)> {
         let controller = self.told.controller?;
         Some((controller, self.live_broker(controller)?))
     }
 
-    /// The answer of broker `itself` to a client that asks in this version. A topic asked for by name and not known
-    /// here is an error of its own.
+    /// Builds the response of broker `itself` to a Metadata request of this version. An unknown topic that is requested
+    /// by name gets a topic-level error.
     pub fn answer(
         &self,
         request: &MetadataRequest,
@@ -238,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn the_controller_counts_only_while_it_lives() {
+    fn the_controller_is_returned_only_while_it_is_live() {
         let mut cache = MetadataCache::default();
         assert_eq!(cache.controller(), None);
         cache.update(told(&[1], vec![]));

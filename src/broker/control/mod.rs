@@ -1,4 +1,4 @@
-//! What a control plane tells a broker, and what a broker asks of it.
+//! The control plane of a broker: communication with the controller, in ZooKeeper mode or KRaft mode.
 
 pub mod alter_partition_queue;
 pub(in crate::broker) mod kraft;
@@ -18,18 +18,18 @@ use crate::time::Time;
 use kraft::KRaftControl;
 use zookeeper::ZooKeeperControl;
 
-/// Who runs the cluster.
+/// The broker's control plane, which depends on the kind of controller in the cluster.
 #[derive(Clone, Debug)]
-#[expect(clippy::large_enum_variant, reason = "all brokers of a cluster have the same")]
+#[expect(clippy::large_enum_variant, reason = "all brokers of a cluster use the same variant")]
 pub(in crate::broker) enum ControlPlane {
-    /// A controller in one of the brokers, elected in ZooKeeper.
+    /// ZooKeeper mode: one broker is elected as the controller.
     ZooKeeper(ZooKeeperControl),
-    /// A quorum of controllers.
+    /// KRaft mode: a quorum of controllers manages the cluster.
     KRaft(Box<KRaftControl>),
 }
 
 impl ControlPlane {
-    /// Whether the broker answers requests.
+    /// Returns whether the broker serves requests.
     pub fn is_running(&self) -> bool {
         match self {
             ControlPlane::ZooKeeper(control) => control.is_running(),
@@ -37,12 +37,12 @@ impl ControlPlane {
         }
     }
 
-    /// Whether those who come while it starts have to look elsewhere.
+    /// Returns whether the broker refuses connections during start-up.
     pub fn refuses_while_starting(&self) -> bool {
         matches!(self, ControlPlane::KRaft(control) if control.refuses_while_starting())
     }
 
-    /// Whether it serves nobody any more.
+    /// Returns whether the broker has stopped serving requests because it is shutting down.
     pub fn is_closing(&self) -> bool {
         match self {
             ControlPlane::ZooKeeper(control) => control.is_closing(),
@@ -50,12 +50,12 @@ impl ControlPlane {
         }
     }
 
-    /// Whether the broker has stopped, and the process lives on as a controller.
+    /// Returns whether the broker has shut down, so that the process runs only as a KRaft controller.
     pub fn is_only_controller(&self) -> bool {
         matches!(self, ControlPlane::KRaft(control) if control.is_closing())
     }
 
-    /// The epoch of the newest controller that it has listened to, in this life.
+    /// Returns the newest controller epoch that this incarnation of the broker has accepted.
     pub fn obeyed_controller(&self) -> ControllerEpoch {
         match self {
             ControlPlane::ZooKeeper(control) => control.obeyed_controller(),
@@ -63,7 +63,7 @@ impl ControlPlane {
         }
     }
 
-    /// The process has started.
+    /// Starts the control plane when the process starts.
     pub fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.on_start(data, env),
@@ -71,14 +71,14 @@ impl ControlPlane {
         }
     }
 
-    /// The broker there is taken for dead, if there is a controller here that can do that.
+    /// Makes the KRaft controller in this process, if there is one, treat the broker on `node` as dead.
     pub fn give_up(&mut self, node: NodeId, env: &mut Env<'_>) {
         if let ControlPlane::KRaft(control) = self {
             control.give_up(node, env);
         }
     }
 
-    /// A connection of the control plane has changed.
+    /// Handles an event on a control-plane connection.
     pub fn on_channel(
         &mut self,
         to: NodeId,
@@ -93,7 +93,7 @@ impl ControlPlane {
         }
     }
 
-    /// A call of the control plane was answered.
+    /// Handles the response or disconnect for a control-plane request.
     pub fn on_answer(
         &mut self,
         call: CallId,
@@ -107,15 +107,15 @@ impl ControlPlane {
         }
     }
 
-    /// ZooKeeper has something to tell.
+    /// Handles a ZooKeeper watch event.
     pub fn on_pushed(&mut self, event: WatchEvent, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.on_pushed(event, data, env),
-            ControlPlane::KRaft(_) => unreachable!("there is no ZooKeeper"),
+            ControlPlane::KRaft(_) => unreachable!("a KRaft broker received a ZooKeeper watch event"),
         }
     }
 
-    /// Time has passed.
+    /// Handles the control plane's timeouts that are due.
     #[inline]
     pub fn on_wake(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
@@ -124,7 +124,7 @@ impl ControlPlane {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which the control plane has work to do.
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         match self {
@@ -133,7 +133,7 @@ impl ControlPlane {
         }
     }
 
-    /// SIGTERM.
+    /// Starts the shutdown on SIGTERM.
     pub fn start_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.start_shutdown(data, env),
@@ -141,7 +141,7 @@ impl ControlPlane {
         }
     }
 
-    /// Takes up what the data plane wants: asked after every step.
+    /// Handles the data plane's pending requests. Called after every step.
     #[inline]
     pub fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         match self {
@@ -150,7 +150,7 @@ impl ControlPlane {
         }
     }
 
-    /// Its periodic tasks move to other points of their periods.
+    /// Shifts the control plane's periodic tasks to different points within their periods.
     pub fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         match self {
             ControlPlane::ZooKeeper(control) => control.shift_phases(now, data, phase),

@@ -1,50 +1,52 @@
-//! Where a fetcher stands with each of its partitions (`PartitionStates`, `PartitionFetchState`).
+//! The state of each partition of a replica fetcher (`PartitionStates`, `PartitionFetchState`).
 //!
 //! ```text
-//!   added --> Truncating --(cut)--> Fetching
-//!                 \________ any of them may be delayed for `replica.fetch.backoff.ms` after an error
+//!   added --> Truncating --(truncated)--> Fetching
 //! ```
 //!
-//! The order of partitions is that of requests. Whatever changes goes to the end, so that no partition starves the
-//! others.
+//! In either phase, an error delays the partition for `replica.fetch.backoff.ms`.
+//!
+//! The partitions are kept in the order in which requests list them. An updated partition moves to the end, so that no
+//! partition starves the others.
 
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::time::Time;
 
-/// What a fetcher does with a partition.
+/// Whether a fetcher is truncating or fetching a partition (`ReplicaState`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Phase {
-    /// It has to find out where to cut before it may fetch.
+    /// The fetcher must find the truncation offset before it may fetch.
     Truncating,
-    /// It fetches.
+    /// The fetcher fetches records from the leader.
     Fetching,
 }
 
-/// One partition of a fetcher.
+/// The state of one partition in a replica fetcher.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct FetchState {
-    /// Which.
+    /// The partition that is replicated.
     pub partition: TopicPartition,
-    /// While truncating, where to cut if the leader cannot say; while fetching, the next offset: the log end.
+    /// While truncating: the offset to truncate to if the leader cannot provide one. While fetching: the next fetch
+    /// offset, which is the log end offset.
     pub offset: Offset,
-    /// The leader epoch in which it was added.
+    /// The leader epoch at which the partition was added to the fetcher.
     pub epoch: LeaderEpoch,
-    /// The epoch of the last record, for a leader that finds divergence.
+    /// The leader epoch of the last record in the log, which the leader uses to detect divergence.
     pub last_fetched_epoch: Option<LeaderEpoch>,
-    /// What is done.
+    /// Whether the partition is being truncated or fetched.
     pub phase: Phase,
-    /// Nothing is done before this moment.
+    /// The fetcher skips the partition until this time.
     pub delayed_until: Time,
 }
 
 impl FetchState {
-    /// Whether it is due for `phase`.
+    /// Returns whether the partition is in `phase` and not delayed.
     pub fn is_ready(&self, phase: Phase, now: Time) -> bool {
         self.phase == phase && self.delayed_until <= now
     }
 }
 
-/// The partitions of a fetcher, in the order of requests. Few, so that a flat list is fastest.
+/// The partitions of a fetcher, in request order. There are few, so a flat list is fastest.
 #[derive(Clone, Debug, Default)]
 pub struct FetchStates {
     states: Vec<FetchState>,
@@ -52,27 +54,27 @@ pub struct FetchStates {
 }
 
 impl FetchStates {
-    /// All of them, in order.
+    /// Returns the states of all partitions, in request order.
     pub fn iter(&self) -> impl Iterator<Item = &FetchState> {
         self.states.iter()
     }
 
-    /// How many there are.
+    /// Returns the number of partitions.
     pub fn len(&self) -> usize {
         self.states.len()
     }
 
-    /// How often any of them has changed.
+    /// Returns a counter that grows whenever a partition is added, updated or removed.
     pub fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// Whether there is none.
+    /// Returns whether the fetcher has no partitions.
     pub fn is_empty(&self) -> bool {
         self.states.is_empty()
     }
 
-    /// One of them.
+    /// Returns the state of a partition, if the fetcher has it.
     #[inline]
     pub fn get(&self, partition: TopicPartition) -> Option<&FetchState> {
         self.states.iter().find(|state| state.partition == partition)
@@ -85,7 +87,7 @@ impl FetchStates {
         self.changes += 1;
     }
 
-    /// Forgets a partition.
+    /// Removes a partition from the fetcher.
     pub fn remove(&mut self, partition: TopicPartition) {
         if let Some(index) = self.states.iter().position(|state| state.partition == partition) {
             self.states.remove(index);
@@ -117,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn what_changes_goes_to_the_end_and_a_delay_is_not_prolonged() {
+    fn an_updated_partition_moves_to_the_end_and_a_delay_is_not_extended() {
         let mut states = FetchStates::default();
         ["a", "b", "c"].iter().for_each(|topic| states.put(state(topic)));
         states.put(FetchState { offset: Offset(5), ..state("a") });

@@ -1,14 +1,14 @@
-//! Which fetcher fetches what (`ReplicaFetcherManager`, `AbstractFetcherManager`).
+//! Assigns followed partitions to replica fetchers (`ReplicaFetcherManager`, `AbstractFetcherManager`).
 //!
-//! 1. A partition that this broker follows belongs to one fetcher: that of its leader, numbered by a hash of topic and
+//! 1. Each partition that this broker follows belongs to one fetcher, chosen by the leader and by a hash of topic and
 //!    partition modulo `num.replica.fetchers`.
-//! 2. LeaderAndIsr and StopReplica take partitions away from their fetchers, and give them to others.
-//! 3. A fetcher that has nothing left is shut down and its connection closed.
+//! 2. LeaderAndIsr and StopReplica remove partitions from fetchers and add them to others.
+//! 3. A fetcher without partitions is shut down and its connection is closed.
 //!
 //! Left out: `ReplicaAlterLogDirsManager` (a broker has one log directory), resizing the pool at run time, quotas.
 
-use crate::broker::replica_fetcher::ReplicaFetcher;
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::follower::replica_fetcher::ReplicaFetcher;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
@@ -22,24 +22,24 @@ use std::sync::Arc;
 pub struct FetcherManager {
     config: Arc<BrokerConfig>,
     calls: Calls,
-    /// In order of leader and number.
+    /// The fetchers, sorted by leader and fetcher id.
     fetchers: Vec<ReplicaFetcher>,
 }
 
-/// A partition to be fetched from now on.
+/// A partition to add to a fetcher, with its leader (`InitialFetchState`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ToFetch {
-    /// Which.
+    /// The partition to replicate.
     pub partition: TopicPartition,
-    /// From whom.
+    /// The leader to fetch from.
     pub leader: BrokerId,
-    /// Where that broker is.
+    /// The leader's address.
     pub node: NodeId,
-    /// In which epoch it leads.
+    /// The current leader epoch.
     pub epoch: LeaderEpoch,
 }
 
-/// What every fetcher is lent for a step: settings, era, the counter of calls.
+/// What a broker component needs to send requests: the broker's release and a generator of call ids.
 #[derive(Clone, Debug)]
 pub struct Calls {
     /// The broker's era.
@@ -49,12 +49,12 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// Calls of one part of the broker.
+    /// Creates the call id generator for the broker component with the number `part`.
     pub fn new(era: &Arc<Era>, part: u8) -> Calls {
         Calls { era: Arc::clone(era), part, next: 0 }
     }
 
-    /// A call that was never used before.
+    /// Returns a new, unique call id.
     pub fn new_call(&mut self) -> CallId {
         self.next += 1;
         CallId::new(self.part, self.next)
@@ -70,18 +70,18 @@ pub fn fetcher_id(partition: TopicPartition, fetchers: u8) -> u8 {
         .encode_utf16()
         .fold(0i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     let hash = hash.wrapping_mul(31).wrapping_add(partition.partition);
-    // `Utils.abs` makes 0 of the one number that has no positive counterpart.
+    // `Utils.abs` returns 0 for `Integer.MIN_VALUE`.
     let positive = hash.checked_abs().unwrap_or(0);
     (positive % i32::from(fetchers.max(1))) as u8
 }
 
 impl FetcherManager {
-    /// A manager without fetchers. Its calls carry `CallId::new(part, _)`.
+    /// Creates a manager without fetchers. Its call ids are `CallId::new(part, _)`.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> FetcherManager {
         FetcherManager { config: Arc::clone(config), calls: Calls::new(era, part), fetchers: Vec::new() }
     }
 
-    /// Begins to fetch partitions. Whoever fetched them before must have been told to stop
+    /// Starts fetching partitions. They must first be removed from their previous fetchers
     /// ([`FetcherManager::remove`]).
     pub fn add(&mut self, partitions: &[ToFetch], replicas: &mut ReplicaManager, env: &mut Env<'_>) {
         for to_fetch in partitions {
@@ -90,7 +90,7 @@ impl FetcherManager {
             let index = match self.fetchers.binary_search_by_key(&key, ReplicaFetcher::key) {
                 Ok(index) if self.fetchers[index].node() == to_fetch.node => index,
                 Ok(index) => {
-                    // The broker of this id has moved: another connection, and what it was asked is void.
+                    // The leader has a new address: replace the fetcher, and drop its request in flight.
                     self.fetchers[index].shut_down(env);
                     self.fetchers[index] = ReplicaFetcher::new(key, to_fetch.node, &self.config);
                     index
@@ -107,14 +107,14 @@ impl FetcherManager {
         }
     }
 
-    /// Stops fetching a partition. What is under way for it is ignored when it comes.
+    /// Stops fetching a partition. A response that is still in flight is ignored for that partition.
     pub fn remove(&mut self, partition: TopicPartition) {
         for fetcher in &mut self.fetchers {
             fetcher.remove(partition);
         }
     }
 
-    /// Ends the fetchers that have nothing to fetch.
+    /// Shuts down the fetchers that have no partitions.
     pub fn shut_down_idle(&mut self, env: &mut Env<'_>) {
         self.fetchers.retain_mut(|fetcher| {
             let goes = fetcher.is_idle();
@@ -125,19 +125,19 @@ impl FetcherManager {
         });
     }
 
-    /// Whether a fetcher waits for the end of the process (rule `halting-follower`).
+    /// Returns whether a fetcher is blocked waiting for the process to exit (rule `halting-follower`).
     pub(in crate::broker) fn is_exiting(&self) -> bool {
         self.fetchers.iter().any(|fetcher| fetcher.exits)
     }
 
-    /// Ends all fetchers: the broker stops.
+    /// Shuts down all fetchers when the broker stops.
     pub fn shut_down(&mut self, env: &mut Env<'_>) {
         for mut fetcher in self.fetchers.drain(..) {
             fetcher.shut_down(env);
         }
     }
 
-    /// A `Channel::Fetcher` changed.
+    /// Handles an event on a `Channel::Fetcher` connection.
     pub fn on_channel(
         &mut self,
         to: NodeId,
@@ -152,7 +152,7 @@ impl FetcherManager {
         }
     }
 
-    /// A call of this part was answered. Of a fetcher that has gone, nobody cares.
+    /// Passes a response or disconnect to the fetcher that sent the request. Ignores it if that fetcher was shut down.
     pub fn on_answer(
         &mut self,
         call: CallId,
@@ -165,7 +165,7 @@ impl FetcherManager {
         }
     }
 
-    /// Time has passed.
+    /// Handles the fetchers' timeouts and backoffs that are due.
     pub fn on_wake(&mut self, replicas: &mut ReplicaManager, env: &mut Env<'_>) {
         for fetcher in &mut self.fetchers {
             if fetcher.deadline().is_some_and(|deadline| deadline <= env.now) {
@@ -174,7 +174,7 @@ impl FetcherManager {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which a fetcher has work to do.
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         earliest(self.fetchers.iter().map(ReplicaFetcher::deadline))
@@ -186,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn partitions_find_their_fetcher_as_in_java() {
+    fn fetcher_ids_match_those_of_java() {
         // "orders".hashCode() is -1008770331, "t".hashCode() is 116, "".hashCode() is 0.
         let id =
             |topic: &str, partition, fetchers| fetcher_id(TopicPartition::new(topic, partition), fetchers);

@@ -1,12 +1,12 @@
-//! Where a fetcher cuts a partition's log: by the end of an epoch, by a diverging fetch, or because its fetch offset is
-//! outside the leader's log (`maybeTruncate`, `truncateOnFetchResponse`, `fetchOffsetAndTruncate`).
+//! Truncation of a follower's log: to the end offset of a leader epoch, after a diverging fetch, or because the fetch
+//! offset is outside the leader's log (`maybeTruncate`, `truncateOnFetchResponse`, `fetchOffsetAndTruncate`).
 //!
-//! The decisions are the rules `truncation` and `follower-out-of-range`; here they are asked for and carried out.
+//! The rules `truncation` and `follower-out-of-range` decide the offset. This module sends the requests and truncates.
 
-use crate::broker::fetch_state::{FetchState, FetchStates, Phase};
-use crate::broker::fetcher_manager::Calls;
-use crate::broker::replica_fetcher::{Connection, ErrandKind, ReplicaFetcher, Versions};
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::follower::fetch_state::{FetchState, FetchStates, Phase};
+use crate::broker::follower::fetcher_manager::Calls;
+use crate::broker::follower::replica_fetcher::{Connection, ErrandKind, ReplicaFetcher, Versions};
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
@@ -22,7 +22,7 @@ use crate::rules::stale_epoch_answer;
 use crate::rules::truncation::{self, Beginning, Cut, FollowerLog};
 use std::sync::Arc;
 
-/// Finding out where to cut.
+/// Finding the truncation offset from leader epochs.
 impl ReplicaFetcher {
     pub(in crate::broker) fn ask_epoch_ends(
         &mut self,
@@ -38,7 +38,7 @@ impl ReplicaFetcher {
             self.partitions.iter().filter(|state| state.is_ready(Phase::Truncating, now)).copied().collect();
         let mut asked = Vec::new();
         for state in waiting {
-            let replica = replicas.partition(state.partition).expect("hosted while fetched");
+            let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
             let newest = replica.log.latest_epoch();
             let questions = versions.questions.is_some();
             match truncation::begin(rules.truncation, rules.empty_epoch_cache, newest, questions, finds) {
@@ -105,7 +105,8 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Cuts where the leader's answer says. `diverging`: the answer came with a fetch.
+    /// Truncates the log according to the leader's epoch end offset. `diverging` is true if that came in a Fetch
+    /// response.
     pub(in crate::broker) fn cut(
         &mut self,
         partition: TopicPartition,
@@ -116,7 +117,7 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         let Some(&state) = self.partitions.get(partition) else { return };
-        let replica = replicas.partition(partition).expect("hosted while fetched");
+        let replica = replicas.partition(partition).expect("a fetched partition is hosted");
         let rule = era.rules.truncation;
         let follower = FollowerLog {
             high_watermark: state.offset,
@@ -144,20 +145,20 @@ impl ReplicaFetcher {
     ) {
         match replicas.truncate(state.partition, to, decided, env) {
             Ok(()) => self.go_on(state, phase, replicas),
-            // The partition has failed: nothing more until the controller speaks.
+            // The partition has failed. It is not fetched until the controller sends a new state.
             Err(_) => self.partitions.remove(state.partition),
         }
     }
 
-    /// Goes on from the log end as it now is.
+    /// Puts the partition into `phase`, starting from its current log end offset.
     pub(in crate::broker) fn go_on(&mut self, state: FetchState, phase: Phase, replicas: &ReplicaManager) {
-        let log = &replicas.partition(state.partition).expect("hosted while fetched").log;
+        let log = &replicas.partition(state.partition).expect("a fetched partition is hosted").log;
         let (offset, last_fetched_epoch) = (log.end_offset(), log.latest_epoch());
         self.partitions.put(FetchState { offset, last_fetched_epoch, phase, ..state });
     }
 }
 
-/// Out of range.
+/// Handling of OFFSET_OUT_OF_RANGE.
 impl ReplicaFetcher {
     pub(in crate::broker) fn ask_offset(
         &mut self,
@@ -202,7 +203,7 @@ impl ReplicaFetcher {
             }
         };
         let (rule, overtaken) = (era.rules.follower_out_of_range, era.rules.overtaken_follower);
-        let replica = replicas.partition(partition).expect("hosted while fetched");
+        let replica = replicas.partition(partition).expect("a fetched partition is hosted");
         let end = replica.log.end_offset();
         if let ErrandKind::LeaderStart = kind {
             self.out_of_range.remove(0);

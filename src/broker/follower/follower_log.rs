@@ -1,13 +1,13 @@
-//! What a follower's fetcher does to its replica (`ReplicaFetcherThread.processPartitionData`, `truncate`).
+//! The changes that a fetcher makes to a follower's log (`ReplicaFetcherThread.processPartitionData`, `truncate`).
 //!
-//! 1. Append what the leader sent, as it is.
-//! 2. The high watermark becomes the leader's, as far as the own log goes. It may go back: a new leader can know less.
-//! 3. The log start offset follows the leader's (KIP-107). Where that lies in the middle of a batch, an empty log may be
-//!    given a batch that begins below its start: rule `batch-below-start`.
-//! 4. Cuts lower the high watermark with the log, and write the recovery point checkpoint.
-//!
-use crate::broker::partition::Partition;
-use crate::broker::replica_manager::ReplicaManager;
+//! 1. The batches from the leader are appended unchanged.
+//! 2. The high watermark is set to the leader's, limited to the local log end offset. It can decrease, because a new
+//!    leader may have a lower one.
+//! 3. The log start offset follows the leader's (KIP-107). If that is in the middle of a batch, an empty log may
+//!    receive a batch that starts below the log start offset (rule `batch-below-start`).
+//! 4. Truncation lowers the high watermark with the log end offset, and writes the recovery point checkpoint.
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
 use crate::log::partition_log::LogError;
@@ -18,11 +18,11 @@ use crate::rules::truncate_at_log_end;
 use std::sync::Arc;
 
 impl ReplicaManager {
-    /// A follower appends what its leader sent; its high watermark becomes the leader's or its log end, whichever is
-    /// smaller.
+    /// Appends the leader's batches to a follower's log. Sets the follower's high watermark to the smaller of the
+    /// leader's high watermark and the local log end offset.
     ///
     /// # Errors
-    /// If a batch cannot be appended; those before it are. If the disk failed, this broker has asked to exit.
+    /// If a batch cannot be appended. Earlier batches stay appended. After a disk failure the broker exits.
     pub fn follower_append(
         &mut self,
         tp: TopicPartition,
@@ -40,7 +40,7 @@ impl ReplicaManager {
             }
         }
         let Some(partition) = self.partitions.get_mut(tp) else { return Ok(()) };
-        // Most answers bring nothing for most of their partitions.
+        // Fast path: most Fetch responses contain nothing new for most partitions.
         if batches.is_empty()
             && !partition.lost_high_watermark
             && partition.bounded(leader_high_watermark) == partition.high_watermark
@@ -86,7 +86,7 @@ impl ReplicaManager {
         self.end_log_work(appended, env)
     }
 
-    /// All are looked at before one is appended.
+    /// Checks the size of all batches before any is appended.
     fn check_sizes(&self, tp: TopicPartition, batches: &[RecordBatch]) -> Result<(), LogError> {
         let Some(partition) = self.partition(tp) else { return Ok(()) };
         let (rule, allowed) = (self.era.rules.oversized_batch, partition.log.config().max_message_bytes);
@@ -94,7 +94,7 @@ impl ReplicaManager {
         if fit { Ok(()) } else { Err(LogError::TooLarge) }
     }
 
-    /// A batch that begins below the log end: the log starts with it, or it cannot be appended.
+    /// Handles a batch that starts below the log end offset: restarts the log at that batch, or returns an error.
     fn make_fit(
         &mut self,
         tp: TopicPartition,
@@ -118,10 +118,11 @@ impl ReplicaManager {
         }
     }
 
-    /// A follower cuts its log to end at `to`; at or beyond its end nothing is dropped. Its high watermark goes down with it.
+    /// Truncates a follower's log to end at `to`, and lowers the high watermark with it. Removes no records if `to` is
+    /// at or beyond the log end offset.
     ///
     /// # Errors
-    /// If the disk failed; this broker has asked to exit.
+    /// If the disk failed. The broker then exits.
     pub fn truncate(
         &mut self,
         tp: TopicPartition,
@@ -140,10 +141,11 @@ impl ReplicaManager {
         self.end_log_work(done, env)
     }
 
-    /// A follower empties its log and starts it at `at`: its leader's log begins beyond its own end.
+    /// Empties a follower's log and restarts it at `at`. Used when the leader's log starts beyond the follower's log
+    /// end offset.
     ///
     /// # Errors
-    /// If the disk failed; this broker has asked to exit.
+    /// If the disk failed. The broker then exits.
     pub fn truncate_fully_and_start_at(
         &mut self,
         tp: TopicPartition,
@@ -171,7 +173,8 @@ impl ReplicaManager {
         env: &mut Env<'_>,
     ) -> Result<(), LogError> {
         let dropped = cut?;
-        let partition = self.partitions.get_mut(tp).map(Arc::make_mut).expect("it was just cut");
+        let partition =
+            self.partitions.get_mut(tp).map(Arc::make_mut).expect("a truncated partition is hosted");
         partition.high_watermark = partition.bounded(partition.high_watermark);
         let to = partition.log.end_offset();
         let shorter = !dropped.is_empty() || to != from;
@@ -196,7 +199,7 @@ impl ReplicaManager {
     }
 }
 
-/// Takes the leader's high watermark as far as the log goes. True if it rose.
+/// Sets a follower's high watermark to the leader's, limited to `bound`. Returns whether it increased.
 fn learn_high_watermark(
     partition: &mut Partition,
     leaders: Offset,

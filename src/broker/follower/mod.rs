@@ -1,4 +1,4 @@
-//! How a broker copies from leaders (`ReplicaFetcherManager`).
+//! Replication from leaders to this broker's follower replicas (`ReplicaFetcherManager`).
 
 pub(in crate::broker) mod fetch_state;
 pub mod fetcher_manager;

@@ -1,34 +1,36 @@
-//! One fetcher (`ReplicaFetcherThread`, `AbstractFetcherThread`): pulls the partitions that this broker follows from
-//! one leader.
+//! A replica fetcher (`ReplicaFetcherThread`, `AbstractFetcherThread`), which replicates this broker's follower
+//! partitions from one leader.
 //!
-//! It goes round and round (`doWork`), with one request under way at a time, on one connection:
+//! The fetcher runs a loop (`doWork`) on one connection, with one request in flight at a time:
 //!
-//! 1. Partitions that have to cut their log first: one OffsetsForLeaderEpoch for all of them (up to 2.7), and cut by
-//!    the rule `truncation`. Who has to ask again does so in the next round.
-//! 2. The rest: one Fetch for all of them. What comes is appended; a diverging epoch in it (2.8 on) cuts, before
-//!    or after the leader's high watermark is taken in (rule `high-watermark-before-cut`).
-//! 3. For a partition that was refused as out of range: ask the leader's log end, and perhaps its start (ListOffsets), and
-//!    cut by the rule `follower-out-of-range`.
+//! 1. For all partitions that must truncate first, it sends one OffsetsForLeaderEpoch request (up to 2.7) and truncates
+//!    according to the rule `truncation`. A partition that needs another request gets it in the next iteration.
+//! 2. For all other partitions, it sends one Fetch request and appends the returned batches. A diverging epoch in the
+//!    response (from 2.8 on) causes truncation, before or after the leader's high watermark is applied (rule
+//!    `high-watermark-before-cut`).
+//! 3. For a partition with OFFSET_OUT_OF_RANGE, it requests the leader's log end offset and, if needed, its log start
+//!    offset (ListOffsets). It then truncates according to the rule `follower-out-of-range`.
 //!
-//! A partition with an error is left alone for `replica.fetch.backoff.ms`. Where nothing may be fetched, the fetcher sleeps
-//! for that long, unless a partition is added. What a fetch costs that fails as a whole is the rule `failed-fetch`.
+//! A partition with an error is delayed for `replica.fetch.backoff.ms`. If no partition can be fetched, the fetcher
+//! sleeps for that time, or until a partition is added. The rule `failed-fetch` sets the backoff after a whole Fetch
+//! request fails.
 //!
-//! A response counts for a partition only if that is still where the request said it was, and from 3.9.1 on in the same
-//! leader epoch (rule `stale-fetch-answer`). A leader that says "fenced" makes the fetcher forget the partition until the
-//! controller speaks again.
+//! A response is applied to a partition only if its fetch offset is still that of the request and, from 3.9.1 on, its
+//! leader epoch is too (rule `stale-fetch-answer`). After FENCED_LEADER_EPOCH the fetcher drops the partition until the
+//! controller sends a new state.
 //!
-//! A batch that cannot be appended ends the fetcher up to 2.2 (rule `failed-append`): the thread is gone, and who adds
-//! partitions to it finds nothing amiss.
+//! Up to 2.2, a batch that cannot be appended kills the fetcher thread (rule `failed-append`). Partitions can still be
+//! added to the dead fetcher without an error.
 //!
-//! From 1.1 on fetches belong to a session ([`FetchSessionHandler`]): they name only what has changed. If all partitions are
-//! delayed, one more goes out that takes them back.
+//! From 1.1 on, fetches belong to a session ([`FetchSessionHandler`]) and list only the partitions that changed. If all
+//! partitions are delayed, one more request is sent to remove them from the session.
 //!
-//! Left out: throttling, the failed-partitions count, resizing. In Kafka the questions of point 3 are asked under a lock that
-//! holds up LeaderAndIsr; here a partition that is taken away meanwhile is simply forgotten.
+//! Left out: throttling, the failed-partitions count, resizing. Kafka sends the requests of step 3 under a lock that
+//! blocks LeaderAndIsr. Here the response is ignored if the partition was removed in the meantime.
 
-use crate::broker::fetch_state::{FetchState, FetchStates, Phase};
-use crate::broker::fetcher_manager::Calls;
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::follower::fetch_state::{FetchState, FetchStates, Phase};
+use crate::broker::follower::fetcher_manager::Calls;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::client::FetchSessionHandler;
 use crate::config::BrokerConfig;
 use crate::era::Era;
@@ -46,7 +48,7 @@ use crate::rules::truncation::{self, Beginning};
 use crate::time::Time;
 use std::sync::Arc;
 
-/// One fetcher.
+/// A fetcher that replicates partitions from one leader (`ReplicaFetcherThread`).
 #[derive(Clone, Debug)]
 pub struct ReplicaFetcher {
     pub(in crate::broker) leader: BrokerId,
@@ -55,22 +57,23 @@ pub struct ReplicaFetcher {
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) connection: Connection,
     pub(in crate::broker) partitions: FetchStates,
-    /// Refused as out of range, in the epoch of the refused fetch; the first is asked about.
+    /// The partitions that got OFFSET_OUT_OF_RANGE, with the leader epoch of that fetch. ListOffsets is sent for the
+    /// first.
     pub(in crate::broker) out_of_range: Vec<(TopicPartition, LeaderEpoch)>,
     errand: Option<Errand>,
-    /// What the fetch under way asks for, and how much of it the leader knows.
+    /// The fetch session: the partitions of the fetch in flight, and what the leader has cached of them.
     session: FetchSessionHandler,
-    /// Kept for its memory only: what the next fetch is to read.
+    /// The partitions of the next fetch. This is a field only so that its allocation is reused.
     wanted: Vec<FetchPartition>,
-    /// The state of this broker's replicas, and how often its own partitions had changed, when the last fetch had asked for
-    /// all of them.
+    /// The change counters of the broker's replicas and of `partitions` at the last fetch, if that fetch covered all
+    /// partitions.
     asked_in: Option<(u64, u64)>,
-    /// In this round it has asked where to cut: now it fetches, or sleeps.
+    /// Whether this loop iteration has done its truncation step, so that fetching or sleeping is next.
     has_asked: bool,
     asleep: Option<Asleep>,
-    /// Its thread has ended: it keeps its partitions and does nothing for them any more.
+    /// Whether the fetcher thread has died. The fetcher keeps its partitions but does not replicate them.
     pub(in crate::broker) ended: bool,
-    /// Its thread waits for the end of the process, and holds its lock (rule `halting-follower`).
+    /// Whether the fetcher thread holds its lock while it waits for the process to exit (rule `halting-follower`).
     pub(in crate::broker) exits: bool,
 }
 
@@ -81,7 +84,7 @@ pub(in crate::broker) enum Connection {
         give_up: Time,
     },
     Connected(Versions),
-    /// Calls on it have been answered with nothing; the event that says so is on its way.
+    /// A request on this connection failed with a disconnect, and the `Disconnected` event has not arrived yet.
     Lost,
 }
 
@@ -92,7 +95,7 @@ pub(in crate::broker) struct Versions {
     pub(in crate::broker) questions: Option<i16>,
 }
 
-/// What is under way.
+/// The fetcher's request in flight.
 #[derive(Clone, Debug)]
 struct Errand {
     call: CallId,
@@ -103,21 +106,22 @@ struct Errand {
 #[derive(Clone, Debug)]
 pub(in crate::broker) enum ErrandKind {
     Fetch,
-    /// Partition, epoch asked about, epoch in which it was asked.
+    /// An OffsetsForLeaderEpoch request. Each entry has the partition, the requested epoch and the current leader
+    /// epoch.
     Questions(Vec<(TopicPartition, LeaderEpoch, LeaderEpoch)>),
     LeaderEnd,
     LeaderStart,
 }
 
-/// It has nothing to fetch, or a fetch has failed as a whole.
+/// The fetcher's backoff when it has nothing to fetch, or after a whole Fetch request failed.
 #[derive(Clone, Debug)]
 struct Asleep {
     until: Time,
-    /// What that fetch was about: left alone from then on.
+    /// The partitions of the failed fetch. Each is delayed when this backoff ends.
     failed: Vec<TopicPartition>,
 }
 
-/// What to do next.
+/// The next action in the fetcher's loop.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Next {
     AskLeaderEnd,
@@ -148,32 +152,33 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Whom it fetches from, and which of the fetchers to that broker it is.
+    /// Returns the leader that this fetcher fetches from, and its fetcher id.
     pub fn key(&self) -> (BrokerId, u8) {
         (self.leader, self.id)
     }
 
-    /// Where that broker is.
+    /// Returns the leader's address.
     pub fn node(&self) -> NodeId {
         self.node
     }
 
-    /// Whether this is its connection.
+    /// Returns whether this fetcher owns the connection with this address and fetcher id.
     pub fn is_on(&self, to: NodeId, id: u8) -> bool {
         self.node == to && self.id == id
     }
 
-    /// Whether it waits for this call.
+    /// Returns whether this call is the fetcher's request in flight.
     pub fn awaits(&self, call: CallId) -> bool {
         self.errand.as_ref().is_some_and(|errand| errand.call == call)
     }
 
-    /// Whether it may be shut down: nothing to fetch, and nothing still to be heard of its connection.
+    /// Returns whether the fetcher can be shut down: it has no partitions and expects no `Disconnected` event.
     pub fn is_idle(&self) -> bool {
         self.partitions.is_empty() && !matches!(self.connection, Connection::Lost)
     }
 
-    /// Takes a partition in, from the replica's state as it now is. Ends a sleep, once all that come together are in.
+    /// Adds a partition, starting from the replica's current state. Any backoff ends at the next `run`, so that several
+    /// partitions can be added first.
     pub fn add(
         &mut self,
         partition: TopicPartition,
@@ -182,7 +187,7 @@ impl ReplicaFetcher {
         replicas: &ReplicaManager,
         env: &mut Env<'_>,
     ) {
-        let replica = replicas.partition(partition).expect("a partition that is fetched is hosted");
+        let replica = replicas.partition(partition).expect("a fetched partition is hosted");
         let newest = replica.log.latest_epoch();
         let rules = &era.rules;
         let (phase, offset) =
@@ -205,10 +210,10 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Forgets a partition.
+    /// Removes a partition from the fetcher.
     pub fn remove(&mut self, partition: TopicPartition) {
         self.partitions.remove(partition);
-        // The first one may be asked about right now: its answer must still find it.
+        // Keep the first entry if its ListOffsets request is in flight: the response handler expects it.
         let first_asked = usize::from(self.is_asking_offsets());
         let mut index = 0;
         self.out_of_range.retain(|(refused, _)| {
@@ -224,7 +229,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Does what is to be done next, until something is under way or there is nothing.
+    /// Runs the fetcher's loop until it has to wait for a response, a connection or a backoff, or has no work.
     pub fn run(&mut self, calls: &mut Calls, replicas: &mut ReplicaManager, env: &mut Env<'_>) {
         if let Some(asleep) = self.asleep.take_if(|asleep| asleep.until <= env.now) {
             asleep.failed.iter().for_each(|partition| self.delay(*partition, env.now));
@@ -259,7 +264,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Its channel changed.
+    /// Handles an event on the fetcher's connection.
     pub fn on_channel(
         &mut self,
         event: ChannelEvent,
@@ -278,13 +283,13 @@ impl ReplicaFetcher {
             (ChannelEvent::Disconnected, Connection::Connected(_) | Connection::Lost) => {
                 self.connection = Connection::Closed;
             }
-            // Of a connection that was given up before.
+            // Ignore events of a connection that the fetcher has already closed.
             _ => return,
         }
         self.run(calls, replicas, env);
     }
 
-    /// The call under way was answered.
+    /// Handles the response or disconnect for the request in flight.
     pub fn on_answer(
         &mut self,
         answer: Result<Response, Disconnected>,
@@ -316,11 +321,11 @@ impl ReplicaFetcher {
         self.run(calls, replicas, env);
     }
 
-    /// Time has passed.
+    /// Handles the request timeout, connection timeout or backoff that is due.
     pub fn on_wake(&mut self, calls: &mut Calls, replicas: &mut ReplicaManager, env: &mut Env<'_>) {
         let now = env.now;
         if self.errand.as_ref().is_some_and(|errand| errand.give_up <= now) {
-            // `request.timeout.ms`: the answer to the call is now that there is none.
+            // `request.timeout.ms` has passed. Disconnecting makes the request fail with `Disconnected`.
             self.disconnect(env);
             if let Some(errand) = &mut self.errand {
                 errand.give_up = Time::NEVER;
@@ -333,7 +338,7 @@ impl ReplicaFetcher {
         self.run(calls, replicas, env);
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which a timeout or a backoff ends.
     pub fn deadline(&self) -> Option<Time> {
         let moment = match (&self.errand, self.connection, &self.asleep) {
             (Some(errand), ..) => errand.give_up,
@@ -345,7 +350,7 @@ impl ReplicaFetcher {
         (moment != Time::NEVER).then_some(moment)
     }
 
-    /// Nothing if it has no partition, or has ended.
+    /// Returns the next action of the loop, or `None` if the fetcher has no partitions or its thread has died.
     fn next(&self, now: Time) -> Option<Next> {
         let any = |phase| self.partitions.iter().any(|state| state.is_ready(phase, now));
         if self.ended {
@@ -404,12 +409,12 @@ impl ReplicaFetcher {
             questions: truncation::questions_version(own, peer),
         };
         self.connection = Connection::Connected(versions);
-        // A leader too old to find divergence in a fetch has to be asked, after all.
+        // A leader that is too old to detect divergence in a Fetch needs OffsetsForLeaderEpoch instead.
         let finds = truncation::fetch_finds_divergence(versions.fetch);
         if truncation::cuts_on_fetch(own.rules.truncation) && !finds {
             let states: Vec<FetchState> = self.partitions.iter().copied().collect();
             for state in states {
-                let replica = replicas.partition(state.partition).expect("hosted while fetched");
+                let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
                 let offset = replica.high_watermark;
                 self.partitions.put(FetchState { phase: Phase::Truncating, offset, ..state });
             }
@@ -417,7 +422,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Nobody answers at the leader's address: what was to be done next has failed.
+    /// Handles a failed connection to the leader as a failure of the request that would have been sent.
     fn on_connect_failed(&mut self, era: &Era, env: &mut Env<'_>) {
         match self.next(env.now) {
             Some(Next::AskLeaderEnd) => self.on_failed(ErrandKind::LeaderEnd, era, env),
@@ -433,7 +438,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// A request got no answer.
+    /// Handles a request that got no response.
     fn on_failed(&mut self, kind: ErrandKind, era: &Era, env: &mut Env<'_>) {
         match kind {
             ErrandKind::Fetch => {
@@ -459,7 +464,7 @@ impl ReplicaFetcher {
     }
 }
 
-/// Fetching.
+/// Fetch requests and responses.
 impl ReplicaFetcher {
     fn fetch(&mut self, versions: Versions, calls: &mut Calls, replicas: &ReplicaManager, env: &mut Env<'_>) {
         let mut request = FetchRequest {
@@ -482,14 +487,14 @@ impl ReplicaFetcher {
             self.list_wanted(&calls.era, replicas, env.now);
             self.session.fill(&mut request, &self.wanted);
         }
-        // One that is delayed is asked for when its time has come, without having changed.
+        // A delayed partition must be requested when its delay ends, although no change counter moves then.
         let names_all = knows_all || self.wanted.len() == self.partitions.len();
         let state = replicas.state(env).filter(|_| names_all);
         self.asked_in = state.map(|state| (state, self.partitions.changes()));
         self.send(ErrandKind::Fetch, versions.fetch, request.into(), calls, env);
     }
 
-    /// Whether the last fetch has asked for all partitions, and none has changed since.
+    /// Returns whether the last fetch covered all partitions and none has changed since.
     fn has_asked_for_all(&self, replicas: &ReplicaManager, env: &Env<'_>) -> bool {
         self.asked_in.is_some_and(|(state, changes)| {
             let mut partitions = self.partitions.iter().map(|state| state.partition);
@@ -503,7 +508,7 @@ impl ReplicaFetcher {
         self.wanted.clear();
         let finds_divergence = truncation::cuts_on_fetch(era.rules.truncation);
         for state in self.partitions.iter().filter(|state| state.is_ready(Phase::Fetching, now)) {
-            let replica = replicas.partition(state.partition).expect("hosted while fetched");
+            let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
             self.wanted.push(FetchPartition {
                 partition: state.partition,
                 topic_id: replica.log.topic_id(),
@@ -534,7 +539,7 @@ impl ReplicaFetcher {
             let Some((asked, state)) = asked.zip(self.partitions.get(partition)) else { continue };
             let offset = asked.fetch_offset;
             let counts = era.rules.stale_fetch_answer.counts(asked_in(&asked), state.epoch);
-            // Taken away and added again, or delayed, while the fetch was under way.
+            // The partition was removed and added again, or delayed, while the fetch was in flight.
             if state.offset != offset || !counts || !state.is_ready(Phase::Fetching, env.now) {
                 unheard = true;
                 continue;
@@ -588,7 +593,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// Appends what came for one partition. False if it is to be tried again later.
+    /// Appends the fetched batches of one partition. Returns false if the fetch must be retried after a backoff.
     fn append(
         &mut self,
         state: FetchState,
@@ -638,7 +643,7 @@ impl ReplicaFetcher {
         }
     }
 
-    /// The partition has failed: nothing more until the controller speaks.
+    /// Marks a partition as failed. It is not fetched until the controller sends a new state.
     fn give_up(&mut self, partition: TopicPartition, env: &mut Env<'_>) {
         self.partitions.remove(partition);
         env.note(|| Note::Replica(partition, ReplicaNote::PartitionFailed));
@@ -660,7 +665,7 @@ impl ReplicaFetcher {
     }
 }
 
-/// The leader epoch of a fetch. A follower always names it; versions that lack it drop it on the way.
+/// Returns the current leader epoch in a fetch. A follower always sets it; it is dropped later for older versions.
 fn asked_in(asked: &FetchPartition) -> LeaderEpoch {
-    asked.current_leader_epoch.expect("a follower names its epoch")
+    asked.current_leader_epoch.expect("a follower's fetch has a current leader epoch")
 }

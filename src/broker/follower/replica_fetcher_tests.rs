@@ -1,7 +1,7 @@
-//! One follower's fetchers against a leader played by hand, era by era.
+//! Tests of one follower's fetchers against a scripted leader, in several releases.
 
 use super::fetcher_manager::{FetcherManager, ToFetch};
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -26,7 +26,7 @@ fn batch(offset: i64, epoch: i32) -> RecordBatch {
     testing::batch(Offset(offset), LeaderEpoch(epoch), records)
 }
 
-/// A follower with its fetchers, and what they last sent.
+/// A follower with its fetchers, and the requests that they sent last.
 struct Desk {
     era: Era,
     replicas: ReplicaManager,
@@ -60,7 +60,8 @@ impl Desk {
         Desk::with(Era::parse(release).expect("a release"), &[])
     }
 
-    /// A replica with these records, by epoch, that begins to follow with this high watermark.
+    /// Creates a follower replica with this high watermark and one record per entry of `log` (the record's epoch), and
+    /// starts fetching.
     fn follows(&mut self, partition: &str, log: &[i32], high_watermark: i64, epoch: i32) {
         self.is_told(partition, epoch - 1);
         let tp = TopicPartition::parse(partition).expect("a partition");
@@ -89,7 +90,7 @@ impl Desk {
         self.replicas.make_follower(&state, &topic, env).expect("made");
     }
 
-    /// The controller has said so: the partition's fetcher starts anew.
+    /// Applies a new leader epoch from the controller, and restarts the partition's fetcher.
     fn starts(&mut self, partition: &str, epoch: i32) {
         self.is_told(partition, epoch);
         let partition = TopicPartition::parse(partition).expect("a partition");
@@ -115,7 +116,7 @@ impl Desk {
         }
     }
 
-    /// What it has wanted since last asked.
+    /// Returns the fetchers' effects since the last call, as text.
     fn said(&mut self) -> String {
         std::mem::take(&mut self.said).join("; ")
     }
@@ -135,7 +136,7 @@ impl Desk {
     }
 
     fn answer(&mut self, answer: Result<Response, Disconnected>) -> String {
-        let call = self.call.take().expect("a call under way");
+        let call = self.call.take().expect("a request is in flight");
         self.fetchers.on_answer(call, answer, &mut self.replicas, &mut self.env.env());
         self.note_effects();
         self.said()
@@ -157,7 +158,7 @@ impl Desk {
         self.answer(Ok(ListOffsetsResponse { partitions: vec![(tp, Ok(listed))] }.into()))
     }
 
-    /// Lets time pass up to the next deadline: how many milliseconds, and what it wants then.
+    /// Advances the time to the next deadline. Returns the elapsed milliseconds and the resulting effects.
     fn wake(&mut self) -> String {
         let before = self.env.now;
         self.env.now = self.fetchers.deadline().expect("something to wait for");
@@ -218,7 +219,7 @@ fn refused(partition: &str, error: KafkaError) -> FetchedPartition {
 }
 
 #[test]
-fn what_a_follower_does_first_era_by_era() {
+fn the_first_request_of_a_follower_in_each_era() {
     let mut table = String::new();
     for release in ["0.10.2", "0.11.0", "1.1", "2.0", "2.1", "2.7", "2.8", "3.0"] {
         let mut desk = Desk::new(release);
@@ -240,7 +241,7 @@ fn what_a_follower_does_first_era_by_era() {
 }
 
 #[test]
-fn a_follower_without_epochs_asks_all_the_same_up_to_2_0() {
+fn a_follower_without_epochs_still_requests_the_epoch_end_up_to_2_0() {
     for (release, expected) in [("1.1", "EpochEnd t-0 e-1"), ("2.4", "Fetch t-0@0 e3 last -")] {
         let mut desk = Desk::new(release);
         desk.follows("t-0", &[], 0, 3);
@@ -250,7 +251,7 @@ fn a_follower_without_epochs_asks_all_the_same_up_to_2_0() {
 }
 
 #[test]
-fn kip_279_needs_two_questions_and_kip_101_diverges() {
+fn kip_279_needs_two_requests_and_kip_101_diverges() {
     // The leader's log is 0 1 3; epoch 2 never reached it.
     let mut old = Desk::new("1.1");
     old.follows("t-0", &[0, 2, 2], 1, 3);
@@ -263,11 +264,7 @@ fn kip_279_needs_two_questions_and_kip_101_diverges() {
     new.follows("t-0", &[0, 2, 2], 1, 3);
     new.said();
     assert_eq!(new.connected(), "EpochEnd t-0 e2");
-    assert_eq!(
-        new.epoch_end("t-0", 1, 2),
-        "",
-        "now would be the time to fetch, and there is nothing that may be"
-    );
+    assert_eq!(new.epoch_end("t-0", 1, 2), "", "the fetch step finds no partition to fetch");
     assert_eq!(new.wake(), "1000 ms: EpochEnd t-0 e0");
     assert_eq!(new.epoch_end("t-0", 0, 1), "Fetch t-0@1 e- last -");
     assert_eq!(new.log("t-0"), "0");
@@ -283,7 +280,7 @@ fn kip_279_needs_two_questions_and_kip_101_diverges() {
 }
 
 #[test]
-fn a_leader_too_old_to_find_divergence_is_asked() {
+fn a_leader_too_old_to_find_divergence_gets_offsets_for_leader_epoch() {
     let mut desk = Desk::new("3.0");
     desk.follows("t-0", &[0, 0], 1, 3);
     desk.said();
@@ -296,7 +293,7 @@ fn a_leader_too_old_to_find_divergence_is_asked() {
 }
 
 #[test]
-fn what_is_fetched_is_appended_and_the_next_fetch_goes_on() {
+fn fetched_batches_are_appended_and_the_fetch_offset_advances() {
     let mut desk = Desk::new("2.8");
     desk.follows("t-0", &[0], 0, 3);
     desk.said();
@@ -309,7 +306,7 @@ fn what_is_fetched_is_appended_and_the_next_fetch_goes_on() {
 }
 
 #[test]
-fn a_partition_with_an_error_waits_and_the_others_go_on() {
+fn a_partition_with_an_error_is_delayed_while_the_others_are_fetched() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0], 0, 3);
     desk.follows("b-0", &[0], 0, 3);
@@ -324,7 +321,7 @@ fn a_partition_with_an_error_waits_and_the_others_go_on() {
 }
 
 #[test]
-fn a_fetch_that_fails_as_a_whole_costs_the_backoff_twice_unless_something_is_added() {
+fn a_failed_fetch_backs_off_twice_unless_a_partition_is_added() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0], 0, 3);
     desk.said();
@@ -338,11 +335,11 @@ fn a_fetch_that_fails_as_a_whole_costs_the_backoff_twice_unless_something_is_add
     assert_eq!(desk.said(), "");
     desk.follows("b-0", &[], 0, 3);
     assert_eq!(desk.said(), "connect");
-    assert_eq!(desk.connected(), "Fetch b-0@0 e3 last -", "a-0 has only begun its delay");
+    assert_eq!(desk.connected(), "Fetch b-0@0 e3 last -", "the delay of a-0 has just started");
 }
 
 #[test]
-fn from_3_1_on_it_costs_the_backoff_once() {
+fn from_3_1_on_a_failed_fetch_backs_off_once() {
     let mut desk = Desk::new("3.1");
     desk.follows("a-0", &[0], 0, 3);
     desk.said();
@@ -353,7 +350,7 @@ fn from_3_1_on_it_costs_the_backoff_once() {
 }
 
 #[test]
-fn between_two_questions_about_one_partition_the_others_are_fetched() {
+fn between_two_epoch_requests_for_one_partition_the_others_are_fetched() {
     let mut desk = Desk::new("2.4");
     desk.follows("a-0", &[0], 0, 3);
     desk.follows("t-0", &[0, 2, 2], 1, 3);
@@ -368,7 +365,7 @@ fn between_two_questions_about_one_partition_the_others_are_fetched() {
 }
 
 #[test]
-fn a_leader_that_never_answers_is_given_up() {
+fn connecting_and_fetching_time_out_if_the_leader_is_silent() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0], 0, 3);
     desk.said();
@@ -377,14 +374,14 @@ fn a_leader_that_never_answers_is_given_up() {
     assert_eq!(desk.wake(), "1000 ms: connect");
     desk.connected();
     assert_eq!(desk.wake(), "30000 ms: disconnect");
-    assert_eq!(desk.fetchers.deadline(), None, "the answer is awaited");
+    assert_eq!(desk.fetchers.deadline(), None, "the request has not failed yet");
     assert_eq!(desk.answer(Err(Disconnected)), "");
     assert_eq!(desk.wake(), "1000 ms: ");
     assert_eq!(desk.wake(), "1000 ms: connect");
 }
 
 #[test]
-fn a_response_of_before_does_not_count() {
+fn a_response_from_an_earlier_epoch_is_ignored() {
     let mut desk = Desk::new("2.4");
     desk.follows("a-0", &[0, 0], 1, 3);
     desk.said();
@@ -396,7 +393,7 @@ fn a_response_of_before_does_not_count() {
     assert_eq!(desk.call, fetch);
     assert_eq!(desk.fetched(vec![part("a-0", 2, vec![batch(2, 3)])]), "EpochEnd a-0 e0");
     assert_eq!(desk.log("a-0"), "0 0");
-    // Neither does an answer that was asked for in the epoch before.
+    // An OffsetsForLeaderEpoch response to a request from the previous epoch is ignored too.
     desk.starts("a-0", 5);
     assert_eq!(desk.epoch_end("a-0", 0, 1), "");
     assert_eq!(desk.wake(), "1000 ms: EpochEnd a-0 e0");
@@ -407,12 +404,12 @@ fn a_response_of_before_does_not_count() {
     desk.said();
     desk.connected();
     desk.starts("a-0", 5);
-    assert_eq!(desk.epoch_end("a-0", 0, 1), "Fetch a-0@1 e- last -", "before KIP-320 it did");
+    assert_eq!(desk.epoch_end("a-0", 0, 1), "applied before KIP-320", "before KIP-320 it did");
     assert_eq!(desk.log("a-0"), "0");
 }
 
 #[test]
-fn what_was_fetched_in_another_epoch_is_appended_up_to_3_9_0() {
+fn batches_fetched_in_an_earlier_epoch_are_appended_up_to_3_9_0() {
     for (release, log) in [("3.9.0", "0 0"), ("3.9.1", "0")] {
         let mut desk = Desk::new(release);
         desk.follows("a-0", &[0], 1, 3);
@@ -425,7 +422,7 @@ fn what_was_fetched_in_another_epoch_is_appended_up_to_3_9_0() {
 }
 
 #[test]
-fn a_fenced_partition_is_fetched_no_more_until_the_controller_speaks() {
+fn a_fenced_partition_is_not_fetched_until_the_next_leader_and_isr() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0], 0, 3);
     desk.said();
@@ -437,7 +434,7 @@ fn a_fenced_partition_is_fetched_no_more_until_the_controller_speaks() {
 }
 
 #[test]
-fn out_of_range_cuts_at_the_leaders_end() {
+fn out_of_range_truncates_to_the_leaders_log_end() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0, 0, 0], 1, 3);
     desk.said();
@@ -448,7 +445,7 @@ fn out_of_range_cuts_at_the_leaders_end() {
 }
 
 #[test]
-fn out_of_range_ended_the_process_up_to_2_0_0_unless_unclean() {
+fn out_of_range_exits_the_process_up_to_2_0_0_unless_unclean() {
     for (unclean, expected) in [("false", "EXIT FollowerAheadOfLeader"), ("true", "Fetch a-0@2 e- last -")] {
         let era = Era::parse("2.0.0").expect("a release");
         let mut desk = Desk::with(era, &[("unclean.leader.election.enable", unclean)]);
@@ -462,7 +459,7 @@ fn out_of_range_ended_the_process_up_to_2_0_0_unless_unclean() {
 }
 
 #[test]
-fn out_of_range_behind_the_leaders_start_begins_anew_and_otherwise_goes_on() {
+fn out_of_range_restarts_the_log_only_below_the_leaders_log_start() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0, 0], 1, 3);
     desk.said();
@@ -483,8 +480,8 @@ fn out_of_range_behind_the_leaders_start_begins_anew_and_otherwise_goes_on() {
 }
 
 #[test]
-fn a_batch_that_begins_below_an_empty_log_ends_the_fetcher_or_begins_the_log() {
-    // KAFKA-6975: mended in 1.0.2, 1.1.1 and 2.0.0.
+fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log() {
+    // KAFKA-6975: fixed in 1.0.2, 1.1.1 and 2.0.0.
     for (release, ends) in
         [("0.11.0.2", true), ("1.0.1", true), ("1.0.2", false), ("1.1.0", true), ("2.8", false)]
     {
@@ -514,14 +511,14 @@ fn a_batch_that_begins_below_an_empty_log_ends_the_fetcher_or_begins_the_log() {
         );
         if ends {
             desk.starts("a-0", 1);
-            assert_eq!(desk.said(), "", "{release}: nobody is there to do it");
+            assert_eq!(desk.said(), "", "{release}: the fetcher thread is dead");
             assert_eq!(desk.fetchers.deadline(), None, "{release}");
         }
     }
 }
 
 #[test]
-fn a_fetcher_without_partitions_ends() {
+fn a_fetcher_without_partitions_is_shut_down() {
     let mut desk = Desk::new("2.8");
     desk.follows("a-0", &[0], 0, 3);
     desk.said();
@@ -537,7 +534,7 @@ fn a_fetcher_without_partitions_ends() {
 }
 
 #[test]
-fn a_swapped_rule_is_obeyed_in_a_release_whose_protocol_lacks_it() {
+fn an_overridden_rule_applies_in_a_release_whose_protocol_lacks_it() {
     let mut era = Era::parse("0.10.2").expect("a release");
     assert_eq!(era.rules.set("truncation", "to-epoch-end"), Ok(()));
     let mut desk = Desk::with(era, &[]);
@@ -549,7 +546,7 @@ fn a_swapped_rule_is_obeyed_in_a_release_whose_protocol_lacks_it() {
 }
 
 #[test]
-fn a_session_names_changes_and_takes_back_what_is_delayed() {
+fn an_incremental_fetch_lists_changes_and_forgets_delayed_partitions() {
     let mut desk = Desk::new("3.0");
     desk.follows("t-0", &[0], 1, 3);
     desk.said();
@@ -557,12 +554,12 @@ fn a_session_names_changes_and_takes_back_what_is_delayed() {
     let in_session = |partitions| Ok(FetchResponse { session: 7, ..FetchResponse::of(partitions) }.into());
     assert_eq!(desk.answer(in_session(vec![part("t-0", 1, vec![])])), "Fetch", "nothing has changed");
     assert_eq!(desk.answer(in_session(vec![part("t-0", 2, vec![batch(1, 3)])])), "Fetch t-0@2 e3 last 3");
-    // Refused, t-0 is left alone for a while: the leader is told not to read it.
+    // After the error t-0 is delayed, so the follower removes it from the session.
     let refusal = refused("t-0", KafkaError::NotLeaderOrFollower);
     assert_eq!(desk.answer(in_session(vec![refusal])), "Fetch -t-0");
     assert_eq!(desk.fetched(vec![]), "");
     assert_eq!(desk.wake(), "1000 ms: Fetch t-0@2 e3 last 3");
-    // An unknown session: all is said again, at once.
+    // After FETCH_SESSION_ID_NOT_FOUND the follower immediately sends a full fetch.
     let unknown =
         FetchResponse { error: Some(KafkaError::FetchSessionIdNotFound), ..FetchResponse::of(vec![]) };
     assert_eq!(desk.answer(Ok(unknown.into())), "Fetch t-0@2 e3 last 3");

@@ -1,23 +1,26 @@
-//! What a broker writes beside its records: checkpoints, flushes, the mark of a clean stop (`LogManager`'s schedule,
-//! `ReplicaManager.checkpointHighWatermarks`).
+//! A broker's periodic log tasks and its clean shutdown: checkpoints, flushes and the clean shutdown file
+//! (`LogManager`'s scheduled tasks, `ReplicaManager.checkpointHighWatermarks`).
 //!
-//! | what                               | when                                                                                  |
-//! |------------------------------------|---------------------------------------------------------------------------------------|
-//! | `replication-offset-checkpoint`    | `replica.high.watermark.checkpoint.interval.ms` (5 s), from the first LeaderAndIsr on |
-//! | `recovery-point-offset-checkpoint` | after 30 s, then `log.flush.offset.checkpoint.interval.ms` (60 s); after a cut        |
-//! | `log-start-offset-checkpoint`      | after 30 s, then `log.flush.start.offset.checkpoint.interval.ms` (60 s; from 0.11 on) |
-//! | flush of logs dirty for `flush.ms` | after 30 s, then `log.flush.scheduler.interval.ms` (never)                            |
-//! | segments below the log start go    | after 30 s, then `log.retention.check.interval.ms` (5 min), but of compacted topics   |
-//! | silent producers are forgotten     | every 10 min, with the next checkpoint of high watermarks                             |
+//! | task                               | schedule                                                                   |
+//! |------------------------------------|----------------------------------------------------------------------------|
+//! | `replication-offset-checkpoint`    | `replica.high.watermark.checkpoint.interval.ms` (5 s)                      |
+//! | `recovery-point-offset-checkpoint` | `log.flush.offset.checkpoint.interval.ms` (60 s), and after a truncation   |
+//! | `log-start-offset-checkpoint`      | `log.flush.start.offset.checkpoint.interval.ms` (60 s; from 0.11 on)       |
+//! | flush of logs dirty for `flush.ms` | `log.flush.scheduler.interval.ms` (never)                                  |
+//! | deletion of segments below start   | `log.retention.check.interval.ms` (5 min); not for compacted topics        |
+//! | expiry of inactive producers       | every 10 min, with the next high watermark checkpoint                      |
 //!
-//! The deletion of a log rewrites the checkpoint of log start offsets, and from 1.1 on that of recovery points. Otherwise a new log
-//! with the same name would load the offsets of the deleted one after a crash.
+//! The high watermark checkpoint starts with the first LeaderAndIsr. The next four tasks first run 30 s after start-up.
 //!
-//! The checkpoints and the flush once more at an orderly stop. The high watermark checkpoint holds the replicas that the controller has named
-//! in this life, and no others: what was found on disk and never named loses its high watermark with the first one.
+//! Deleting a log rewrites the log start offset checkpoint, and from 1.1 on the recovery point checkpoint. Otherwise a
+//! new log with the same name would load the offsets of the deleted one after a crash.
+//!
+//! A clean shutdown flushes the logs and writes the checkpoints once more. The high watermark checkpoint lists only the
+//! replicas that the controller has assigned to this incarnation. A replica that was only found on disk loses its high
+//! watermark at the first checkpoint.
 
-use crate::broker::partition::Partition;
-use crate::broker::replica_manager::{ReplicaManager, TimerKey};
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::era::Release;
 use crate::ids::Offset;
 use crate::log::log_manager::LogManager;
@@ -27,10 +30,10 @@ use crate::note::{Note, ReplicaNote};
 use crate::time::{Micros, Time, Timestamp};
 use std::sync::Arc;
 
-/// `producer.id.expiration.check.interval.ms`.
+/// The default of `producer.id.expiration.check.interval.ms`.
 const PRODUCER_CHECK: Micros = Micros::from_millis(600_000);
 
-/// `LogManager.InitialTaskDelayMs`.
+/// The delay before the first run of the periodic log tasks (`LogManager.InitialTaskDelayMs`).
 const INITIAL_DELAY: Micros = Micros::from_millis(30_000);
 
 /// Whether the deletion of a log rewrites the checkpoint of recovery points (KAFKA-5163).
@@ -48,15 +51,15 @@ impl ReplicaManager {
         }
     }
 
-    /// The first LeaderAndIsr starts the checkpoint of high watermarks, so that it does not run before partitions are
-    /// known, and lose theirs.
+    /// Starts the periodic high watermark checkpoint at the first LeaderAndIsr. An earlier checkpoint would drop the
+    /// high watermarks of partitions that are not known yet.
     pub(in crate::broker) fn start_high_watermark_checkpoint(&mut self, now: Time) {
         if self.timers.get(TimerKey::HighWatermarkCheckpoint).is_none() {
             self.timers.set(TimerKey::HighWatermarkCheckpoint, now);
         }
     }
 
-    /// A deleted log's directory goes a minute after the deletion.
+    /// Schedules the removal of the next deleted log's directory, which is due one minute after the deletion.
     pub(in crate::broker) fn arm_deletion(&mut self) {
         match self.open_logs().next_deletion() {
             Some(at) => self.timers.set(TimerKey::DeleteLogs, at),
@@ -86,7 +89,7 @@ impl ReplicaManager {
         self.arm_deletion();
     }
 
-    /// How often such a task is done.
+    /// Returns the period of a periodic log task.
     pub(in crate::broker) fn log_period(&self, key: TimerKey) -> Micros {
         let config = &self.config;
         let period = match key {
@@ -116,7 +119,8 @@ impl ReplicaManager {
         }
     }
 
-    /// The broker stops in order: logs flushed, checkpoints written, clean mark left. What is parked gets no answer.
+    /// Shuts down cleanly: flushes the logs, and writes the checkpoints and the clean shutdown file. Delayed requests
+    /// get no response.
     pub fn shut_down(&mut self, env: &mut Env<'_>) {
         if self.is_halted() || self.logs.is_none() {
             return;
@@ -141,7 +145,7 @@ impl ReplicaManager {
         self.open_logs().mark_clean_shutdown(&mut *env.disk)
     }
 
-    /// Logs forget which transactions ended long ago and, every ten minutes, producers that have been silent for too long
+    /// Removes old completed transactions from the producer state and, every ten minutes, expires inactive producers
     /// (`ProducerStateManager.removeExpiredProducers`).
     fn forget_producers(&mut self, env: &mut Env<'_>) {
         let is_due = env.now.since(self.producers_checked) >= PRODUCER_CHECK;
@@ -160,8 +164,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Nothing is written, and what the file says stays true, while no replica is known
-    /// (`ReplicaManager.checkpointHighWatermarks` writes the directories of those that are).
+    /// Writes the high watermark checkpoint. Leaves the file unchanged while no replica is assigned, because
+    /// `ReplicaManager.checkpointHighWatermarks` writes only the directories of assigned replicas.
     fn checkpoint_high_watermarks(&mut self, env: &mut Env<'_>) -> Result<(), LogError> {
         if !self.partitions.values().any(|partition| partition.hosted) {
             return Ok(());
@@ -197,7 +201,8 @@ impl ReplicaManager {
         self.partitions.values().map(|partition| &partition.log)
     }
 
-    /// `LogManager.cleanupLogs`. Of compacted topics the log cleaner looks after the segments, which is left out.
+    /// Deletes the segments below the log start offset (`LogManager.cleanupLogs`). Skips compacted topics, whose
+    /// segments belong to the log cleaner, which is left out.
     fn delete_old_segments(&mut self, env: &mut Env<'_>) -> Result<(), LogError> {
         for (tp, partition) in self.partitions.iter_mut() {
             let cleanup = partition.log.config().cleanup;

@@ -1,15 +1,16 @@
-//! The leader that a broker names when it refuses a client (KIP-951; `KafkaApis.getCurrentLeader`).
+//! The leader hint in an error response to a client (KIP-951; `KafkaApis.getCurrentLeader`).
 
 use super::replica_manager::ReplicaManager;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
 
-/// The first version of Fetch whose refusal names the leader.
+/// The first Fetch version whose error responses contain the current leader.
 const FETCH_NAMES_LEADER: i16 = 16;
 
 impl ReplicaManager {
-    /// Who leads, if a refusal is about that: as its own replica knows it, else as its metadata does.
+    /// Returns the current leader if `error` is about leadership. Uses the local replica if there is one, otherwise the
+    /// metadata cache.
     pub(super) fn current_leader(&self, tp: TopicPartition, error: KafkaError) -> Option<CurrentLeader> {
         if !matches!(error, KafkaError::NotLeaderOrFollower | KafkaError::FencedLeaderEpoch) {
             return None;
@@ -23,7 +24,7 @@ impl ReplicaManager {
     }
 }
 
-/// Whether whoever fetches is told. Followers make nothing of it.
+/// Returns whether a Fetch response contains the current leader. Only consumers use it.
 pub(super) fn is_told(replica: BrokerId, version: i16) -> bool {
     replica == BrokerId::NONE && version >= FETCH_NAMES_LEADER
 }

@@ -1,19 +1,21 @@
-//! An operator deletes the records below an offset (KIP-107; `ReplicaManager.deleteRecords`, `Partition.deleteRecordsOnLeader`,
-//! `DelayedDeleteRecords`).
+//! Handles DeleteRecords, which deletes the records below an offset (KIP-107; `ReplicaManager.deleteRecords`,
+//! `Partition.deleteRecordsOnLeader`, `DelayedDeleteRecords`).
 //!
-//! 1. The leader looks at each partition, and refuses: an internal topic; not its own; an offset below zero or above the high watermark;
-//!    a topic whose records are not to be deleted (rule `deletion-policy` says when that is looked at).
-//! 2. It raises its log start offset, and with it the beginning of its leader epoch cache. -1 is the high watermark.
-//! 3. The *low watermark* is the smallest log start offset of the live replicas. A follower is told its leader's log start
-//!    with each answer to a fetch, raises its own, and tells it with its next one.
-//! 4. The request waits until the low watermark is where it was asked to be. Whoever does not answer is waited for, until
-//!    time is up: REQUEST_TIMED_OUT, though the leader has deleted already.
+//! 1. The broker refuses a partition of an internal topic, a partition that it does not lead, an offset below zero or
+//!    above the high watermark, and a topic whose cleanup policy forbids deletion (rule `deletion-policy` decides when
+//!    that is checked).
+//! 2. The leader raises its log start offset and the start of its leader epoch cache. Offset -1 means the high
+//!    watermark.
+//! 3. The *low watermark* is the smallest log start offset of the live replicas. A follower gets the leader's log start
+//!    offset in each Fetch response, raises its own, and reports it in its next Fetch request.
+//! 4. The request waits until the low watermark reaches the requested offset. If a follower does not fetch in time, the
+//!    result is REQUEST_TIMED_OUT, although the leader has already deleted the records.
 //!
-//! As in Kafka, nobody looks again when a follower dies and so is waited for no more, nor when leadership is lost: then
-//! time runs out. Left out: the answer of another replica of the same broker (KIP-113).
+//! As in Kafka, a waiting request is not checked again when a follower dies or when leadership is lost: it times out.
+//! Left out: future replicas on the same broker (KIP-113).
 
-use crate::broker::purgatory::Delayed;
-use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::purgatory::Delayed;
+use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::coordinator::is_internal;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Offset, TopicPartition};
@@ -24,22 +26,22 @@ use crate::note::{Decided, Note, ReplicaNote};
 use crate::rules::deletion_policy::{self, Deletion};
 use std::sync::Arc;
 
-/// A deletion that waits for the low watermark.
+/// A DeleteRecords request that is waiting for the low watermark.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct DelayedDeleteRecords {
     reply_to: ReplyTo,
     partitions: Vec<Deleted>,
 }
 
-/// One partition of it.
+/// The status of one partition in a delayed DeleteRecords request.
 #[derive(Clone, Debug)]
 struct Deleted {
     partition: TopicPartition,
-    /// The low watermark that it waits for.
+    /// The low watermark that the partition must reach.
     required: Offset,
-    /// The answer, if nothing changes it.
+    /// The partition's result so far.
     outcome: Result<Offset, KafkaError>,
-    /// Whether it still waits.
+    /// Whether the partition is still waiting for the low watermark.
     waits: bool,
 }
 
@@ -50,7 +52,7 @@ impl Delayed for DelayedDeleteRecords {
 }
 
 impl ReplicaManager {
-    /// An operator deletes records. Replies itself, now or later.
+    /// Handles DeleteRecords. Sends the response now or later.
     pub fn on_delete_records(&mut self, reply_to: ReplyTo, request: DeleteRecordsRequest, env: &mut Env<'_>) {
         if !self.is_halted() {
             self.delete_records(reply_to, request, env);
@@ -87,7 +89,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Raises the log start offset of a partition that this broker leads. Returns to where it was asked to be raised.
+    /// Raises the log start offset of a partition that this broker leads. Returns the requested offset, with -1
+    /// resolved.
     fn delete_on_leader(
         &mut self,
         tp: TopicPartition,
@@ -123,7 +126,8 @@ impl ReplicaManager {
         }
     }
 
-    /// A replica's log starts at `to`, if it started below. `leader`: who said so, if not an operator.
+    /// Raises a replica's log start offset to `to`, if it is lower. `leader` is the broker that reported the offset, or
+    /// `BrokerId::NONE` for a DeleteRecords request.
     pub(in crate::broker) fn raise_log_start(
         &mut self,
         tp: TopicPartition,
@@ -154,7 +158,7 @@ impl ReplicaManager {
         Ok(leader.low_watermark(partition.log.start_offset(), is_live))
     }
 
-    /// Looks at the deletions that wait for a partition.
+    /// Tries to complete the delayed DeleteRecords requests that watch this partition.
     pub(in crate::broker) fn complete_deletes(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         for id in self.deletes.watching(tp) {
             let mut partitions = std::mem::take(&mut self.deletes.get_mut(id).partitions);
@@ -172,7 +176,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Out of time: what still waits is told so.
+    /// Expires a delayed DeleteRecords request: the partitions that are still waiting get REQUEST_TIMED_OUT.
     pub(in crate::broker) fn give_up_deleting(
         &mut self,
         mut delayed: DelayedDeleteRecords,

@@ -1,11 +1,11 @@
-//! Released methods of the replica manager that Trial itself no longer uses.
+//! Deprecated public methods of the replica manager, which Trial itself does not use.
 
 use super::replica_manager::ReplicaManager;
 use crate::node::Env;
 
 impl ReplicaManager {
-    /// Asks the process to exit if its log directory has failed. An expired ZooKeeper session needs nothing else.
-    #[deprecated(since = "0.1.1", note = "a broker no longer has to report an expired session")]
+    /// Makes the process exit if its log directory has failed. An expired ZooKeeper session needs no other action.
+    #[deprecated(since = "0.1.1", note = "a broker does not need to report an expired session")]
     pub fn on_session_expired(&mut self, env: &mut Env<'_>) {
         self.settle(env);
     }

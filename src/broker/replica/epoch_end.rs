@@ -1,10 +1,12 @@
-//! Where did an epoch end, in this log? (`ReplicaManager.lastOffsetForLeaderEpoch`)
+//! Handles OffsetsForLeaderEpoch, which finds the end offset of a leader epoch
+//! (`ReplicaManager.lastOffsetForLeaderEpoch`).
 //!
-//! A follower asks before it cuts its log (KIP-101), a consumer after a change of leader (KIP-320). Only the leader
-//! answers, from its leader epoch cache ([`crate::rules::earliest_epoch`]): the largest epoch not above the one asked
-//! about, and where that ended. If it cannot say, both are -1, and the asker falls back to its high watermark.
+//! A follower sends the request before it truncates (KIP-101), and a consumer after a leader change (KIP-320). Only the
+//! leader responds, from its leader epoch cache ([`crate::rules::earliest_epoch`]). It returns the largest epoch that
+//! is not above the requested one, and that epoch's end offset. If it has no such epoch, both are -1, and a follower
+//! falls back to its high watermark.
 
-use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, NodeId, Offset};
 use crate::messages::offsets_for_leader_epoch::{
@@ -15,7 +17,7 @@ use crate::note::{Note, ReplicaNote};
 use crate::rules::earliest_epoch;
 
 impl ReplicaManager {
-    /// Where did an epoch end? Replies itself.
+    /// Handles OffsetsForLeaderEpoch and sends the response.
     pub fn on_offsets_for_leader_epoch(
         &mut self,
         reply_to: ReplyTo,
@@ -55,10 +57,10 @@ impl ReplicaManager {
         self.reply(reply_to, response, env);
     }
 
-    /// Where did one epoch end?
+    /// Returns the end offset of the requested leader epoch for one partition.
     ///
     /// # Errors
-    /// The error of the answer.
+    /// The error that the response would contain.
     pub fn epoch_end(&self, question: &EpochQuestion) -> Result<EpochEndOffset, KafkaError> {
         let partition = self.hosted(question.partition)?;
         partition.serves(&self.era.rules, question.current_leader_epoch, true)?;

@@ -1,39 +1,42 @@
-//! Followers and consumers read (`ReplicaManager.fetchMessages`, `Partition.readRecords`, `DelayedFetch`).
+//! Handles Fetch requests from followers and consumers (`ReplicaManager.fetchMessages`, `Partition.readRecords`,
+//! `DelayedFetch`).
 //!
-//! 1. Each partition is looked at: an error, a divergence (KIP-595), or what can be read. A follower reads up to the
-//!    leader's log end, a consumer up to the high watermark, or up to the last stable offset if it wants committed records
-//!    alone. Then it is told of the aborted transactions that it is sent records of.
-//! 2. The answer goes out at once if there is an error or a divergence, if there are `min_bytes`, if nobody wants to wait,
-//!    or if the rule `stale-high-watermark` says so. It carries the high watermark *before* this fetch: a follower learns
-//!    of what it has made committed with its next one.
-//! 3. A follower's fetch offset tells the leader how far its log goes ([`super::leader`]): it may enter the ISR, and the
-//!    high watermark may rise, which answers others. It tells where that log starts, too ([`super::delete_records`]).
-//! 4. Otherwise the request waits: for records, for the high watermark, for the end of leadership, or until `max_wait`.
-//!    What it is answered then is read anew; the follower's position is not taken in a second time.
+//! 1. Each partition is checked for an error, a divergence (KIP-595) and readable data. A follower reads up to the
+//!    leader's log end offset. A consumer reads up to the high watermark, or with `read_committed` up to the last
+//!    stable offset; it then also gets the aborted transactions among the returned records.
+//! 2. The response is sent immediately if there is an error or a divergence, if `min_bytes` are available, if
+//!    `max_wait` is zero, or if the rule `stale-high-watermark` requires it. It contains the high watermark from
+//!    *before* this fetch, so a follower learns what its fetch committed only in its next response.
+//! 3. A follower's fetch offset is its log end offset ([`super::leader`]). The follower may then join the ISR, and the
+//!    high watermark may advance, which completes other requests. The fetch also reports the follower's log start
+//!    offset ([`super::delete_records`]).
+//! 4. Otherwise the request waits for records, for the high watermark, for a loss of leadership, or until `max_wait`.
+//!    The log is then read again, but the follower's position is not updated a second time.
 //!
-//! Bytes (KIP-74): batches come whole, up to the request's, the broker's (KIP-541) and the partition's bound; the first
-//! batch of the first partition that has one comes even if it is larger. What the bounds leave room for is filled with the
-//! beginning of the next batch, which a consumer throws away: a slow link carries it all the same. (Followers' answers do
-//! without.)
+//! Size limits (KIP-74): whole batches are returned, up to the limits of the request, the broker (KIP-541) and the
+//! partition. The first batch of the first partition with data is returned even if it is larger. The remaining space is
+//! filled with the start of the next batch, which a consumer discards but which still uses bandwidth. Responses to
+//! followers omit this partial batch.
 //!
-//! A consumer of 0.10.2 is given message format v1 ([`crate::log::conversion`]), converted after the bytes were counted.
+//! A 0.10.2 consumer gets message format v1 ([`crate::log::conversion`]). Batches are converted after they were
+//! counted.
 //!
-//! A consumer that stands in another rack than its leader may be named a replica to read from instead (KIP-392, rule
-//! `preferred-replica`): no records then. Any replica serves a consumer that is new enough, named or not (rule
-//! `follower-reads`).
+//! A consumer in a different rack than the leader may get a preferred read replica and no records (KIP-392, rule
+//! `preferred-replica`). Any replica serves a consumer with a new enough Fetch version, whether or not it is the
+//! preferred one (rule `follower-reads`).
 //!
-//! A replica that the leader does not know to be assigned is refused, or sent nothing (rule `unassigned-replica`).
+//! A replica that is not in the leader's assignment gets an error or no records (rule `unassigned-replica`).
 //!
-//! A request of a fetch session is made whole first, and what is no news is taken out of its answer
-//! (`fetch_sessions.rs`).
+//! An incremental fetch is first expanded to all partitions of its session, and unchanged partitions are removed from
+//! the response (`fetch_sessions.rs`). Reading is in `fetch_read.rs`, and follower positions are in `positions.rs`.
 //!
-//! Left out: throttling. The high watermark is looked at only if the follower's position has moved, as from 2.4 on
+//! Left out: throttling. The high watermark is recomputed only if the follower's position has changed, as from 2.4 on
 //! (KAFKA-8841).
 
-use crate::broker::fetch_sessions::{Asked, FetchContext, FetchSession};
-use crate::broker::partition::Partition;
-use crate::broker::purgatory::Delayed;
-use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::fetch_sessions::{Asked, FetchContext, FetchSession};
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::purgatory::Delayed;
+use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use crate::log::batch::RecordBatch;
@@ -50,13 +53,13 @@ use crate::rules::unassigned_replica::Stranger;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// A fetch, parked or not.
+/// A Fetch request that is being handled or is waiting in the purgatory.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct DelayedFetch {
     reply_to: ReplyTo,
     from: NodeId,
     version: i16,
-    /// Without its partitions.
+    /// The request without its partitions, which are in `asked`.
     request: FetchRequest,
     asked: Asked,
     context: FetchContext,
@@ -73,61 +76,63 @@ impl Delayed for DelayedFetch {
 }
 
 impl DelayedFetch {
-    /// The follower that asks.
+    /// Returns the follower that sent the request, or `None` for a consumer.
     fn follower(&self) -> Option<BrokerId> {
         (self.request.replica.0 >= 0).then_some(self.request.replica)
     }
 }
 
-/// What a fetch finds of one of its partitions. Those that are settled in its session are not looked at.
+/// The result of checking one partition of a fetch. Partitions that are idle in the fetch session are not checked.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::broker) struct Found {
-    /// Where the partition stands in the request.
+    /// The index of the partition in the request.
     pub place: usize,
-    /// What a look at it shows, or that it may not be read.
+    /// What the fetch can read from the partition, or the error.
     pub look: Result<Look, KafkaError>,
 }
 
-/// What a look at a partition shows.
+/// What a fetch can read from a partition, determined before any records are read.
 #[derive(Copy, Clone, Debug)]
 pub(in crate::broker) struct Look {
     log_start: Offset,
     high_watermark: Offset,
     log_end: Offset,
-    /// Up to where this asker may read.
+    /// The offset up to which this fetch may read.
     limit: Offset,
-    /// Where the asker's log leaves this one.
+    /// The epoch and offset at which the fetcher's log diverges from this log.
     diverging: Option<DivergingEpoch>,
-    /// Whether that is the last stable offset: who asks wants committed records alone.
+    /// Whether the fetch is `read_committed`, so that `limit` is the last stable offset.
     committed_only: bool,
-    /// Bytes that can be read, none beyond what the asker takes.
+    /// The number of readable bytes, limited to the partition's `max_bytes`.
     bytes: u64,
-    /// The answer should not wait, because of the high watermark, a nearer replica, or a read of an older segment.
+    /// Whether the response must not wait: for a new high watermark, a preferred replica, or a read from an older
+    /// segment.
     hurries: bool,
-    /// A follower that is not assigned: it is sent nothing, or the whole request is refused.
+    /// Whether the fetcher is a replica outside the assignment. It gets no records, or the whole request fails.
     stranger: bool,
-    /// A follower outside the ISR: each fetch may bring it in, and the high watermark depends on when it was last there.
+    /// Whether the fetcher is a follower outside the ISR. Each of its fetches may add it to the ISR, and the high
+    /// watermark depends on when it last caught up.
     outside: bool,
-    /// A nearer replica that the asker should read from: it is sent nothing.
+    /// The preferred read replica for the consumer. If set, the response has no records.
     preferred: Option<BrokerId>,
-    /// Whether its session has told the asker all this: then it is left out of the answer.
+    /// Whether the fetch session has already sent this state, so that the response omits the partition.
     told: bool,
 }
 
 impl Found {
-    /// Whether an answer may leave the partition out.
+    /// Returns whether the response may omit the partition.
     fn is_told(&self) -> bool {
         self.look.is_ok_and(|look| look.told)
     }
 }
 
 impl Look {
-    /// Whether nothing will come of it until the partition changes.
+    /// Returns whether further fetches of the partition have no effect until the partition changes.
     pub fn is_settled(&self) -> bool {
         self.told && !self.hurries && !self.outside
     }
 
-    /// High watermark and log start, if that is all that there is to tell.
+    /// Returns the high watermark and log start offset if the response would contain nothing else for the partition.
     fn quiet(self, asked: &FetchPartition) -> Option<(Offset, Offset)> {
         let has_more = self.stranger || self.diverging.is_some() || self.preferred.is_some();
         let is_quiet = !has_more && asked.fetch_offset >= self.limit;
@@ -136,7 +141,7 @@ impl Look {
 }
 
 impl ReplicaManager {
-    /// A follower or a consumer reads. Replies itself, now or later.
+    /// Handles a Fetch request from a follower or a consumer. Sends the response now or later.
     pub fn on_fetch(
         &mut self,
         reply_to: ReplyTo,
@@ -145,7 +150,7 @@ impl ReplicaManager {
         mut request: FetchRequest,
         env: &mut Env<'_>,
     ) {
-        // Whoever waits for more than there may be waits for that.
+        // Apply the broker's size limit. `min_bytes` is capped too, or it could never be reached.
         request.max_bytes = request.max_bytes.min(self.config.fetch_max_bytes);
         request.min_bytes = request.min_bytes.min(request.max_bytes);
         if self.is_halted() {
@@ -166,7 +171,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// `may_propose`: whether it may change an ISR.
+    /// Responds to a fetch or delays it. `may_propose` says whether the fetch may cause an ISR change.
     pub(in crate::broker) fn fetch(&mut self, fetch: DelayedFetch, may_propose: bool, env: &mut Env<'_>) {
         if let Some(locked) = self.first_locked(fetch.watched()) {
             return self.block(locked, Blocked::Fetch { fetch, may_propose });
@@ -180,13 +185,13 @@ impl ReplicaManager {
             return self.fetch_in_vain(fetch, env);
         }
         let mut found = self.find_all(&fetch, env);
-        // Read before the follower's position is taken in.
+        // The response is built before the follower's position is updated.
         let refused = self.refused_as_a_whole(&found);
         let answer = match refused {
             Some((_, error)) => Some(self.refuse_all(&fetch, error, env)),
             None => is_complete(&fetch, found.iter().copied()).then(|| self.read(&fetch, &found, env)),
         };
-        // Which replica is the nearest may change though no replica does.
+        // A fetch with a rack is never idle: its preferred replica can change even if no local replica does.
         if refused.is_none() && fetch.request.rack.is_none() {
             self.fetch_sessions.settle(fetch.context, &found);
         }
@@ -220,7 +225,7 @@ impl ReplicaManager {
         }
     }
 
-    /// A fetch of which nothing comes: neither side has changed since the last one.
+    /// Handles a fetch for which neither the request nor any of its partitions has changed since the previous fetch.
     fn fetch_in_vain(&mut self, fetch: DelayedFetch, env: &mut Env<'_>) {
         if let Some(follower) = fetch.follower() {
             self.hear(&fetch, follower, &[], env);
@@ -236,13 +241,13 @@ impl ReplicaManager {
         self.fetches.park(fetch, deadline);
     }
 
-    /// Whether there is nothing to tell of any partition that a fetch asks for.
+    /// Returns whether all partitions of an incremental fetch are idle, so that there is nothing new to return.
     fn is_settled(&self, fetch: &DelayedFetch, env: &Env<'_>) -> bool {
         let session = self.fetch_sessions.at_request(fetch.context);
         env.marks.is_empty() && session.is_some_and(FetchSession::is_settled)
     }
 
-    /// Looks at the fetches that wait for a partition.
+    /// Tries to complete the delayed fetches that watch this partition.
     pub(in crate::broker) fn complete_fetches(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         for id in self.fetches.watching(tp) {
             if self.may_be_answered(self.fetches.get(id), tp, env) {
@@ -252,7 +257,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Answers with what there is now.
+    /// Responds to a fetch with the data that is available now.
     pub(in crate::broker) fn answer_fetch(&mut self, fetch: &DelayedFetch, env: &mut Env<'_>) {
         if self.is_settled(fetch, env) {
             return self.respond(fetch, FetchResponse::of(Vec::new()), env);
@@ -264,7 +269,7 @@ impl ReplicaManager {
         self.respond(fetch, answer, env);
     }
 
-    /// What there is of each partition of a fetch that may have something to tell. To be given back to `looks`.
+    /// Checks each partition of a fetch that is not idle. The caller returns the vector to `looks` for reuse.
     fn find_all(&mut self, fetch: &DelayedFetch, env: &Env<'_>) -> Vec<Found> {
         let mut found = self.looks.pop().unwrap_or_default();
         let session = self.fetch_sessions.at_request(fetch.context);
@@ -272,7 +277,7 @@ impl ReplicaManager {
         found
     }
 
-    /// Where the partitions stand in a fetch that may have something to tell.
+    /// Returns the indexes of the partitions in a fetch that are not idle.
     fn places(
         &self,
         fetch: &DelayedFetch,
@@ -283,7 +288,7 @@ impl ReplicaManager {
         places.filter(move |place| session.is_none_or(|session| session.may_tell(*place, env.marks)))
     }
 
-    /// What there is of the partition in one place of a fetch.
+    /// Checks the partition at one index of a fetch.
     fn find(&self, fetch: &DelayedFetch, session: Option<&FetchSession>, place: usize) -> Found {
         let asked = &fetch.asked.partitions[place];
         let look = self.look(fetch, asked).map(|look| {
@@ -296,7 +301,7 @@ impl ReplicaManager {
 
     fn respond(&mut self, fetch: &DelayedFetch, mut answer: FetchResponse, env: &mut Env<'_>) {
         if fetch.context == FetchContext::Full {
-            // Another session may have to make way.
+            // Creating a session may evict a different one, whose deferred fetch times must be applied first.
             self.take_in_heard();
         }
         let asked = (fetch.request.replica, &**fetch.asked.partitions);
@@ -304,8 +309,8 @@ impl ReplicaManager {
         self.reply(fetch.reply_to, answer, env);
     }
 
-    /// Whether a parked fetch need not wait any more. The partition that has changed is looked at first: it is nearly
-    /// always the one that decides.
+    /// Returns whether a delayed fetch can complete. The changed partition is checked first, because it almost always
+    /// decides the result.
     fn may_be_answered(&self, fetch: &DelayedFetch, changed: TopicPartition, env: &Env<'_>) -> bool {
         let session = self.fetch_sessions.at_request(fetch.context);
         let is_changed = |place: &usize| fetch.asked.partitions[*place].partition == changed;
@@ -314,7 +319,7 @@ impl ReplicaManager {
         is_complete(fetch, first.chain(others).map(|place| self.find(fetch, session, place)))
     }
 
-    /// What a partition has for this asker. Every reason to refuse is here.
+    /// Determines what a fetch can read from one partition. All validation of the partition happens here.
     fn look(&self, fetch: &DelayedFetch, asked: &FetchPartition) -> Result<Look, KafkaError> {
         let rules = &self.era.rules;
         self.check_exists(asked.partition)?;
@@ -363,7 +368,8 @@ impl ReplicaManager {
         } else {
             partition.readable_bytes(asked.fetch_offset, limit, u64::from(asked.max_bytes))
         };
-        // A read stays within one segment, so waiting cannot add bytes to one of an older segment (`DelayedFetch`).
+        // A read stays within one segment, so waiting cannot add bytes to a read from an older segment
+        // (`DelayedFetch`).
         let is_short = (1..u64::from(fetch.request.min_bytes)).contains(&bytes);
         let hurries = hurries || is_short && partition.log.has_segment_between(asked.fetch_offset, limit);
         let hurries = hurries || preferred.is_some() && self.era.rules.preferred_replica.answers_at_once();
@@ -383,7 +389,7 @@ impl ReplicaManager {
         })
     }
 
-    /// A replica in a consumer's rack, if this leader should name one (`findPreferredReadReplica`).
+    /// Returns a replica in the consumer's rack, if this leader should redirect to one (`findPreferredReadReplica`).
     fn preferred_replica(
         &self,
         fetch: &DelayedFetch,
@@ -404,7 +410,7 @@ impl ReplicaManager {
         self.era.rules.preferred_replica.named(asked.fetch_offset, leader_is_near, candidates)
     }
 
-    /// Where the asker's log leaves this one, if it tells the epoch of its last record (KIP-595).
+    /// Returns where the fetcher's log diverges from this log, if the request has a last fetched epoch (KIP-595).
     fn divergence(
         &self,
         partition: &Partition,
@@ -422,7 +428,8 @@ impl ReplicaManager {
         Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
     }
 
-    /// The first partition whose asker is unknown, if the whole request fails for that (rule `unassigned-replica`).
+    /// Returns the index of the first partition that the fetcher is not assigned to, and the error, if that fails the
+    /// whole request (rule `unassigned-replica`).
     fn refused_as_a_whole(&self, found: &[Found]) -> Option<(usize, KafkaError)> {
         let stranger = found.iter().find(|found| found.look.is_ok_and(|look| look.stranger))?;
         match self.era.rules.unassigned_replica.decide(false) {
@@ -437,7 +444,7 @@ impl ReplicaManager {
         FetchResponse::of(partitions).for_version(fetch.version)
     }
 
-    /// Reads everything that is asked for, and leaves out what is known.
+    /// Reads the requested partitions and builds the response. Omits the partitions that the session has already sent.
     fn read(&mut self, fetch: &DelayedFetch, found: &[Found], env: &mut Env<'_>) -> FetchResponse {
         let mut left = fetch.request.max_bytes;
         let mut at_least_one = true;
@@ -466,7 +473,7 @@ impl ReplicaManager {
             left = left.saturating_sub(bytes.min(u64::from(u32::MAX)) as u32);
             partitions.push(fetched);
         }
-        // Versions as old as that know no sessions: nothing was left out.
+        // Versions before message format v2 have no fetch sessions, so the response contains every requested partition.
         if fetch.version < CARRIES_V2 && self.converts {
             for (asked, fetched) in fetch.asked.partitions.iter().zip(&mut partitions) {
                 let records = std::mem::take(&mut fetched.records);
@@ -485,16 +492,16 @@ impl ReplicaManager {
         FetchResponse { cut_off, ..FetchResponse::of(partitions) }.for_version(fetch.version)
     }
 
-    /// What there is room for of the batch behind these.
+    /// Returns how many bytes of the next batch after `read` still fit into `max_bytes`.
     fn cut_off(&self, asked: &FetchPartition, look: &Look, read: &[RecordBatch], max_bytes: u32) -> u64 {
         let whole: u64 = read.iter().map(RecordBatch::size).sum();
         let left = u64::from(max_bytes).saturating_sub(whole);
-        // Most answers bring all there is.
+        // Fast path: most responses contain all readable data.
         if left == 0 || look.bytes <= whole {
             return 0;
         }
         let next = read.last().map_or(asked.fetch_offset, |batch| batch.header.next_offset());
-        let partition = self.partitions.get(asked.partition).expect("looked at");
+        let partition = self.partitions.get(asked.partition).expect("a readable partition is hosted");
         partition.log.begins_within(next, look.limit, left)
     }
 
@@ -510,7 +517,7 @@ impl ReplicaManager {
         if nothing || asked.fetch_offset >= look.limit {
             return Ok(Vec::new());
         }
-        let partition = self.partitions.get(asked.partition).expect("looked at");
+        let partition = self.partitions.get(asked.partition).expect("a readable partition is hosted");
         partition
             .log
             .read(asked.fetch_offset, look.limit, max_bytes, at_least_one, &mut *env.disk)
@@ -535,7 +542,7 @@ impl ReplicaManager {
         }
         let aborted = match records.last() {
             Some(last) if look.committed_only => {
-                let log = &self.partitions.get(asked.partition).expect("looked at").log;
+                let log = &self.partitions.get(asked.partition).expect("a readable partition is hosted").log;
                 log.aborted_transactions(asked.fetch_offset, last.header.next_offset())
             }
             _ => Vec::new(),
@@ -583,7 +590,8 @@ impl ReplicaManager {
         }
     }
 
-    /// A follower's fetch tells how far its log goes.
+    /// Updates the leader's state for a follower from its fetch offsets. May expand the ISR and advance the high
+    /// watermark.
     fn take_in_position(
         &mut self,
         fetch: &DelayedFetch,
@@ -626,12 +634,12 @@ impl ReplicaManager {
             remote.told_high_watermark = look.high_watermark;
             remote.life = fetch.request.replica_epoch;
             if may_propose && has_room && self.maybe_expand_isr(tp, follower, env) {
-                // The high watermark is looked at when the write is done.
+                // The high watermark is recomputed when the ISR write completes.
                 taken_in = TakenIn::Locked(tp);
                 continue;
             }
             let rose = moved && self.raise_high_watermark(tp, env);
-            // Both, as Kafka does, if one of them has risen.
+            // As in Kafka, all kinds of delayed requests are checked if the high or the low watermark has advanced.
             if rose || low_watermark.is_some_and(|before| self.low_watermark(tp) > before) {
                 self.complete_delayed(tp, env);
             }
@@ -642,7 +650,8 @@ impl ReplicaManager {
         taken_in
     }
 
-    /// A follower is there. Where nothing has changed on either side, that is written down when somebody wants to know.
+    /// Records the time of a follower's fetch in its session. For idle partitions, updating the leader's state is
+    /// deferred until that state is read.
     fn hear(&mut self, fetch: &DelayedFetch, follower: BrokerId, found: &[Found], env: &Env<'_>) {
         self.fetch_sessions.hear(follower, fetch.context, found, env.wall);
         if self.config.rack_aware_reads {
@@ -651,7 +660,7 @@ impl ReplicaManager {
     }
 }
 
-/// Whether there is no reason to wait: an error, a divergence, something that should not be kept back, or enough bytes.
+/// Returns whether a fetch need not wait: it has an error, a divergence, enough bytes, or a reason to respond at once.
 fn is_complete(fetch: &DelayedFetch, found: impl Iterator<Item = Found>) -> bool {
     let request = &fetch.request;
     let mut wanted = u64::from(request.min_bytes);
@@ -671,12 +680,12 @@ fn is_complete(fetch: &DelayedFetch, found: impl Iterator<Item = Found>) -> bool
     enough
 }
 
-/// What a follower's position has brought about.
+/// The effect of updating a follower's position.
 enum TakenIn {
-    /// Nothing that the fetch itself has to care about.
+    /// No effect on the fetch itself.
     Nothing,
-    /// A high watermark rose.
+    /// The high watermark of at least one partition advanced.
     Rose,
-    /// An ISR is being written: the fetch waits for this partition.
+    /// An ISR write has locked this partition, and the fetch must wait for it.
     Locked(TopicPartition),
 }

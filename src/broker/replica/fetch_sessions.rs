@@ -1,19 +1,21 @@
-//! What a broker remembers of those who fetch from it, so that neither side names a partition of which there is nothing new
-//! (`FetchManager`, `FetchSessionCache`, KIP-227).
+//! Incremental fetch sessions, which let both sides omit unchanged partitions (`FetchManager`, `FetchSessionCache`,
+//! KIP-227).
 //!
-//! 1. A request that names all its partitions ends the session that it came from, and begins one when it is answered, if
-//!    there is room (`max.incremental.fetch.session.cache.slots`) and its epoch is not -1.
-//! 2. A request of a session says what is new, what has changed and what is to be forgotten. The session then reads all
-//!    that it knows. A request out of turn is refused, and so is one of an unknown session: all are after a restart.
-//! 3. An answer leaves out what has no records, no error, and the same high watermark and log start as last time.
-//! 4. The order of reading is that of the session. Who was given records comes last from then on (rule `session-order`).
-//! 5. The leader epoch that a partition was asked for with is checked again each time from 2.5 on (rule `session-epochs`).
+//! 1. A full fetch request closes the session that it names. Its response creates a new session if the cache has room
+//!    (`max.incremental.fetch.session.cache.slots`) and the request's epoch is not -1.
+//! 2. An incremental request lists the partitions that were added, changed or removed. The broker then reads all
+//!    partitions of the session. It refuses a request with the wrong epoch or an unknown session. A restart loses all
+//!    sessions.
+//! 3. A response omits partitions that have no records, no error, and an unchanged high watermark and log start offset.
+//! 4. Partitions are read in session order. A partition that returned records moves to the end (rule `session-order`).
+//! 5. From 2.5 on, the leader epoch that was sent for a partition is checked again on every fetch (rule
+//!    `session-epochs`).
 //!
-//! Where there is no room, a session makes way that was idle for two minutes, or a consumer's for a follower's, or a smaller
-//! one that is older than that.
+//! A full cache evicts a session that has been unused for two minutes, a consumer's session for a follower's, or a
+//! smaller session that is more than two minutes old.
 //!
-//! Left out: that up to 2.4 sessions count as idle which are not (KAFKA-9137), and that from 3.8 on there are eight caches, each
-//! with an eighth of the room (KAFKA-9401); throttling.
+//! Left out: up to 2.4, active sessions can be evicted as unused (KAFKA-9137); from 3.8 on there are eight caches, each
+//! with an eighth of the slots (KAFKA-9401); throttling.
 
 use super::fetch::Found;
 use crate::config::BrokerConfig;
@@ -29,27 +31,27 @@ use crate::time::{Micros, Time, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`.
+/// The time after which a session may be evicted (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
 const IDLE: Micros = Micros::from_millis(120_000);
 
 /// An upper bound on the number of partitions of one topic in a simulated cluster.
 const MAX_PARTITIONS: i32 = 1 << 20;
 
-/// The sessions of a broker.
+/// A broker's cache of fetch sessions.
 ///
-/// A broker would look at each partition again and again, and nearly always in vain. So a session knows of which there was
-/// nothing to tell: they are *settled* until that replica changes, or something else is asked of it. A request that finds
-/// all of them settled says no more than that its follower is still there; even that is only written down for each partition
-/// when somebody wants to know ([`FetchSessions::take_heard`]).
+/// Checking every partition on every fetch would almost always find nothing new. As an optimization, a session marks a
+/// partition with nothing new as *idle* until the replica or the requested values change. A follower's request for only
+/// idle partitions just updates the last fetch time. That update is *deferred*: it is applied to each partition only
+/// when the value is needed ([`FetchSessions::take_heard`]).
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct FetchSessions {
-    /// By id.
+    /// The sessions, by session id.
     sessions: BTreeMap<i32, FetchSession>,
-    /// The sessions that read a partition.
+    /// The ids of the sessions that contain each partition.
     readers: PartitionMap<Vec<i32>>,
-    /// The followers that were heard of and not written down, each with its session.
+    /// The followers that have deferred fetch times, each with its session id.
     heard: Vec<(BrokerId, i32)>,
-    /// So many there may be.
+    /// The maximum number of sessions.
     slots: usize,
     epochs: SessionEpochs,
     order: SessionOrder,
@@ -57,42 +59,42 @@ pub(in crate::broker) struct FetchSessions {
 
 #[derive(Clone, Debug)]
 pub(super) struct FetchSession {
-    /// Of a follower: a consumer's session makes way for it.
+    /// Whether the session belongs to a follower, which may evict a consumer's session.
     is_privileged: bool,
     created: Time,
     last_used: Time,
-    /// Of its next request.
+    /// The session epoch that the next request must have.
     epoch: i32,
     partitions: Vec<CachedPartition>,
-    /// Whether all of them are settled.
+    /// Whether all partitions of the session are idle.
     settled: bool,
-    /// What its next request asks for, unless it says otherwise.
+    /// The cached partition list for the next request, valid unless that request changes the session.
     asked: Option<Arc<Vec<FetchPartition>>>,
-    /// Its partitions, in any order.
+    /// The session's partitions in any order, as a watch list for the purgatory.
     watched: Arc<[TopicPartition]>,
-    /// How many of its requests came, and when the last one did, as far as they tell that its follower is there.
+    /// The number of follower fetches in this session. `heard_at` is the time of the last one.
     requests: u32,
     heard_at: Timestamp,
 }
 
-/// What a session reads, and what its fetcher was told of it last.
+/// A partition in a fetch session: the requested values, and the offsets that were last sent to the fetcher.
 #[derive(Clone, Debug)]
 struct CachedPartition {
     asked: FetchPartition,
     high_watermark: Offset,
     log_start: Offset,
     goes_last: bool,
-    /// Whether there is nothing to tell of it.
+    /// Whether the partition has nothing new to return.
     settled: bool,
-    /// After how many requests the replica was told that its follower is there.
+    /// The session's request count when the follower's fetch time was last applied to this partition.
     heard: u32,
 }
 
-/// What a fetch asks for: all partitions of its session.
+/// The partitions that a fetch reads. For an incremental fetch, these are all partitions of its session.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct Asked {
     pub partitions: Arc<Vec<FetchPartition>>,
-    /// The partitions alone, if the next request will ask for the same.
+    /// The session's shared watch list, which later requests reuse. `None` for a full fetch.
     pub standing: Option<Arc<[TopicPartition]>>,
 }
 
@@ -102,19 +104,19 @@ impl Asked {
     }
 }
 
-/// How a fetch is to be answered (`FetchContext`).
+/// The kind of a fetch with respect to sessions (`FetchContext`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::broker) enum FetchContext {
-    /// In full.
+    /// A full fetch that creates no session.
     Sessionless,
-    /// In full, and with a session.
+    /// A full fetch that creates a session.
     Full,
-    /// By what is new since the last answer; so the request said.
+    /// An incremental fetch, with the session id and epoch from the request.
     Incremental(FetchMetadata),
 }
 
 impl FetchSessions {
-    /// None yet.
+    /// Creates an empty session cache.
     pub fn new(config: &BrokerConfig, rules: &Rules) -> FetchSessions {
         FetchSessions {
             sessions: BTreeMap::new(),
@@ -126,10 +128,10 @@ impl FetchSessions {
         }
     }
 
-    /// Finds out all that a request means to ask for, and takes it out.
+    /// Applies a request to its session, and returns all partitions to read. Moves the partitions out of the request.
     ///
     /// # Errors
-    /// If its session is unknown or at another request.
+    /// If the session is unknown, or expects a different epoch.
     pub fn resolve(
         &mut self,
         request: &mut FetchRequest,
@@ -187,7 +189,7 @@ impl FetchSessions {
         Ok((FetchContext::Incremental(metadata), asked))
     }
 
-    /// Takes out of an answer what its session has told before, and names the session.
+    /// Removes unchanged partitions from a response and sets its session id. Creates the session for a full fetch.
     pub fn prune(
         &mut self,
         context: FetchContext,
@@ -230,7 +232,8 @@ impl FetchSessions {
             }
             FetchContext::Incremental(metadata) => {
                 answer.session = metadata.session;
-                // It may have made way for another meanwhile, or its fetcher has given up this connection.
+                // The session may have been evicted, or may have moved on to a newer request after the fetcher
+                // reconnected.
                 let session = self.sessions.get_mut(&metadata.session);
                 let Some(session) = session.filter(|session| session.epoch == metadata.next().epoch) else {
                     return;
@@ -242,11 +245,14 @@ impl FetchSessions {
 
     fn end(&mut self, id: i32) {
         let Some(session) = self.sessions.remove(&id) else { return };
-        debug_assert!(self.heard.iter().all(|(_, heard)| *heard != id), "what it has heard is written down");
+        debug_assert!(
+            self.heard.iter().all(|(_, heard)| *heard != id),
+            "fetch session {id} has a deferred fetch time"
+        );
         session.partitions.iter().for_each(|known| leave(&mut self.readers, known.asked.partition, id));
     }
 
-    /// A request has found this, and what its follower tells by it is taken in.
+    /// Updates which partitions of the request's session are idle, from the results of checking them.
     pub fn settle(&mut self, context: FetchContext, found: &[Found]) {
         let Some(session) = self.at_request_mut(context) else { return };
         for found in found {
@@ -255,11 +261,11 @@ impl FetchSessions {
         session.settled = session.partitions.iter().all(|known| known.settled);
     }
 
-    /// These replicas have changed: there may be something to tell of them.
+    /// Marks these partitions as not idle in all sessions, because their replicas have changed.
     pub fn have_changed(&mut self, replicas: &[TopicPartition]) {
         for replica in replicas {
             for id in self.readers.get(*replica).into_iter().flatten() {
-                let session = self.sessions.get_mut(id).expect("a session that has ended reads nothing");
+                let session = self.sessions.get_mut(id).expect("`readers` lists only existing sessions");
                 let mut known = session.partitions.iter_mut();
                 if let Some(known) = known.find(|known| known.asked.partition == *replica) {
                     (known.settled, session.settled) = (false, false);
@@ -268,7 +274,7 @@ impl FetchSessions {
         }
     }
 
-    /// The session of this request, unless it has gone, or has gone on to another request.
+    /// Returns the session of an incremental request, unless it was removed or has moved on to a newer request.
     #[inline]
     pub(super) fn at_request(&self, context: FetchContext) -> Option<&FetchSession> {
         let FetchContext::Incremental(metadata) = context else { return None };
@@ -282,7 +288,8 @@ impl FetchSessions {
         session.filter(|session| session.epoch == metadata.next().epoch)
     }
 
-    /// Whether a request of this follower can be written down later: none that came before is left out by that.
+    /// Returns whether this follower's fetch time can be deferred without overwriting an earlier one that must be
+    /// applied first.
     pub fn may_hear(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
         let session = self.at_request(context).filter(|session| session.heard_at <= now);
         let is_same = |id: &i32| {
@@ -292,7 +299,8 @@ impl FetchSessions {
         self.heard.iter().all(|(broker, id)| *broker != follower || is_same(id))
     }
 
-    /// A follower is there, as all replicas that it reads are to know; those that were found here know already.
+    /// Records a follower's fetch time for its session. It is deferred for all partitions except those in `found`,
+    /// which are already up to date.
     pub fn hear(&mut self, follower: BrokerId, context: FetchContext, found: &[Found], now: Timestamp) {
         let Some(session) = self.at_request_mut(context) else { return };
         session.requests = session.requests.wrapping_add(1);
@@ -308,20 +316,20 @@ impl FetchSessions {
         }
     }
 
-    /// When the follower of this request was last there, if the replica in this place has not been told.
+    /// Returns the deferred fetch time for the partition at this index, if there is one.
     #[inline]
     pub fn heard_before(&self, context: FetchContext, place: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
         (session.partitions[place].heard != session.requests).then_some(session.heard_at)
     }
 
-    /// Whether a follower was heard of that some replica has not been told of.
+    /// Returns whether any follower has a deferred fetch time.
     #[inline]
     pub fn has_heard(&self) -> bool {
         !self.heard.is_empty()
     }
 
-    /// The followers that replicas have not been told of, and when they were last there. Tell them.
+    /// Removes and returns all deferred fetch times. The caller must apply them to the partitions.
     pub fn take_heard(&mut self) -> Vec<(TopicPartition, BrokerId, Timestamp)> {
         let mut all = Vec::new();
         for (follower, id) in std::mem::take(&mut self.heard) {
@@ -336,7 +344,7 @@ impl FetchSessions {
         all
     }
 
-    /// When a follower was last there, if the replica has not been told.
+    /// Returns a follower's deferred fetch time for a partition, if there is one.
     pub fn last_heard(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
         let of_follower = self.heard.iter().filter(|(broker, _)| *broker == follower);
         of_follower.filter_map(|(_, id)| self.sessions.get(id)).find_map(|session| {
@@ -346,7 +354,7 @@ impl FetchSessions {
         })
     }
 
-    /// A positive number that no session has.
+    /// Generates an unused, positive session id.
     fn new_id(&self, entropy: &mut dyn Entropy) -> i32 {
         loop {
             let id = (entropy.draw(Purpose::FetchSession) as i32) & i32::MAX;
@@ -356,7 +364,7 @@ impl FetchSessions {
         }
     }
 
-    /// Forgets a session that is worth less than a new one of this size (`tryEvict`).
+    /// Evicts a session with lower priority than a new one of this size (`tryEvict`). Returns whether one was evicted.
     fn makes_room(&mut self, is_privileged: bool, size: usize, now: Time) -> bool {
         let idlest = self.sessions.iter().min_by_key(|(id, session)| (session.last_used, **id));
         let idlest = idlest.filter(|(_, session)| now.since(session.last_used) > IDLE).map(|(id, _)| *id);
@@ -374,26 +382,27 @@ impl FetchSessions {
 }
 
 impl FetchSession {
-    /// Whether there is nothing to tell of any partition.
+    /// Returns whether all partitions of the session are idle.
     pub fn is_settled(&self) -> bool {
         self.settled
     }
 
-    /// Whether there may be something to tell of the partition in this place. `changing`: the replicas that have changed in
-    /// this step.
+    /// Returns whether the partition at this index may have something new. `changing` lists the replicas that have
+    /// changed in this step.
     #[inline]
     pub fn may_tell(&self, place: usize, changing: &[TopicPartition]) -> bool {
         let known = &self.partitions[place];
         !known.settled || changing.contains(&known.asked.partition)
     }
 
-    /// Whether its fetcher was told this high watermark and this log start of the partition in this place.
+    /// Returns whether this high watermark and log start offset were the last ones sent for the partition at this
+    /// index.
     pub fn has_told(&self, place: usize, now: (Offset, Offset)) -> bool {
         let known = &self.partitions[place];
         (known.high_watermark, known.log_start) == now
     }
 
-    /// Leaves in an answer what its fetcher does not know yet. Some of the rest may not be in it.
+    /// Removes unchanged partitions from a response. Some unchanged partitions may already be missing from it.
     fn prune(&mut self, answer: &mut FetchResponse, order: SessionOrder) {
         if answer.partitions.is_empty() {
             return;
@@ -403,7 +412,7 @@ impl FetchSession {
         let mut moves = false;
         answer.partitions.retain(|fetched| {
             let known = known.find(|known| known.asked.partition == fetched.partition);
-            let known = known.expect("what a session asks for is answered in its order");
+            let known = known.expect("a response lists partitions in session order");
             let is_news = known.tell(fetched);
             known.goes_last = is_news && order.goes_last(!fetched.records.is_empty());
             moves |= known.goes_last;
@@ -428,8 +437,9 @@ impl CachedPartition {
         }
     }
 
-    /// Remembers what the fetcher is told now. Says whether any of it is news (`maybeUpdateResponseData`); an error has no
-    /// high watermark, so that what follows it is news as well.
+    /// Records the offsets that are sent to the fetcher, and returns whether the response must include the partition
+    /// (`maybeUpdateResponseData`). An error has no high watermark, so the response after an error counts as changed
+    /// too.
     fn tell(&mut self, fetched: &FetchedPartition) -> bool {
         let log_start = fetched.log_start_offset.unwrap_or(Offset::NONE);
         let moved = (self.high_watermark, self.log_start) != (fetched.high_watermark, log_start);
@@ -442,8 +452,8 @@ impl CachedPartition {
     }
 }
 
-/// Records that a session reads a partition. The map allocates a slot for every number up to the highest, so a number that no
-/// partition can have is left out. Such a partition is always answered with an error, and is therefore never settled.
+/// Records that a session contains a partition. The map allocates a slot for every number up to the highest, so
+/// impossible partition numbers are skipped. Such a partition always gets an error, and is therefore never idle.
 fn enter(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if (0..MAX_PARTITIONS).contains(&partition.partition) {
         readers.get_or_insert_with(partition, Vec::new).push(session);
@@ -461,7 +471,7 @@ mod tests {
     use super::*;
     use crate::testing::TestEnv;
 
-    /// The session that a fetcher of so many partitions gets.
+    /// Sends a full fetch for this many partitions, and returns the id of the new session, if one is created.
     fn begins(sessions: &mut FetchSessions, replica: i32, partitions: i32, env: &mut TestEnv) -> Option<i32> {
         let asked = |partition| FetchPartition {
             topic_id: None,
@@ -498,7 +508,8 @@ mod tests {
             forgotten: Vec::new(),
             directory: None,
         };
-        let (context, asked) = sessions.resolve(&mut request, env.now).expect("it names all partitions");
+        let (context, asked) =
+            sessions.resolve(&mut request, env.now).expect("a full fetch is always accepted");
         let mut answer = FetchResponse::of((0..partitions).map(fetched).collect());
         let asked = (request.replica, &**asked.partitions);
         sessions.prune(context, asked, &mut answer, &mut env.env());
@@ -506,8 +517,9 @@ mod tests {
     }
 
     #[test]
-    fn who_makes_way_for_whom() {
-        // What is there (replica, partitions), how long ago, who comes, and whether there is room.
+    fn eviction_depends_on_privilege_and_age() {
+        // The existing session (replica, partitions), its age in seconds, the new session, and whether the new one is
+        // created.
         for (there, seconds, comes, finds_room) in [
             ((-1, 3), 0, (-1, 9), false),
             ((-1, 3), 0, (2, 1), true),

@@ -1,24 +1,24 @@
-//! How a leader changes its ISR.
+//! ISR changes on the leader.
 //!
-//! 1. A follower enters when one of its fetches shows that it has enough (rule `isr-admission`). Members leave when the
-//!    check that runs every half of `replica.lag.time.max.ms` finds that they lag (rule `isr-shrink`).
-//! 2. Up to 2.6 (rule `isr-writer`) the leader has the new ISR written into ZooKeeper, and holds the partition's write lock
-//!    until that is decided: what wants to append or read waits. The check goes from partition to partition and waits at
-//!    each; a leader that is cut off from ZooKeeper hangs at the first. A write that fails leaves the ISR as it is, until the
-//!    next fetch or check.
-//! 3. From 2.7 on the leader asks the controller ([`crate::broker::alter_partition_queue`]) and goes on; the change is pending
-//!    meanwhile and there is no other. An answer that does not fit leaves it pending until the next
-//!    LeaderAndIsr; after one that says no more than that the controller failed, rule `isr-answer-error` decides.
+//! 1. A follower joins the ISR when a fetch shows that it has caught up (rule `isr-admission`). Lagging members are
+//!    removed by a check that runs every half of `replica.lag.time.max.ms` (rule `isr-shrink`).
+//! 2. Up to 2.6 (rule `isr-writer`) the leader writes the new ISR to ZooKeeper and holds the partition's write lock
+//!    until the write completes, so appends and reads wait. The lag check visits one partition at a time and waits for
+//!    each write; on a leader that is cut off from ZooKeeper it blocks at the first. A failed write leaves the ISR
+//!    unchanged until the next fetch or check.
+//! 3. From 2.7 on the leader sends the change to the controller ([`crate::broker::control::alter_partition_queue`]) without
+//!    blocking. While the change is pending, no other is proposed. A response that does not match the partition's state
+//!    leaves the change pending until the next LeaderAndIsr. After an error response, rule `isr-answer-error` decides.
 //!
-//! Left out: the threads that wait for the lock are taken for unlimited (Kafka has `num.io.threads`, 8); consumers wait
-//! for the lock in every release up to 2.6 (really from 2.1 on); a request that touches several partitions waits as a
-//! whole, before any of it is done; a fetch that runs out of time is answered though the lock is held, and one whose
-//! expansion throws is answered as if there had been none. Control requests that wait for the lock are kept aside by the
+//! Simplifications: the number of threads that wait for the lock is unlimited (Kafka has `num.io.threads`, 8).
+//! Consumers wait for the lock in every release up to 2.6 (in Kafka only from 2.1 on). A request for several partitions
+//! waits as a whole, before any of it is applied. An expired fetch gets its response although the lock is held, and a
+//! fetch whose ISR expansion throws gets a normal response. Control requests that wait for the lock are queued by the
 //! control plane.
 
-use crate::broker::leader::IsrProposal;
-use crate::broker::partition::Partition;
-use crate::broker::replica_manager::{ReplicaManager, TimerKey};
+use crate::broker::replica::leader::IsrProposal;
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{AlterPartitionResponse, AlteredPartition};
@@ -29,31 +29,31 @@ use crate::rules::isr_writer::IsrWriteStep;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
-/// ISRs that are to be written under lock, and the check that waits for the locks.
+/// The ISR writes to ZooKeeper that are queued, and the progress of the lag check that waits for them.
 #[derive(Clone, Debug, Default)]
 pub(in crate::broker) struct IsrWrites {
-    /// Wanted, and not taken up by the control plane yet.
+    /// The writes that the control plane has not taken yet.
     wanted: Vec<IsrWrite>,
-    /// Partitions that the check of the lag has still to look at, the next one last.
+    /// The partitions that the current lag check has not visited yet, in reverse order.
     round: Vec<TopicPartition>,
-    /// The one whose write it waits for.
+    /// The partition whose ISR write the lag check is waiting for.
     waits_at: Option<TopicPartition>,
 }
 
-/// An ISR that is to take the place of the one that stands.
+/// A new ISR that a leader writes to the partition's state znode.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IsrWrite {
-    /// Which partition.
+    /// The partition whose ISR changes.
     pub partition: TopicPartition,
-    /// Who leads it: this broker.
+    /// The partition's leader, which is this broker.
     pub leader: BrokerId,
-    /// In which epoch.
+    /// The current leader epoch.
     pub leader_epoch: LeaderEpoch,
     /// The new ISR.
     pub isr: Vec<BrokerId>,
-    /// The controller that has made this broker leader.
+    /// The epoch of the controller that made this broker the leader.
     pub controller_epoch: ControllerEpoch,
-    /// The version of the state that it replaces.
+    /// The znode version that the write expects.
     pub version: ZkVersion,
 }
 
@@ -80,7 +80,8 @@ impl ReplicaManager {
         }
     }
 
-    /// A follower has fetched: perhaps it enters the ISR. True if the partition is locked for that.
+    /// Proposes adding a follower to the ISR if it qualifies after a fetch. Returns whether the partition is locked for
+    /// an ISR write.
     pub(in crate::broker) fn maybe_expand_isr(
         &mut self,
         tp: TopicPartition,
@@ -94,7 +95,7 @@ impl ReplicaManager {
             return false;
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
-        // One that has restarted since it fetched may have lost what it had.
+        // A follower that has restarted since its fetch may have lost records.
         let is_same = remote.life.is_none() || remote.life == self.lives.get(&follower).copied();
         let is_live = (self.metadata.live_broker(follower).is_some() && is_same) || planted.admits_the_dead();
         let epoch_start =
@@ -109,9 +110,9 @@ impl ReplicaManager {
         self.propose_isr(tp, proposal, env)
     }
 
-    /// The periodic check: who lags leaves.
+    /// Runs the periodic check that removes lagging followers from ISRs (`maybeShrinkIsr`).
     pub(in crate::broker) fn check_lag(&mut self, env: &mut Env<'_>) {
-        // A check that still waits for a lock is not begun again.
+        // Do not restart a check that is still waiting for a lock.
         if self.isr_writes.round.is_empty() && self.isr_writes.waits_at.is_none() {
             self.isr_writes.round.extend(self.partitions.keys());
             self.isr_writes.round.reverse();
@@ -119,8 +120,8 @@ impl ReplicaManager {
         self.go_on_checking_lag(env);
     }
 
-    /// When lag was last to be looked at, and how much there may be; nothing while a change is under way, or still stands
-    /// in the queue.
+    /// Returns the time at which the last lag check was due, and the maximum lag. Returns `None` while an ISR change is
+    /// pending or queued.
     pub(in crate::broker) fn last_lag_check(&self, tp: TopicPartition) -> Option<(Time, Micros)> {
         let leader = self.partition(tp)?.leader()?;
         let next = self.timers.get(TimerKey::LagCheck)?;
@@ -167,7 +168,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Sets out to change the ISR. True if the partition is locked until that is decided.
+    /// Proposes an ISR change. Returns whether the partition is locked until the write completes.
     fn propose_isr(&mut self, tp: TopicPartition, proposal: IsrProposal, env: &mut Env<'_>) -> bool {
         let step = self.era.rules.isr_writer.step();
         let own = self.config.id;
@@ -202,8 +203,8 @@ impl ReplicaManager {
             Note::Replica(tp, ReplicaNote::IsrProposed { from, to, decided })
         });
         let partition = Arc::make_mut(partition);
-        let leader = partition.leader_mut().expect("only a leader proposes");
-        assert!(leader.pending.is_none(), "{tp}: one change of the ISR at a time");
+        let leader = partition.leader_mut().expect("only a leader proposes an ISR change");
+        assert!(leader.pending.is_none(), "{tp}: an ISR change was proposed while another is pending");
         if self.era.rules.planted.takes_proposals_for_written() {
             leader.isr.clone_from(&proposal.to);
         } else {
@@ -213,14 +214,14 @@ impl ReplicaManager {
         step == IsrWriteStep::WriteUnderLock
     }
 
-    /// The next ISR that is to be written. Whoever takes it brings back what became of it ([`ReplicaManager::on_isr_written`]).
+    /// Takes the next ISR write for ZooKeeper. The caller must report its result to [`ReplicaManager::on_isr_written`].
     #[inline]
     pub(in crate::broker) fn take_isr_write(&mut self) -> Option<IsrWrite> {
         let wanted = &mut self.isr_writes.wanted;
         (!wanted.is_empty()).then(|| wanted.remove(0))
     }
 
-    /// A write is decided: the new version of the state, or why it failed.
+    /// Handles the result of an ISR write: the new znode version, or the error.
     pub fn on_isr_written(
         &mut self,
         write: &IsrWrite,
@@ -232,10 +233,10 @@ impl ReplicaManager {
         }
         let tp = write.partition;
         if written == Err(KafkaError::UnknownServerError) && self.isr_writes.waits_at == Some(tp) {
-            // The exception ends this round of the check.
+            // In Kafka, the exception aborts the current lag check.
             self.isr_writes.round.clear();
         }
-        // The lock is this write's unless a LeaderAndIsr has taken over.
+        // The change is still pending unless a LeaderAndIsr has replaced the leader's state.
         let waits = self.pending_in(tp, write.leader_epoch).is_some_and(|to| *to == write.isr);
         if waits {
             match written {
@@ -245,7 +246,7 @@ impl ReplicaManager {
             if self.raise_high_watermark(tp, env) {
                 self.complete_waiting(tp, env);
             }
-            // The fetch that has led to this may have told a log start offset, too.
+            // The fetch that caused the ISR change may also have reported a new log start offset.
             self.complete_deletes(tp, env);
         }
         self.unlock(tp, env);
@@ -253,7 +254,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// What the pending change wants, if the partition still leads in this epoch.
+    /// Returns the proposed ISR of the pending change, if this broker still leads the partition in this epoch.
     fn pending_in(&self, tp: TopicPartition, epoch: LeaderEpoch) -> Option<&Vec<BrokerId>> {
         let partition = self.partition(tp).filter(|partition| partition.leader_epoch == epoch)?;
         partition.leader()?.pending.as_ref().map(|proposal| &proposal.to)
@@ -270,7 +271,7 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// The ISR is another one now.
+    /// Emits the note that the ISR has expanded or shrunk. `from` is the previous ISR.
     pub(in crate::broker) fn note_isr(&self, tp: TopicPartition, from: Vec<BrokerId>, env: &mut Env<'_>) {
         let admission = self.era.rules.isr_admission;
         let Some(leader) = self.partition(tp).and_then(Partition::leader) else { return };
@@ -285,7 +286,7 @@ impl ReplicaManager {
         });
     }
 
-    /// The ISR stays what it was.
+    /// Drops the pending ISR change after an error, and keeps the committed ISR.
     fn withdraw_isr(&mut self, tp: TopicPartition, error: KafkaError, env: &mut Env<'_>) {
         let Some(leader) = self.partition_mut(tp).and_then(|partition| partition.leader_mut()) else {
             return;
@@ -295,7 +296,7 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// What became of the AlterPartition request that was taken.
+    /// Handles the response or disconnect for the AlterPartition request in flight.
     pub fn on_alter_partition_answer(
         &mut self,
         answer: Result<AlterPartitionResponse, Disconnected>,
@@ -306,12 +307,13 @@ impl ReplicaManager {
         }
         let (answered, back_off) = self.alter_partition.on_answer(answer, self.era.rules.isr_answer);
         if back_off {
-            let at = env.now + crate::broker::alter_partition_queue::RETRY_BACKOFF;
+            let at = env.now + crate::broker::control::alter_partition_queue::RETRY_BACKOFF;
             self.timers.set(TimerKey::RetryAlterPartition, at);
         }
         for (tp, change, result) in answered {
             let leader = self.partition(tp).and_then(|partition| partition.leader());
-            // Compared by what is wanted, as Kafka does: an old answer may be taken for that of a new, equal request.
+            // Proposals are compared by value, as in Kafka, so an old response can be mistaken for that of a new, equal
+            // request.
             if leader.and_then(|leader| leader.pending.as_ref()) == Some(&change.proposal) {
                 self.on_isr_altered(tp, change.proposal, result, env);
             }
@@ -348,7 +350,7 @@ impl ReplicaManager {
                     let (epoch, version) = (partition.leader_epoch, partition.zk_version);
                     let id = partition.log.topic_id();
                     let queued = self.alter_partition.submit_with_id(tp, id, &proposal, epoch, version);
-                    assert!(queued, "the change that was answered stands in the queue no more");
+                    assert!(queued, "{tp}: an ISR change is still queued after its response");
                     note_refusal(tp, proposal.to, error, env);
                 }
             },

@@ -1,15 +1,17 @@
-//! What a leader knows of its followers and its ISR (the leader's half of `kafka.cluster.Partition`; `Replica`).
+//! A leader's state for its followers and its ISR (the leader's half of `kafka.cluster.Partition`; `Replica`).
 //!
-//! 1. On becoming leader, every follower's log end is unknown: it counts as below everything until it fetches.
-//!    Members of the ISR are taken to have been caught up just now; others, never.
-//! 2. A fetch at offset `n` says that the follower has everything below `n`. It was caught up *at the time of this
-//!    fetch* if that is the leader's log end, and *at the time of its last fetch* if it is what the log end was then:
-//!    a follower that is always one small batch behind is in sync.
-//! 3. The high watermark is the smallest log end over the ISR and those caught up within `replica.lag.time.max.ms`.
-//! 4. A change of the ISR is pending from the proposal until it is committed; what may be the ISR by then is the
-//!    *maximal* ISR: an entering member counts already, a leaving one still does.
+//! 1. A new leader does not know its followers' log end offsets. Each counts as lower than any offset until the
+//!    follower fetches. ISR members count as caught up at the time of the election, and other followers as never caught
+//!    up.
+//! 2. A fetch at offset `n` means that the follower has all records below `n`. The follower was caught up *at the time
+//!    of this fetch* if `n` is the leader's log end offset, and *at the time of its previous fetch* if `n` was the log
+//!    end offset then. A follower that is always one small batch behind therefore stays in sync.
+//! 3. The high watermark is the smallest log end offset of the ISR members and of the followers that were caught up
+//!    within `replica.lag.time.max.ms`.
+//! 4. An ISR change is pending from its proposal until it is committed. The *maximal* ISR covers both outcomes: it
+//!    includes a member that is joining and one that is leaving.
 //!
-//! Times here are of the *wall* clock, as in Kafka (`time.milliseconds`): a clock that jumps ahead makes followers lag.
+//! Times are *wall clock* times, as in Kafka (`time.milliseconds`), so a clock that jumps ahead makes followers lag.
 //!
 //! Left out: throttling of followers.
 
@@ -19,71 +21,71 @@ use crate::rules::isr_shrink::IsrShrink;
 use crate::rules::planted::Planted;
 use crate::time::{Micros, Timestamp};
 
-/// A leader's state.
+/// The state that a replica has only while it is the leader.
 #[derive(Clone, Debug)]
 pub struct LeaderState {
-    /// Where its own epoch began in its log.
+    /// The start offset of the current leader epoch.
     pub epoch_start: Offset,
-    /// The ISR as committed, in Kafka's order: members that return come last.
+    /// The committed ISR, in Kafka's order: members that rejoin are added at the end.
     pub isr: Vec<BrokerId>,
-    /// A change of the ISR that is not decided yet.
+    /// The ISR change that is proposed but not committed yet.
     pub pending: Option<IsrProposal>,
     /// The other assigned replicas, in the order of the assignment.
     pub followers: Vec<RemoteReplica>,
-    /// Those that were in the ISR and not assigned when the epoch began, as they were known last.
+    /// The last known state of the ISR members that were not in the assignment when the epoch started.
     pub(super) unassigned: Vec<RemoteReplica>,
 }
 
-/// A proposed ISR.
+/// A proposed ISR change.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IsrProposal {
-    /// The ISR it starts from.
+    /// The ISR before the change.
     pub from: Vec<BrokerId>,
-    /// The ISR it wants.
+    /// The ISR after the change.
     pub to: Vec<BrokerId>,
-    /// Everybody in one of the two.
+    /// The maximal ISR: the union of `from` and `to`.
     pub maximal: Vec<BrokerId>,
 }
 
 impl IsrProposal {
-    /// `follower` enters.
+    /// Creates a proposal that adds `follower` to the ISR.
     pub fn expand(isr: &[BrokerId], follower: BrokerId) -> IsrProposal {
-        debug_assert!(!isr.contains(&follower), "{follower} is in the ISR already");
+        debug_assert!(!isr.contains(&follower), "broker {follower} is already in the ISR");
         let mut to = isr.to_vec();
         to.push(follower);
         IsrProposal { from: isr.to_vec(), maximal: to.clone(), to }
     }
 
-    /// These leave.
+    /// Creates a proposal that removes `leaving` from the ISR.
     pub fn shrink(isr: &[BrokerId], leaving: &[BrokerId]) -> IsrProposal {
         let to = isr.iter().copied().filter(|member| !leaving.contains(member)).collect();
         IsrProposal { from: isr.to_vec(), maximal: isr.to_vec(), to }
     }
 
-    /// Whether members enter.
+    /// Returns whether the proposal adds members.
     pub fn is_expansion(&self) -> bool {
         self.to.len() > self.from.len()
     }
 }
 
-/// A follower, as its leader knows it.
+/// The leader's state for one follower (`Replica`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct RemoteReplica {
-    /// Who.
+    /// The follower's broker id.
     pub broker: BrokerId,
-    /// Everything below is in its log, as its last fetch said; [`Offset::NONE`] before its first.
+    /// The follower's log end offset from its last fetch, or [`Offset::NONE`] before its first fetch.
     pub log_end: Offset,
-    /// Where its log starts, as its last fetch said.
+    /// The follower's log start offset from its last fetch.
     pub log_start: Offset,
-    /// The latest time at which it is known to have had everything; `None` is never.
+    /// The last time at which the follower was caught up with the leader. `None` means never.
     pub last_caught_up: Option<Timestamp>,
-    /// When it last fetched.
+    /// The time of the follower's last fetch.
     pub last_fetch: Option<Timestamp>,
-    /// The leader's log end at that time.
+    /// The leader's log end offset at the follower's last fetch.
     pub leader_end_at_last_fetch: Offset,
-    /// The high watermark it was last told (KIP-392).
+    /// The high watermark that was last sent to the follower (KIP-392).
     pub told_high_watermark: Offset,
-    /// The life in which it last fetched, if it has said so (KIP-903).
+    /// The follower's broker epoch in its last fetch, if the request had one (KIP-903).
     pub life: Option<BrokerEpoch>,
 }
 
@@ -101,7 +103,7 @@ impl RemoteReplica {
         }
     }
 
-    /// Takes in a fetch (`Replica.updateFetchState`).
+    /// Updates the follower's state from a fetch at offset `at` (`Replica.updateFetchState`).
     #[inline]
     pub fn fetched(&mut self, at: Offset, log_start: Offset, leader_end: Offset, now: Timestamp) {
         if at >= leader_end {
@@ -115,25 +117,25 @@ impl RemoteReplica {
         self.last_fetch = Some(now);
     }
 
-    /// Takes in a fetch that says the same as the last one, of a leader's log that has not changed since.
+    /// Updates the follower's state from a repeat of its last fetch, when the leader's log has not changed.
     #[inline]
     pub fn fetched_again(&mut self, now: Timestamp) {
         self.fetched(self.log_end, self.log_start, self.leader_end_at_last_fetch, now);
     }
 
-    /// Where its log ends is unknown again. When it was last caught up stays known.
+    /// Resets the follower's position to unknown. Keeps the time at which it was last caught up.
     pub(super) fn forget_position(&mut self) {
         *self = RemoteReplica { last_caught_up: self.last_caught_up, ..RemoteReplica::new(self.broker) };
     }
 
-    /// Whether it had everything at some time within `lag` before `now`.
+    /// Returns whether the follower was caught up at some time within `lag` before `now`.
     pub fn caught_up_lately(&self, now: Timestamp, lag: Micros) -> bool {
         self.last_caught_up.is_some_and(|at| now.0.saturating_sub(at.0) <= lag.millis() as i64)
     }
 }
 
 impl LeaderState {
-    /// Other replicas, or another ISR, in the same epoch: what is known of those that stay is kept.
+    /// Applies a new replica list and ISR within the same leader epoch. Keeps the state of the remaining followers.
     pub fn update(&mut self, own: BrokerId, replicas: &[BrokerId], isr: &[BrokerId]) {
         let others = replicas.iter().filter(|replica| **replica != own);
         let known = |broker: &BrokerId| self.follower(*broker).copied();
@@ -142,8 +144,8 @@ impl LeaderState {
         (self.isr, self.pending) = (isr.to_vec(), None);
     }
 
-    /// The state of a replica that has just become leader with its log ending at `epoch_start`.
-    /// `before`: its state so far, if it led already; then what it knows of log ends stays.
+    /// Creates the state of a new leader whose log end offset is `epoch_start`. If the replica was already the leader,
+    /// `before` is its previous state, and the followers' log end offsets are kept.
     pub fn new(
         own: BrokerId,
         replicas: &[BrokerId],
@@ -171,32 +173,32 @@ impl LeaderState {
         LeaderState { epoch_start, isr: isr.to_vec(), pending: None, followers, unassigned }
     }
 
-    /// A follower, if it is assigned.
+    /// Returns a follower's state, if it is an assigned replica.
     #[inline]
     pub fn follower(&self, broker: BrokerId) -> Option<&RemoteReplica> {
         self.followers.iter().find(|follower| follower.broker == broker)
     }
 
-    /// A follower, if it is assigned.
+    /// Returns a follower's mutable state, if it is an assigned replica.
     #[inline]
     pub fn follower_mut(&mut self, broker: BrokerId) -> Option<&mut RemoteReplica> {
         self.followers.iter_mut().find(|follower| follower.broker == broker)
     }
 
-    /// Whether a follower could enter the ISR as far as that goes: it is outside, and no change is pending.
+    /// Returns whether an ISR expansion can be proposed for a follower: it is not in the ISR, and no change is pending.
     #[inline]
     pub fn has_room_for(&self, follower: BrokerId) -> bool {
         self.pending.is_none() && !self.isr.contains(&follower)
     }
 
-    /// The ISR with what is proposed; the committed ISR while nothing is.
+    /// Returns the union of the committed ISR and any proposed ISR.
     #[inline]
     pub fn maximal_isr(&self) -> &[BrokerId] {
         self.pending.as_ref().map_or(&self.isr, |proposal| &proposal.maximal)
     }
 
-    /// Where the high watermark could be, given the leader's own log end. It never goes back: the caller takes the
-    /// larger. `may_enter`: whether a replica outside the ISR can enter it.
+    /// Computes the candidate for the high watermark from the leader's log end offset. The caller uses it only if it is
+    /// higher than the current value. `may_enter` says whether a replica outside the ISR is eligible to join.
     pub fn high_watermark(
         &self,
         (rule, planted): (HighWatermark, Planted),
@@ -226,14 +228,14 @@ impl LeaderState {
         lowest
     }
 
-    /// The smallest log start offset of the live replicas, of which the leader's own is one. One that has not fetched yet,
-    /// or does not tell (up to 0.10.2), counts as below everything.
+    /// Returns the smallest log start offset of the live replicas, including the leader. A follower that has not
+    /// fetched yet, or does not report the offset (up to 0.10.2), counts as lower than any offset.
     pub fn low_watermark(&self, own_start: Offset, is_live: impl Fn(BrokerId) -> bool) -> Offset {
         let live = self.followers.iter().filter(|follower| is_live(follower.broker));
         live.map(|follower| follower.log_start).fold(own_start, Offset::min)
     }
 
-    /// Members of the ISR that have to leave. None while a change is pending.
+    /// Returns the lagging ISR members that must be removed. Returns none while an ISR change is pending.
     pub fn lagging(&self, rule: IsrShrink, own_end: Offset, now: Timestamp, lag: Micros) -> Vec<BrokerId> {
         if self.pending.is_some() {
             return Vec::new();
@@ -278,17 +280,17 @@ mod tests {
         assert_eq!(
             leader.lagging(IsrShrink::CaughtUpStays, Offset(5), Timestamp(1_010_001), LAG),
             ids([2]),
-            "nor within the lag time; broker 3 is not in the ISR"
+            "broker 2 has not fetched within the lag time; broker 3 is not in the ISR"
         );
     }
 
     #[test]
-    fn a_lone_member_waits_for_nobody() {
+    fn the_high_watermark_is_the_log_end_if_only_the_leader_is_in_the_isr() {
         assert_eq!(high_watermark(&leader(&ids([1])), 1_000_000), Offset(5));
     }
 
     #[test]
-    fn one_that_is_about_to_return_counts_before_it_is_a_member() {
+    fn a_caught_up_follower_outside_the_isr_limits_the_high_watermark() {
         let mut leader = leader(&ids([1]));
         leader.follower_mut(BrokerId(3)).unwrap().fetched(
             Offset(4),
@@ -300,12 +302,12 @@ mod tests {
         let nobody = |_| false;
         let rule = (HighWatermark::MaximalIsr, Planted::None);
         let alone = leader.high_watermark(rule, Offset(5), Timestamp(1_001_000), LAG, nobody);
-        assert_eq!(alone, Offset(5), "it could not enter anyway");
-        assert_eq!(high_watermark(&leader, 1_010_501), Offset(5), "it has been silent for too long");
+        assert_eq!(alone, Offset(5), "broker 3 is not eligible for the ISR");
+        assert_eq!(high_watermark(&leader, 1_010_501), Offset(5), "broker 3 has not fetched for too long");
     }
 
     #[test]
-    fn always_one_batch_behind_is_caught_up_as_of_the_fetch_before() {
+    fn a_follower_one_batch_behind_is_caught_up_as_of_its_previous_fetch() {
         let mut leader = leader(&ids([1, 2]));
         let follower = leader.follower_mut(BrokerId(2)).unwrap();
         follower.fetched(Offset(3), Offset(0), Offset(5), Timestamp(1_000_100));
@@ -317,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_that_leads_on_keeps_the_log_ends() {
+    fn a_reelected_leader_keeps_the_followers_log_end_offsets() {
         let mut before = leader(&ids([1, 2, 3]));
         for broker in [2, 3] {
             let follower = before.follower_mut(BrokerId(broker)).unwrap();
@@ -332,11 +334,11 @@ mod tests {
             Some(&before),
         );
         assert_eq!(high_watermark(&after, 1_002_000), Offset(4));
-        assert_eq!(after.follower(BrokerId(3)).unwrap().last_caught_up, None, "no member any more");
+        assert_eq!(after.follower(BrokerId(3)).unwrap().last_caught_up, None, "broker 3 left the ISR");
     }
 
     #[test]
-    fn a_pending_member_counts_on_both_sides_of_a_change() {
+    fn the_maximal_isr_includes_joining_and_leaving_members() {
         let mut leader = leader(&ids([1]));
         leader.pending = Some(IsrProposal::expand(&leader.isr, BrokerId(2)));
         assert_eq!(leader.maximal_isr(), ids([1, 2]));

@@ -1,12 +1,13 @@
-//! Where does a partition begin, end, or reach a timestamp? (`Partition.fetchOffsetForTimestamp`)
+//! Handles ListOffsets: a partition's earliest offset, latest offset, or offset for a timestamp
+//! (`Partition.fetchOffsetForTimestamp`).
 //!
-//! Only the leader answers. A follower is told its log end, a client the high watermark, or the last stable offset if it
-//! reads committed records alone (by time: rule `offset-by-time`); whether a new leader may tell a client its high watermark
-//! is decided by the rule `end-offset`.
+//! Only the leader responds. The latest offset is the log end offset for a follower and the high watermark for a
+//! client, or the last stable offset with `read_committed` (for timestamps, see rule `offset-by-time`). The rule
+//! `end-offset` decides whether a new leader may return its high watermark to a client.
 //!
 //! Left out: versions 0 (several offsets) and 7 (the largest timestamp, KIP-734).
 
-use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
@@ -16,11 +17,11 @@ use crate::note::{Note, ReplicaNote};
 use crate::time::Timestamp;
 use std::collections::BTreeSet;
 
-/// The first version whose answer carries the offset's leader epoch (KIP-320).
+/// The first ListOffsets version whose response contains the offset's leader epoch (KIP-320).
 const CARRIES_EPOCH: i16 = 4;
 
 impl ReplicaManager {
-    /// Where does a partition begin or end? Replies itself.
+    /// Handles ListOffsets and sends the response.
     pub fn on_list_offsets(
         &mut self,
         reply_to: ReplyTo,
@@ -116,7 +117,7 @@ impl ReplicaManager {
                 };
                 match found {
                     Some((offset, at)) => Ok(listed(offset, at, log.epoch_at(offset))),
-                    // Perhaps only the high watermark is too low yet.
+                    // No match may only mean that a new leader's high watermark has not caught up yet.
                     None => known.map(|()| listed(Offset::NONE, Timestamp::NONE, None)),
                 }
             }

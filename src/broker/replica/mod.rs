@@ -1,4 +1,4 @@
-//! What a broker stores, and who may read, write and count as in sync (`ReplicaManager`, `kafka.cluster.Partition`).
+//! A broker's replicas: their logs, reads and writes, and the ISR (`ReplicaManager`, `kafka.cluster.Partition`).
 
 pub mod checkpoints;
 mod current_leader;

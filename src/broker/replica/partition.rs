@@ -5,15 +5,18 @@
 //!   Idle ---------------> Follower <---------------> Leader
 //! ```
 //!
-//! - *Idle*: found on disk, or created while its leader was unknown; the controller has not given it a role.
-//! - *Follower* of a leader, from which it fetches; its high watermark is what the leader says, as far as its log goes.
-//! - *Leader*: the only role in which it takes records, and decides on high watermark and ISR ([`super::leader`]).
+//! - *Idle*: the replica was found on disk, or created while its leader was unknown. The controller has not given it a
+//!   role.
+//! - *Follower*: the replica fetches from a leader. Its high watermark is the leader's, limited to its own log end
+//!   offset.
+//! - *Leader*: the only role that accepts produced records and maintains the high watermark and the ISR
+//!   ([`super::leader`]).
 //!
-//! The high watermark never lies above the log's end. Kafka up to 2.3 lets it stand there between a truncation and the
-//! next fetch; nothing reads it meanwhile.
+//! The high watermark is never above the log end offset. In Kafka up to 2.3 it can be, between a truncation and the
+//! next fetch, but nothing reads it during that time.
 
-use crate::broker::leader::LeaderState;
-use crate::broker::view::{ReplicaView, Role};
+use crate::broker::replica::leader::LeaderState;
+use crate::broker::replica::view::{ReplicaView, Role};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, TopicPartition, ZkVersion};
 use crate::log::partition_log::PartitionLog;
@@ -23,47 +26,48 @@ use crate::rules::Rules;
 /// A replica of a partition.
 #[derive(Clone, Debug)]
 pub struct Partition {
-    /// Which partition.
+    /// The topic and partition number.
     pub tp: TopicPartition,
-    /// Its log.
+    /// The replica's log.
     pub log: PartitionLog,
-    /// Its high watermark: never above the log's end.
+    /// The replica's high watermark, which is never above the log end offset.
     pub high_watermark: Offset,
-    /// Whether Kafka's lies below the log, so that a leader cannot raise it (rule `emptied-log`).
+    /// Whether Kafka's high watermark would be below the log start offset, so that a leader cannot advance it (rule
+    /// `emptied-log`).
     pub(in crate::broker) lost_high_watermark: bool,
-    /// The leader epoch it is in; [`LeaderEpoch::NONE`] until the controller has spoken.
+    /// The current leader epoch, or [`LeaderEpoch::NONE`] until the controller has sent one.
     pub leader_epoch: LeaderEpoch,
-    /// The epoch of the controller that decided so; an ISR change carries it on.
+    /// The epoch of the controller that sent the current state. ISR writes include it.
     pub controller_epoch: ControllerEpoch,
-    /// The version of the state it was told, or has written since.
+    /// The version of the partition state (the partition epoch), from the controller or from the last ISR change.
     pub zk_version: ZkVersion,
     /// Assigned replicas, preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// Whether the controller has named it since the broker started. Nobody is served by a replica that was only found
-    /// on disk, and the high watermark checkpoint does not list it.
+    /// Whether the controller has assigned this replica since the broker started. A replica that was only found on disk
+    /// serves no requests and is not listed in the high watermark checkpoint.
     pub hosted: bool,
-    /// What made it cut its log last, in this life.
+    /// The rule that caused the last truncation of the log in this broker incarnation.
     pub last_cut: Option<Decided>,
-    /// What it is.
+    /// Whether the replica is leader, follower or idle.
     pub role: PartitionRole,
 }
 
-/// What a replica is, with what belongs to it.
+/// The role of a replica, with the state that belongs to the role.
 #[derive(Clone, Debug)]
 pub enum PartitionRole {
-    /// It leads.
+    /// The replica is the leader.
     Leader(LeaderState),
-    /// It follows this leader ([`BrokerId::NONE`]: nobody at present).
+    /// The replica is a follower.
     Follower {
-        /// The leader.
+        /// The leader that the replica follows, or [`BrokerId::NONE`] if the partition has no leader.
         leader: BrokerId,
     },
-    /// The controller has not given it a role since the broker started.
+    /// The controller has not given the replica a role since the broker started.
     Idle,
 }
 
 impl Partition {
-    /// A replica without a role. `checkpointed`: its high watermark as the checkpoint has it.
+    /// Creates a replica without a role. `checkpointed` is its high watermark from the checkpoint file.
     pub fn idle(tp: TopicPartition, log: PartitionLog, checkpointed: Option<Offset>) -> Partition {
         let mut partition = Partition {
             tp,
@@ -82,12 +86,12 @@ impl Partition {
         partition
     }
 
-    /// Whether this broker leads.
+    /// Returns whether this replica is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, PartitionRole::Leader(_))
     }
 
-    /// Its state as leader, if it leads.
+    /// Returns the leader state, if this replica is the leader.
     #[inline]
     pub fn leader(&self) -> Option<&LeaderState> {
         match &self.role {
@@ -96,7 +100,7 @@ impl Partition {
         }
     }
 
-    /// Its state as leader, if it leads.
+    /// Returns the mutable leader state, if this replica is the leader.
     #[inline]
     pub fn leader_mut(&mut self) -> Option<&mut LeaderState> {
         match &mut self.role {
@@ -105,7 +109,7 @@ impl Partition {
         }
     }
 
-    /// The leader it follows, if it follows.
+    /// Returns the partition's leader, if this replica is a follower.
     pub fn followed(&self) -> Option<BrokerId> {
         match self.role {
             PartitionRole::Follower { leader } => Some(leader),
@@ -113,10 +117,10 @@ impl Partition {
         }
     }
 
-    /// Whether it may serve somebody who believes in `asker`'s epoch (`getLocalLog`).
+    /// Checks that this replica may serve a request whose current leader epoch is `asker` (`getLocalLog`).
     ///
     /// # Errors
-    /// Why it may not: the epoch first, then the role.
+    /// If the epoch does not match (checked first), or the replica does not have the required role.
     #[inline]
     pub fn serves(
         &self,
@@ -140,7 +144,7 @@ impl Partition {
         !matches!(self.role, PartitionRole::Idle)
     }
 
-    /// `min.insync.replicas` as it applies.
+    /// Returns the effective `min.insync.replicas` that this replica enforces.
     pub fn min_insync_replicas(&self, rules: &Rules) -> usize {
         match rules.planted.ignores_the_minimum() {
             true => 1,
@@ -148,17 +152,17 @@ impl Partition {
         }
     }
 
-    /// How many in-sync replicas the topic promises, whatever this broker makes of it.
+    /// Returns the effective `min.insync.replicas` of the topic, ignoring planted mistakes.
     fn promised_minimum(&self, rules: &Rules) -> usize {
         rules.high_watermark.effective_minimum(self.log.config().min_insync_replicas, self.replicas.len())
     }
 
-    /// How many replicas count for `min.insync.replicas`, of which so many are in the ISR.
+    /// Returns the number of replicas that count towards `min.insync.replicas` when the ISR has `isr` members.
     pub fn in_sync(&self, isr: usize, rules: &Rules) -> usize {
         if rules.planted.counts_all_replicas() { self.replicas.len() } else { isr }
     }
 
-    /// Bytes of whole batches from the one that holds `from` on, below `limit`; counting stops at `enough`.
+    /// Returns the size of the whole batches from the one that contains `from` up to `limit`, but at most `enough`.
     pub fn readable_bytes(&self, from: Offset, limit: Offset, enough: u64) -> u64 {
         if from >= limit {
             return 0;
@@ -173,12 +177,12 @@ impl Partition {
         bytes.min(enough)
     }
 
-    /// A high watermark within the log.
+    /// Clamps a high watermark to the range from the log start offset to the log end offset.
     pub fn bounded(&self, high_watermark: Offset) -> Offset {
         high_watermark.max(self.log.start_offset()).min(self.log.end_offset())
     }
 
-    /// What others may see of it.
+    /// Returns a read-only view of this replica.
     pub fn view(&self, rules: &Rules) -> ReplicaView<'_> {
         let leader = self.leader();
         ReplicaView {

@@ -1,7 +1,7 @@
-//! What a leader writes down about its followers, beside the offsets of their good fetches ([`super::fetch`]).
+//! Updates a leader's state for its followers from their Fetch requests ([`super::fetch`]).
 
-use crate::broker::partition::Partition;
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::ids::{BrokerId, Offset, TopicPartition};
 use crate::messages::fetch::FetchResponse;
 use crate::node::Env;
@@ -9,7 +9,8 @@ use crate::note::{Decided, Note};
 use crate::time::Timestamp;
 
 impl ReplicaManager {
-    /// Writes down which followers were there, before somebody wants to know, or their replicas get another role.
+    /// Applies the follower fetch times that the fetch sessions have deferred. Must be called before those times are
+    /// read, and before a replica changes its role.
     pub(in crate::broker) fn take_in_heard(&mut self) {
         if !self.fetch_sessions.has_heard() {
             return;
@@ -28,7 +29,7 @@ impl ReplicaManager {
         self.fetch_sessions.last_heard(tp, follower).or(remote.last_fetch)
     }
 
-    /// A follower's fetch was refused (rule `refused-follower`).
+    /// Handles an error in a follower's fetch. Depending on rule `refused-follower`, resets the follower's position.
     pub(super) fn on_refused(&mut self, tp: TopicPartition, follower: BrokerId, env: &mut Env<'_>) {
         let remote = self.partition(tp).and_then(|partition| partition.leader()?.follower(follower));
         let is_known = remote.is_some_and(|remote| remote.log_end != Offset::NONE);
@@ -43,7 +44,7 @@ impl ReplicaManager {
         env.mark(tp);
     }
 
-    /// Puts the high watermarks that a fetch has raised into its answer (rule `raising-fetch`).
+    /// Updates a fetch's response with the high watermarks that the same fetch has advanced (rule `raising-fetch`).
     pub(super) fn tell_raised(&self, answer: &mut FetchResponse, env: &mut Env<'_>) {
         env.note(|| Note::Ruled(Decided::by(self.era.rules.raising_fetch)));
         for fetched in answer.partitions.iter_mut().filter(|fetched| fetched.error.is_none()) {

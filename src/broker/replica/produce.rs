@@ -1,22 +1,25 @@
-//! A producer appends (`ReplicaManager.appendRecords`, `Partition.appendRecordsToLeader`, `DelayedProduce`).
+//! Handles Produce requests (`ReplicaManager.appendRecords`, `Partition.appendRecordsToLeader`, `DelayedProduce`).
 //!
-//! 1. Each batch is refused or appended on its own; one that is refused does not hold up the others.
-//! 2. An append may raise the high watermark at once, if the ISR is the leader alone. Followers that wait get the records.
-//! 3. `acks=0`: no answer, but a refusal closes the connection, so that the producer looks for the leader anew.
-//!    `acks=1`: the answer. `acks=all`: the request waits until the high watermark has passed every batch.
-//! 4. While it waits: leadership lost is NOT_LEADER_OR_FOLLOWER; passed with an ISR that is too small by now is
-//!    NOT_ENOUGH_REPLICAS_AFTER_APPEND; out of time is REQUEST_TIMED_OUT. In all three the records are in the log.
+//! 1. Each partition's batch is refused or appended independently of the others.
+//! 2. An append advances the high watermark immediately if the leader is the only ISR member. Delayed follower fetches
+//!    complete with the new records.
+//! 3. With `acks=0` there is no response, but an error closes the connection so that the producer refreshes its
+//!    metadata. With `acks=1` the response is immediate. With `acks=all` the request waits until the high watermark has
+//!    passed every batch.
+//! 4. A waiting request gets NOT_LEADER_OR_FOLLOWER if leadership is lost, NOT_ENOUGH_REPLICAS_AFTER_APPEND if the high
+//!    watermark passes it while the ISR is too small, and REQUEST_TIMED_OUT if it expires. In all three cases the
+//!    records are in the log.
 //!
-//! Of an idempotent producer a batch may come that the log has already: nothing is appended, and the answer is that of
-//! the first time, also as far as it waits for the ISR ([`crate::log::producer_state`]).
+//! A duplicate batch from an idempotent producer is not appended. It gets the offsets of the original batch, and waits
+//! for the high watermark in the same way ([`crate::log::producer_state`]).
 //!
-//! Coordinators of this broker append likewise, as with `acks=all`, and are told instead of answered.
+//! This broker's coordinators append through the same path, as with `acks=all`, and get a result instead of a response.
 //!
 //! Left out: record errors (KIP-467), conversion of old formats.
 
-use crate::broker::partition::Partition;
-use crate::broker::purgatory::Delayed;
-use crate::broker::replica_manager::{Blocked, ReplicaManager};
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::purgatory::Delayed;
+use crate::broker::replica::replica_manager::{Blocked, ReplicaManager};
 use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::log::batch::{RecordBatch, RecordSet};
@@ -29,39 +32,39 @@ use crate::rules::Rules;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
-/// The first version whose answer carries the log start offset (KIP-107).
+/// The first Produce version whose response contains the log start offset (KIP-107).
 const CARRIES_LOG_START: i16 = 5;
-/// The first version whose refusal names the leader (KIP-951).
+/// The first Produce version whose error responses contain the current leader (KIP-951).
 const NAMES_LEADER: i16 = 10;
 
-/// A produce that waits for the high watermark.
+/// A produce request that is waiting for the high watermark.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct DelayedProduce {
     tells: Tells,
     batches: Vec<Appended>,
 }
 
-/// Who is told what became of an append.
+/// The recipient of an append's result.
 #[derive(Copy, Clone, Debug)]
 enum Tells {
-    /// A producer.
+    /// A producer, which gets a Produce response.
     Producer(ReplyTo),
-    /// Somebody in this broker, by a ticket.
+    /// A component of this broker, with the ticket that identifies its append.
     Owner(Owner, u64),
 }
 
-/// Who in this broker appends.
+/// A component of this broker that appends records.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::broker) enum Owner {
-    /// The coordinator of groups.
+    /// The group coordinator.
     Groups,
-    /// The coordinator of transactions.
+    /// The transaction coordinator.
     Transactions,
-    /// Whoever writes the ends of transactions.
+    /// The WriteTxnMarkers handler.
     Markers,
 }
 
-/// What somebody in this broker appends.
+/// An append by a component of this broker.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct ForCoordinator {
     pub owner: Owner,
@@ -69,28 +72,28 @@ pub(in crate::broker) struct ForCoordinator {
     pub records: RecordSet,
     pub acks: Acks,
     pub timeout: Micros,
-    /// This broker.
+    /// This broker's address.
     pub own: NodeId,
 }
 
-/// One batch of it.
+/// The status of one partition's batch in a produce request.
 #[derive(Clone, Debug)]
 struct Appended {
-    /// The answer, if nothing changes it.
+    /// The partition's result so far.
     outcome: ProduceOutcome,
-    /// The high watermark that it waits for.
+    /// The high watermark that the partition must reach.
     required: Offset,
-    /// Whether it still waits.
+    /// Whether the batch is still waiting for the high watermark.
     waits: bool,
-    /// Whether a refusal names the leader.
+    /// Whether an error response contains the current leader.
     names_leader: bool,
 }
 
-/// Where what a producer sent stands in the log.
+/// The position of a produced batch in the log.
 enum Landed {
-    /// From this offset on, as it now is.
+    /// The records were appended at this offset. The record set is as the log stores it.
     Appended(Offset, RecordSet),
-    /// Where it was appended the first time that it was sent.
+    /// The batch is a duplicate of the one at these offsets, and was not appended.
     Before { first: Offset, last: Offset, timestamp: Timestamp },
 }
 
@@ -101,7 +104,7 @@ impl Delayed for DelayedProduce {
 }
 
 impl ReplicaManager {
-    /// A producer appends. Replies itself, now or later.
+    /// Handles a Produce request. Sends the response now or later.
     pub fn on_produce(
         &mut self,
         reply_to: ReplyTo,
@@ -116,8 +119,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Like [`ReplicaManager::on_produce`], for a request of which some partitions have failed a check or the verification of
-    /// their transaction.
+    /// Like [`ReplicaManager::on_produce`], for a request in which the partitions in `refused` have failed a check or
+    /// the verification of their transaction.
     pub(in crate::broker) fn on_produce_verified(
         &mut self,
         reply_to: ReplyTo,
@@ -133,8 +136,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Checks that the metadata cache contains a partition that a Produce or Fetch names. With ZooKeeper a broker can lead a
-    /// partition before UpdateMetadata has added it to the cache, and after UpdateMetadata has removed it.
+    /// Checks that the metadata cache contains a partition that a Produce or Fetch names. In ZooKeeper mode a broker
+    /// can lead a partition before UpdateMetadata has added it to the cache, and after UpdateMetadata has removed it.
     #[inline]
     pub(in crate::broker) fn check_exists(&self, tp: TopicPartition) -> Result<(), KafkaError> {
         let has_topic = || self.metadata.partitions_of(tp.topic).is_some();
@@ -143,7 +146,7 @@ impl ReplicaManager {
         if exists { Ok(()) } else { Err(KafkaError::UnknownTopicOrPartition) }
     }
 
-    /// What became of appends of somebody in this broker since this was asked last.
+    /// Removes and returns the results of the completed appends of one component of this broker.
     #[inline]
     pub(in crate::broker) fn take_stored(&mut self, owner: Owner) -> Vec<(u64, Result<Offset, KafkaError>)> {
         if self.stored.is_empty() {
@@ -197,7 +200,8 @@ impl ReplicaManager {
         }
     }
 
-    /// Somebody in this broker appends. What became of it says [`ReplicaManager::take_stored`], now or later.
+    /// Appends records for a component of this broker. [`ReplicaManager::take_stored`] returns the result, now or
+    /// later.
     pub(in crate::broker) fn append_for_coordinator(
         &mut self,
         tp: TopicPartition,
@@ -220,7 +224,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// Every reason not to append, but for those that only the log can tell.
+    /// Checks leadership and `min.insync.replicas` before an append.
     fn refuse_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
         let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;
         let in_sync = partition.in_sync(leader.isr.len(), rules);
@@ -230,7 +234,7 @@ impl ReplicaManager {
         Ok(())
     }
 
-    /// A compacted topic keeps the last record of each key: every record must have one.
+    /// Returns whether the topic is compacted and a record has no key, which compaction requires.
     fn refuse_keyless(partition: &Partition, records: &RecordSet) -> bool {
         let lacks_key = |batch: &RecordBatch| batch.records().flatten().any(|record| record.key.is_none());
         partition.log.config().cleanup.compact && records.entries().iter().any(lacks_key)
@@ -256,7 +260,7 @@ impl ReplicaManager {
         let afterwards =
             accepted == Err(KafkaError::NotEnoughReplicas) && rules.planted.refuses_after_the_append();
         if afterwards {
-            // What is said of it stays the same.
+            // Planted mistake: the records are appended although the response is an error.
             let _ = self.append_to_log(tp, records.clone(), env);
             env.mark(tp);
         }
@@ -286,7 +290,7 @@ impl ReplicaManager {
                 self.complete_fetches(tp, env);
             }
         } else if appended.is_ok() && self.raise_high_watermark(tp, env) {
-            // Somebody for whom it waited may have been silent for too long meanwhile.
+            // A follower that held back the high watermark may have exceeded the lag time in the meantime.
             self.complete_delayed(tp, env);
         }
         let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);
@@ -316,12 +320,12 @@ impl ReplicaManager {
         records: RecordSet,
         env: &mut Env<'_>,
     ) -> Result<Landed, KafkaError> {
-        let partition = self.partitions.get_mut(tp).expect("refused if there is none");
+        let partition = self.partitions.get_mut(tp).expect("the partition was validated before the append");
         let epoch = if self.stamps_epochs { partition.leader_epoch } else { LeaderEpoch::NONE };
         let log = &mut Arc::make_mut(partition).log;
         let base_offset = log.end_offset();
         if self.era.rules.planted.appends_twice() {
-            // What is answered is the second.
+            // Planted mistake: the records are appended twice, and the response is based on the second append.
             let _ = log.append_set_as_leader(records.clone(), epoch, env.now, env.wall, &mut *env.disk);
         }
         match log.append_set_as_leader(records, epoch, env.now, env.wall, &mut *env.disk) {
@@ -333,7 +337,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Looks at the produces that wait for a partition: its high watermark rose, or its role changed.
+    /// Tries to complete the delayed produces that watch a partition, after its high watermark or role has changed.
     pub(in crate::broker) fn complete_produces(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         if self.era.rules.planted.leaves_produces_waiting() {
             return;
@@ -349,7 +353,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Whether a produce waits for nothing any more, of those that watch a partition.
+    /// Returns whether a delayed produce that watches this partition could be completed.
     pub(in crate::broker) fn has_ripe_produce(&self, tp: TopicPartition) -> bool {
         self.produces.watching(tp).map(|id| &self.produces.get(id).batches).any(|batches| {
             let mut waiting = batches.iter().filter(|batch| batch.waits);
@@ -361,7 +365,7 @@ impl ReplicaManager {
         self.are_satisfied(&mut produce.batches, only)
     }
 
-    /// Whether nothing waits any more, having looked at the batches of one partition, or at all.
+    /// Updates the status of the waiting batches, of partition `only` or of all. Returns whether none is still waiting.
     fn are_satisfied(&self, batches: &mut [Appended], only: Option<TopicPartition>) -> bool {
         let mut satisfied = true;
         for batch in batches.iter_mut().filter(|batch| batch.waits) {
@@ -380,7 +384,7 @@ impl ReplicaManager {
         satisfied
     }
 
-    /// Whether everybody who has to have everything below `required` has it (`checkEnoughReplicasReachOffset`).
+    /// Returns whether enough replicas have all records below `required` (`checkEnoughReplicasReachOffset`).
     fn reached(&self, tp: TopicPartition, required: Offset) -> Result<bool, KafkaError> {
         let partition = self.hosted(tp)?;
         let rules = &self.era.rules;
@@ -398,7 +402,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Out of time: what still waits is told so.
+    /// Expires a delayed produce: the batches that are still waiting get REQUEST_TIMED_OUT.
     pub(in crate::broker) fn answer_produce(&mut self, mut produce: DelayedProduce, env: &mut Env<'_>) {
         for batch in produce.batches.iter_mut().filter(|batch| batch.waits) {
             batch.outcome.result = Err(KafkaError::RequestTimedOut);

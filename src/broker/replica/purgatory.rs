@@ -1,62 +1,62 @@
-//! Requests that wait for something to happen to a partition (`DelayedOperationPurgatory`).
+//! Delayed requests that wait for a change to a partition (`DelayedOperationPurgatory`).
 //!
-//! 1. A request is parked with the partitions it watches and the time at which it is answered whatever has happened.
-//! 2. Who changes a partition looks at the requests that watch it, and at no others, and takes out those that are complete.
-//! 3. What has run out of time is taken out by [`Purgatory::pop_due`].
+//! 1. A request is parked with the partitions that it watches and the deadline at which it expires.
+//! 2. Code that changes a partition checks only the requests that watch it, and removes those that are complete.
+//! 3. [`Purgatory::pop_due`] removes expired requests.
 //!
-//! A request that is taken out watches nothing any more. Kafka leaves the others' watch lists as they are and purges them
-//! now and then; nobody can see the difference. Here the list of who comes again with the same one stays, too.
+//! A removed request stops watching all its partitions. Kafka instead purges the other watch lists periodically, which
+//! has the same visible behaviour. As an optimization, the watch list of a fetch session is kept for its next request.
 
 use crate::ids::TopicPartition;
 use crate::partition_map::PartitionMap;
 use crate::time::Time;
 use std::sync::Arc;
 
-/// A parked request.
+/// The id of a request in a purgatory.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct OperationId(u32);
 
-/// What can be parked.
+/// A request that can wait in a purgatory (`DelayedOperation`).
 pub trait Delayed {
-    /// The partitions it watches.
+    /// Returns the partitions that the request watches.
     fn watched(&self) -> impl Iterator<Item = TopicPartition>;
 
-    /// The same as a list, if whoever sent it will come again with this very list: then nobody writes down again who
-    /// watches what.
+    /// Returns the watched partitions as a shared list, if the sender's next request will use the same list. The
+    /// purgatory then reuses the watch entries.
     fn standing(&self) -> Option<&Arc<[TopicPartition]>> {
         None
     }
 }
 
-/// Parked requests of one kind.
+/// The delayed requests of one kind.
 #[derive(Clone, Debug)]
 pub struct Purgatory<T> {
     parked: Vec<Option<(T, Seat)>>,
     free: Vec<OperationId>,
     watchers: PartitionMap<Vec<Seat>>,
-    /// Who watches; some stay while nobody sits there.
+    /// The watchers, by id. A watcher with a shared list is kept between requests.
     seats: Vec<Watcher>,
     free_seats: Vec<Seat>,
     vacant: Vec<Seat>,
-    /// How many were parked so far.
+    /// The number of requests parked so far.
     count: u64,
-    /// When each runs out of time, by its place; never where none is parked.
+    /// The deadline of each request, by id. `Time::NEVER` for an unused id.
     deadlines: Vec<Time>,
     earliest: Time,
 }
 
-/// The place of a watcher.
+/// The index of a watcher.
 type Seat = u32;
 
-/// Who watches a list of partitions.
+/// An entry that watches a list of partitions for one request at a time.
 #[derive(Clone, Default, Debug)]
 struct Watcher {
-    /// How many were parked before, and the request: none if it has been taken out, and the next one is waited for.
+    /// The sequence number and id of the current request. `None` while the watcher is kept for the next request.
     parked: Option<(u64, OperationId)>,
     standing: Option<Arc<[TopicPartition]>>,
 }
 
-/// So many seats are kept for who may come again: a fetcher comes back soon, or has gone.
+/// The maximum number of vacant watchers to keep. A fetcher either sends its next request soon or has gone.
 const KEPT: usize = 32;
 
 impl<T> Default for Purgatory<T> {
@@ -92,7 +92,7 @@ impl<T: Delayed> Purgatory<T> {
         id
     }
 
-    /// The seat that was kept for a request, or a new one.
+    /// Returns the watcher that was kept for this request's shared list, or a new watcher.
     fn seat_for(&mut self, operation: &T) -> Seat {
         let standing = operation.standing();
         let is_kept = |seat: &Seat| {
@@ -139,30 +139,30 @@ impl<T: Delayed> Purgatory<T> {
         seats.iter().any(|seat| self.seats[*seat as usize].parked.is_some())
     }
 
-    /// A parked request.
+    /// Returns the parked request with this id.
     #[inline]
     pub fn get(&self, id: OperationId) -> &T {
-        &self.parked[id.0 as usize].as_ref().expect("a watcher is parked").0
+        &self.parked[id.0 as usize].as_ref().expect("the request is in the purgatory").0
     }
 
-    /// A parked request.
+    /// Returns the parked request with this id for modification.
     pub fn get_mut(&mut self, id: OperationId) -> &mut T {
-        &mut self.parked[id.0 as usize].as_mut().expect("a watcher is parked").0
+        &mut self.parked[id.0 as usize].as_mut().expect("the request is in the purgatory").0
     }
 
-    /// Takes a request out.
+    /// Removes a request from the purgatory and returns it.
     pub fn take(&mut self, id: OperationId) -> T {
         let deadline = std::mem::replace(&mut self.deadlines[id.0 as usize], Time::NEVER);
         if deadline == self.earliest {
             self.earliest = self.deadlines.iter().copied().min().unwrap_or(Time::NEVER);
         }
-        let (operation, seat) = self.parked[id.0 as usize].take().expect("a request is taken out once");
+        let (operation, seat) = self.parked[id.0 as usize].take().expect("the request is in the purgatory");
         self.free.push(id);
         self.leave(seat, &operation);
         operation
     }
 
-    /// Nobody sits there any more. Who comes again finds the seat as it was.
+    /// Detaches a request from its watcher. A watcher with a shared list is kept for the next request.
     fn leave(&mut self, seat: Seat, operation: &T) {
         let watcher = &mut self.seats[seat as usize];
         watcher.parked = None;
@@ -187,12 +187,12 @@ impl<T: Delayed> Purgatory<T> {
         self.free_seats.push(seat);
     }
 
-    /// When the next request runs out of time.
+    /// Returns the earliest deadline of any parked request.
     pub fn deadline(&self) -> Option<Time> {
         (self.earliest != Time::NEVER).then_some(self.earliest)
     }
 
-    /// Takes out one request that has run out of time: the earliest, and of several the one in the first place.
+    /// Removes and returns one expired request: that with the earliest deadline, and among equals the lowest id.
     #[inline]
     pub fn pop_due(&mut self, now: Time) -> Option<T> {
         if self.earliest > now || self.earliest == Time::NEVER {
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn who_watches_what_until_it_is_taken_out() {
+    fn a_request_watches_its_partitions_until_it_is_removed() {
         let [a, b] = ["a", "b"].map(|topic| TopicPartition::new(topic, 0));
         let mut purgatory = Purgatory::default();
         let first = purgatory.park(once("first", &[a, b, a]), Time(10));
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_place_is_used_again() {
+    fn an_id_is_reused() {
         let a = TopicPartition::new("a", 0);
         let mut purgatory = Purgatory::default();
         let old = purgatory.park(once("old", &[a]), Time(1));
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_again_stands_last_and_is_forgotten_in_time() {
+    fn a_reused_watcher_is_ordered_last_and_vacant_watchers_are_limited() {
         let [a, b] = ["a", "b"].map(|topic| TopicPartition::new(topic, 0));
         let mut purgatory = Purgatory::default();
         let asks = |name, list: &Arc<[TopicPartition]>| Request(name, list.to_vec(), Some(Arc::clone(list)));

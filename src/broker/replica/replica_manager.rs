@@ -1,31 +1,35 @@
-//! The replicas of one broker, and what producers, consumers, followers and the controller ask of them
+//! The replicas of one broker, and the requests of producers, consumers, followers and the controller to them
 //! (`ReplicaManager`).
 //!
-//! 1. [`ReplicaManager::load`] opens the log directory. Every replica found is idle until the controller gives it a role.
-//! 2. [`ReplicaManager::make_leader`] and [`ReplicaManager::make_follower`] give it one. The caller has checked epochs.
-//! 3. Requests are answered at once, or parked until something happens to a partition ([`super::purgatory`]): `acks=all`
-//!    until the high watermark has passed, fetches until there is enough to read.
-//! 4. Whatever changes a partition looks at what waits for it, and at nothing else.
-//! 5. A request that touches a partition whose write lock is held for an ISR change ([`super::isr_change`]) is kept
-//!    aside, and carried out as if it had just arrived when the lock is released.
-//! 6. A failed disk ends the process, since a broker here has one log directory (rule `log-directory-failure`).
+//! 1. [`ReplicaManager::load`] opens the log directory. Each replica on disk is idle until the controller gives it a
+//!    role.
+//! 2. [`ReplicaManager::make_leader`] and [`ReplicaManager::make_follower`] set the role. The caller validates epochs.
+//! 3. A request gets its response immediately, or waits in a purgatory for a change to a partition
+//!    ([`super::purgatory`]): a produce with `acks=all` until the high watermark has passed it, and a fetch until
+//!    enough data is available.
+//! 4. Code that changes a partition checks only the delayed requests that watch that partition.
+//! 5. A request for a partition that is locked for an ISR write ([`super::isr_change`]) is blocked. When the lock is
+//!    released, it is handled as if it had just arrived.
+//! 6. A disk failure makes the process exit, because a broker here has one log directory (rule
+//!    `log-directory-failure`).
 //!
-//! Other files hold the rest of it: [`super::produce`], [`super::fetch`], [`super::list_offsets`], [`super::epoch_end`],
-//! [`super::delete_records`], [`crate::broker::follower_log`], [`super::checkpoints`].
+//! The other methods are in `roles.rs`, `high_watermark.rs`, [`super::produce`], [`super::fetch`],
+//! [`super::list_offsets`], [`super::epoch_end`], [`super::delete_records`], [`crate::broker::follower::follower_log`] and
+//! [`super::checkpoints`].
 //!
 //! Left out: several log directories and moving a replica between them, quotas.
 
-use crate::broker::alter_partition_queue::AlterPartitionQueue;
-use crate::broker::delete_records::DelayedDeleteRecords;
-use crate::broker::fetch::{DelayedFetch, Found};
-use crate::broker::fetch_sessions::FetchSessions;
-use crate::broker::isr_change::IsrWrites;
-use crate::broker::leader::LeaderState;
-use crate::broker::metadata_cache::MetadataCache;
-use crate::broker::partition::{Partition, PartitionRole};
-use crate::broker::produce::DelayedProduce;
-use crate::broker::produce::{ForCoordinator, Owner};
-use crate::broker::purgatory::Purgatory;
+use crate::broker::control::alter_partition_queue::AlterPartitionQueue;
+use crate::broker::control::metadata_cache::MetadataCache;
+use crate::broker::replica::delete_records::DelayedDeleteRecords;
+use crate::broker::replica::fetch::{DelayedFetch, Found};
+use crate::broker::replica::fetch_sessions::FetchSessions;
+use crate::broker::replica::isr_change::IsrWrites;
+use crate::broker::replica::leader::LeaderState;
+use crate::broker::replica::partition::{Partition, PartitionRole};
+use crate::broker::replica::produce::DelayedProduce;
+use crate::broker::replica::produce::{ForCoordinator, Owner};
+use crate::broker::replica::purgatory::Purgatory;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -53,49 +57,50 @@ use std::sync::Arc;
 /// The replicas of one broker.
 #[derive(Clone, Debug)]
 pub struct ReplicaManager {
-    /// Every replica, in order.
+    /// All replicas of this broker, sorted by partition.
     pub partitions: PartitionMap<Arc<Partition>>,
-    /// The log directory; none before [`ReplicaManager::load`].
+    /// The log directory. `None` before [`ReplicaManager::load`].
     pub logs: Option<LogManager>,
-    /// What its checkpoint of high watermarks says.
+    /// The contents of the last high watermark checkpoint that was written.
     pub(in crate::broker) high_watermarks_written: Written,
-    /// When it last looked for producers that have been silent for too long.
+    /// The time of the last check for expired producers.
     pub(in crate::broker) producers_checked: Time,
-    /// What the controller last told of the cluster: keep it up to date.
+    /// The broker's metadata cache. The control plane must keep it up to date.
     pub metadata: MetadataCache,
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) era: Arc<Era>,
     /// Whether batches carry the epoch of the leader that appended them.
     pub(in crate::broker) stamps_epochs: bool,
-    /// Whether readers that know message format v1 alone are given their records converted.
+    /// Whether records are down-converted for consumers that support only message format v1.
     pub(in crate::broker) converts: bool,
     pub(in crate::broker) timers: Timers<TimerKey>,
-    /// When the broker started: periodic work is counted from here.
+    /// The broker's start time, from which periodic tasks are scheduled.
     pub(in crate::broker) started: Time,
     pub(in crate::broker) produces: Purgatory<DelayedProduce>,
     pub(in crate::broker) fetches: Purgatory<DelayedFetch>,
     pub(in crate::broker) fetch_sessions: FetchSessions,
     pub(in crate::broker) deletes: Purgatory<DelayedDeleteRecords>,
-    /// What became of appends of this broker's own, by ticket, since their owners were told last.
+    /// The results of internal appends, with owner and ticket, that their owners have not taken yet.
     pub(in crate::broker) stored: Vec<(Owner, u64, Result<Offset, KafkaError>)>,
     pub(in crate::broker) isr_writes: IsrWrites,
     pub(in crate::broker) alter_partition: AlterPartitionQueue,
-    /// The life of this broker that is registered, in clusters without ZooKeeper.
+    /// This broker's registered broker epoch. Set only in KRaft mode.
     pub(in crate::broker) registered_as: Option<BrokerEpoch>,
-    /// Those of all brokers there, as far as this one has read the metadata log.
+    /// The broker epochs of all registered brokers, from the metadata log. Set only in KRaft mode.
     pub(in crate::broker) lives: BTreeMap<BrokerId, BrokerEpoch>,
-    /// Kept for its memory only: what a fetch finds in each of its partitions.
+    /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
     pub(in crate::broker) looks: Vec<Vec<Found>>,
-    /// In how many steps any replica has changed, and in which of them each has last.
+    /// The number of steps in which any replica has changed.
     changes: u64,
+    /// For each replica, the value of `changes` after the last step that changed it.
     changed: PartitionMap<u64>,
     /// Requests that wait for a partition's write lock, in the order of arrival.
     blocked: Vec<(TopicPartition, Blocked)>,
-    /// What the process does from now on.
+    /// Whether the manager is running, has a failed disk, or has halted.
     life: Life,
 }
 
-/// Periodic work and back-offs.
+/// The replica manager's timers: periodic tasks and backoffs.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(in crate::broker) enum TimerKey {
     LagCheck,
@@ -110,15 +115,15 @@ pub(in crate::broker) enum TimerKey {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Life {
-    /// Everything works.
+    /// The manager serves requests.
     Running,
     /// The disk has failed in this step.
     Failed,
-    /// Nothing is done any more.
+    /// The manager has stopped permanently, after a disk failure or a shutdown.
     Halted,
 }
 
-/// A request that waits for a lock.
+/// A request that is waiting for a partition's write lock.
 #[derive(Clone, Debug)]
 pub(in crate::broker) enum Blocked {
     Produce {
@@ -128,7 +133,7 @@ pub(in crate::broker) enum Blocked {
         request: ProduceRequest,
         refused: Vec<(TopicPartition, KafkaError)>,
     },
-    /// `may_propose` is false for a fetch that has had its chance to change an ISR.
+    /// `may_propose` is false for a fetch that has already proposed an ISR change.
     Fetch {
         fetch: DelayedFetch,
         may_propose: bool,
@@ -152,12 +157,12 @@ pub(in crate::broker) enum Blocked {
     Coordinator(ForCoordinator),
 }
 
-/// What was found at start-up.
+/// The result of loading the log directory at start-up.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadReport {
-    /// Whether the last life stopped in order.
+    /// Whether the previous incarnation shut down cleanly.
     pub clean: bool,
-    /// How many partitions were found.
+    /// The number of partitions found on disk.
     pub partitions: usize,
 }
 
@@ -193,10 +198,10 @@ impl ReplicaManager {
         }
     }
 
-    /// Opens the log directory, recovering what was not closed in order, and starts the periodic work.
+    /// Opens the log directory, recovers the logs that were not closed cleanly, and starts the periodic tasks.
     ///
     /// # Errors
-    /// If the directory cannot be used; then the broker cannot start.
+    /// If the log directory cannot be used. The broker then cannot start.
     pub fn load(&mut self, env: &mut Env<'_>) -> Result<LoadReport, OpenError> {
         let defaults = &self.config.topic_defaults;
         let opened = LogManager::open(LOG_DIRECTORY, self.config.id, &self.era, defaults, env.disk, env.now)?;
@@ -219,19 +224,19 @@ impl ReplicaManager {
         Ok(LoadReport { clean: opened.clean, partitions: self.partitions.len() })
     }
 
-    /// The state that all replicas are in, by a number; none in a step that has changed one. Whoever finds the same state again
-    /// need not look at them again, but for what followers tell of themselves, which is no change.
+    /// Returns a version number for the state of all replicas, or `None` if the current step has changed a replica.
+    /// While the number is unchanged, so are the replicas. Updates of follower positions do not count as changes.
     pub(in crate::broker) fn state(&self, env: &Env<'_>) -> Option<u64> {
         env.marks.is_empty().then_some(self.changes)
     }
 
-    /// Whether a replica has changed since all were in this state.
+    /// Returns whether a replica has changed since the replicas had the version number `since`.
     #[inline]
     pub(in crate::broker) fn has_changed(&self, tp: TopicPartition, since: u64, env: &Env<'_>) -> bool {
         self.changed.get(tp).is_some_and(|last| *last > since) || env.marks.contains(&tp)
     }
 
-    /// A step is over.
+    /// Records which replicas the step has changed. Called at the end of every step.
     pub(in crate::broker) fn end_step(&mut self, env: &Env<'_>) {
         if !env.marks.is_empty() {
             self.changes += 1;
@@ -242,21 +247,21 @@ impl ReplicaManager {
         }
     }
 
-    /// A replica.
+    /// Returns this broker's replica of a partition, if it has one.
     #[inline]
     pub fn partition(&self, tp: TopicPartition) -> Option<&Partition> {
         self.partitions.get(tp).map(Arc::as_ref)
     }
 
-    /// A replica, to be changed. Mark it.
+    /// Returns a replica for modification. The caller must report the change with `Env::mark`.
     pub fn partition_mut(&mut self, tp: TopicPartition) -> Option<&mut Partition> {
         self.partitions.get_mut(tp).map(Arc::make_mut)
     }
 
-    /// A replica that the controller has named since the broker started.
+    /// Returns a replica that the controller has assigned since the broker started.
     ///
     /// # Errors
-    /// What to answer if there is none.
+    /// The error for the response, if there is no such replica.
     #[inline]
     pub(in crate::broker) fn hosted(&self, tp: TopicPartition) -> Result<&Partition, KafkaError> {
         match self.partition(tp) {
@@ -265,11 +270,12 @@ impl ReplicaManager {
         }
     }
 
-    /// A replica that the controller has named; if there is none, an empty one, on disk too. Also for one whose leader is
-    /// unknown: it then stays idle, but its high watermark is in the checkpoint (KAFKA-1647).
+    /// Returns a replica that the controller has assigned, and creates an empty log for it if needed. This is also used
+    /// for a replica whose leader is unknown: it stays idle, but its high watermark stays in the checkpoint
+    /// (KAFKA-1647).
     ///
     /// # Errors
-    /// If the disk fails; this broker then asks to exit.
+    /// If the disk fails. The broker then exits.
     pub fn get_or_create(
         &mut self,
         tp: TopicPartition,
@@ -290,12 +296,13 @@ impl ReplicaManager {
             env.mark(tp);
         }
         self.start_high_watermark_checkpoint(env.now);
-        let partition = self.partitions.get_mut(tp).map(Arc::make_mut).expect("just created");
+        let partition =
+            self.partitions.get_mut(tp).map(Arc::make_mut).expect("the replica exists or was just created");
         partition.hosted = true;
         Ok(partition)
     }
 
-    /// This broker leads from now on, or leads on in a newer epoch. The caller has checked epochs.
+    /// Makes this replica the leader, or keeps it leader with a newer state. The caller must have validated the epochs.
     ///
     /// # Errors
     /// If the disk fails.
@@ -318,7 +325,7 @@ impl ReplicaManager {
         let is_elected = state.isr.contains(&own)
             || rules.planted.leaves_something_out()
             || rules.planted_in_quorum.elects_laggards();
-        assert!(is_elected, "{tp}: {own} is told to lead, and is not in the ISR {:?}", state.isr);
+        assert!(is_elected, "{tp}: broker {own} was made leader but is not in the ISR {:?}", state.isr);
         let enters_epoch = self.stamps_epochs
             && epoch_cache::enters_on_election(rules.epoch_cache)
             && !rules.planted.enters_no_epoch();
@@ -353,7 +360,7 @@ impl ReplicaManager {
         if entered.is_err() {
             self.fail();
         } else if self.raise_high_watermark(tp, env) {
-            // The ISR may be this broker alone.
+            // The high watermark advances immediately if, for example, the leader is the only ISR member.
             self.complete_delayed(tp, env);
         }
         self.unlock(tp, env);
@@ -361,12 +368,12 @@ impl ReplicaManager {
         entered.map_err(|_| KafkaError::KafkaStorageError)
     }
 
-    /// This broker leads on in the same epoch, and hears of other replicas or another ISR: without ZooKeeper alone.
+    /// Applies a new replica list or ISR to a leader whose leader epoch is unchanged. This happens only in KRaft mode.
     fn lead_on(&mut self, state: &LeaderAndIsrPartition, topic: &TopicConfig, env: &mut Env<'_>) {
         let (tp, own) = (state.partition, self.config.id);
         let rule = self.era.rules.isr_from_log;
         let Some(partition) = self.partition_mut(tp) else { return };
-        // The answers to its own changes have overtaken the metadata log (`Partition.makeLeader`).
+        // Skip a state from the metadata log that is older than an AlterPartition response (`Partition.makeLeader`).
         if state.zk_version < partition.zk_version {
             return;
         }
@@ -388,8 +395,9 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// This broker follows `state.leader` from now on. That may be nobody. The caller has checked epochs. True if
-    /// the follower's fetcher must be started anew: the leader has changed, or the rule `same-leader` says so.
+    /// Makes this replica a follower of `state.leader`, which may be no broker. The caller must have validated the
+    /// epochs. Returns whether the fetcher must be restarted: the leader has changed, or the rule `same-leader`
+    /// requires it.
     ///
     /// # Errors
     /// If the disk fails.
@@ -428,8 +436,9 @@ impl ReplicaManager {
         Ok(!keeps)
     }
 
-    /// The controller stops a replica. With `delete` it and its files go; without, only its fetcher stops (which is the
-    /// caller's to do) and it stays what it was. What waits here: rule `stopped-replica`.
+    /// Stops a replica for the controller. With `delete`, removes the replica and its files. Otherwise the replica
+    /// keeps its role, and the caller stops its fetcher. Rule `stopped-replica` decides whether delayed requests
+    /// complete.
     pub fn stop_replica(&mut self, tp: TopicPartition, delete: bool, env: &mut Env<'_>) {
         self.take_in_heard();
         if delete && self.partitions.remove(tp).is_some() {
@@ -449,7 +458,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// Writes down of which topic a replica is, so that it is not taken for one of another topic of that name.
+    /// Stores the topic id in a replica's log, if it has none, to distinguish it from other topics of the same name.
     pub fn assign_topic_id(&mut self, tp: TopicPartition, id: TopicId, env: &mut Env<'_>) {
         let is_unknown = |replica: &Partition| replica.log.topic_id().is_none();
         if self.partition(tp).is_some_and(is_unknown)
@@ -460,9 +469,9 @@ impl ReplicaManager {
         }
     }
 
-    /// ISR changes to ask the controller for (rule `isr-writer`), if there are any and none is in flight. Ask after
-    /// every step that called into this manager, while the channel to the controller stands; whoever takes a request
-    /// sends it and brings back what became of it, a request time-out as a lost connection.
+    /// Returns the next AlterPartition request (rule `isr-writer`), if changes are queued and no request is in flight.
+    /// Call this after every step that used this manager, while the controller channel is available. The caller must
+    /// send the request and report its result, with a request timeout reported as a disconnect.
     #[inline]
     pub fn take_alter_partition_request(
         &mut self,
@@ -481,7 +490,7 @@ impl ReplicaManager {
         self.alter_partition.take_request(own, broker_epoch, self.era.rules.isr_order, &lives)
     }
 
-    /// A topic's settings have changed.
+    /// Applies a new topic config to all replicas of the topic.
     pub fn set_topic_config(&mut self, topic: Topic, config: &TopicConfig, env: &mut Env<'_>) {
         for tp in self.partitions.keys_of(topic).collect::<Vec<_>>() {
             self.partition_mut(tp).expect("the key is in the map").log.set_config(config);
@@ -489,7 +498,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Time has passed.
+    /// Runs the periodic tasks that are due, and expires delayed requests.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         if self.is_halted() {
             return;
@@ -509,7 +518,7 @@ impl ReplicaManager {
         self.settle(env);
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which a periodic task is due or a delayed request expires.
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         if self.is_halted() {
@@ -539,14 +548,14 @@ impl ReplicaManager {
         Micros(self.config.replica_lag_time_max.0 / 2).max(Micros::from_millis(1))
     }
 
-    /// Arms periodic work for the next multiple of its period since the start.
+    /// Schedules a periodic task for the next multiple of its period since start-up, unless it is already scheduled.
     pub(in crate::broker) fn arm_periodic(&mut self, key: TimerKey, period: Micros, now: Time) {
         if self.timers.get(key).is_none() {
             self.timers.set(key, now.next_in_step(self.started, period));
         }
     }
 
-    /// Computes the high watermark of a leader anew. True if it rose.
+    /// Recomputes a leader's high watermark (`maybeIncrementLeaderHW`). Returns whether it advanced.
     pub(in crate::broker) fn raise_high_watermark(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> bool {
         let rules = &self.era.rules;
         let Some(partition) = self.partitions.get_mut(tp) else { return false };
@@ -566,7 +575,7 @@ impl ReplicaManager {
         let by = (rules.high_watermark, rules.planted);
         let to = leader.high_watermark(by, end, env.wall, lag, may_enter);
         let from = partition.high_watermark;
-        assert!(to <= end, "{tp}: nothing is committed that the leader does not have");
+        assert!(to <= end, "{tp}: the new high watermark {to} is above the leader's log end offset {end}");
         if to <= from || partition.lost_high_watermark {
             if to < from && rules.planted.lets_high_watermark_fall() {
                 let partition = Arc::make_mut(partition);
@@ -587,24 +596,25 @@ impl ReplicaManager {
         true
     }
 
-    /// Looks at what waits for a partition whose high watermark has risen (`tryCompleteDelayedRequests`).
+    /// Tries to complete all delayed requests for a partition whose high watermark has advanced
+    /// (`tryCompleteDelayedRequests`).
     pub(in crate::broker) fn complete_delayed(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         self.complete_waiting(tp, env);
         self.complete_deletes(tp, env);
     }
 
-    /// Looks at the fetches and produces that wait for a partition.
+    /// Tries to complete the delayed fetches and produces for a partition.
     pub(in crate::broker) fn complete_waiting(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         self.complete_fetches(tp, env);
         self.complete_produces(tp, env);
     }
 
-    /// Keeps a request aside until the partition is unlocked.
+    /// Queues a request until the partition's write lock is released.
     pub(in crate::broker) fn block(&mut self, tp: TopicPartition, request: Blocked) {
         self.blocked.push((tp, request));
     }
 
-    /// The partition's lock may have been released: what waited for it is carried out.
+    /// Handles the requests that were blocked on a partition, if its write lock is free.
     pub(in crate::broker) fn unlock(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         if self.blocked.is_empty() || self.is_locked(tp) {
             return;
@@ -633,14 +643,14 @@ impl ReplicaManager {
         }
     }
 
-    /// The disk has failed. The process ends with this step ([`ReplicaManager::settle`]).
+    /// Records a disk failure. The process exits at the end of this step ([`ReplicaManager::settle`]).
     pub(in crate::broker) fn fail(&mut self) {
         if self.life == Life::Running {
             self.life = Life::Failed;
         }
     }
 
-    /// Ends a step: if the disk has failed in it, the process exits.
+    /// Makes the process exit if the disk has failed in this step.
     pub(in crate::broker) fn settle(&mut self, env: &mut Env<'_>) {
         if self.life == Life::Failed {
             self.life = Life::Halted;
@@ -649,24 +659,24 @@ impl ReplicaManager {
         }
     }
 
-    /// Nothing is done any more: the disk has failed, or the broker has shut down.
+    /// Returns whether the manager has stopped permanently, after a disk failure or a shutdown.
     pub(in crate::broker) fn is_halted(&self) -> bool {
         self.life == Life::Halted
     }
 
-    /// From now on nothing is done any more.
+    /// Stops the manager permanently after a clean shutdown.
     pub(in crate::broker) fn halt(&mut self) {
         self.life = Life::Halted;
     }
 
-    /// Answers a request, unless the process halts before it can.
+    /// Sends a response. After a disk failure, releases that halt immediately send nothing.
     pub(in crate::broker) fn reply(&self, to: ReplyTo, response: impl Into<Response>, env: &mut Env<'_>) {
         if self.life == Life::Running || self.era.rules.log_directory_failure.answer().is_some() {
             env.reply(to, response.into());
         }
     }
 
-    /// Kafka's error for a failed log operation. A failed disk is remembered.
+    /// Maps a log error to Kafka's error code. Also records a disk failure.
     pub(in crate::broker) fn log_error(&mut self, error: LogError) -> KafkaError {
         match error {
             LogError::OutOfRange => KafkaError::OffsetOutOfRange,
@@ -685,7 +695,7 @@ impl ReplicaManager {
     }
 }
 
-/// What every LeaderAndIsr brings, whatever the role.
+/// Copies the parts of a new partition state that apply to both leaders and followers.
 fn take_over(partition: &mut Partition, state: &LeaderAndIsrPartition, topic: &TopicConfig) {
     partition.leader_epoch = state.leader_epoch;
     partition.controller_epoch = state.controller_epoch;

@@ -1,4 +1,4 @@
-//! A leader on its own: what its followers, clients and the controller see of it, era by era.
+//! Tests of a single leader as seen by its followers, its clients and the controller, in several releases.
 
 mod bench;
 mod deleting;

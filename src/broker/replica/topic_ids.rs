@@ -1,10 +1,10 @@
-//! Checks the topic ids in requests (KIP-516), so that a request for a deleted topic does not reach a new topic with the same name,
-//! and a request for the new topic does not reach a log of the deleted one.
+//! Checks the topic ids in requests (KIP-516), so that a request for a deleted topic does not reach a new topic with
+//! the same name, and a request for the new topic does not reach a log of the deleted one.
 //!
-//! Kafka answers UNKNOWN_TOPIC_ID or INCONSISTENT_TOPIC_ID. Here both are UNKNOWN_TOPIC_OR_PARTITION, which clients, followers and
-//! controllers handle in the same way.
+//! Kafka returns UNKNOWN_TOPIC_ID or INCONSISTENT_TOPIC_ID. Here both are UNKNOWN_TOPIC_OR_PARTITION, which clients,
+//! followers and controllers handle in the same way.
 
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::error::KafkaError;
 use crate::ids::{TopicId, TopicPartition};
 

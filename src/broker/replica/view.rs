@@ -1,44 +1,44 @@
-//! What others may see of a replica: checkers, stories, the auditor. Read only.
+//! A read-only view of a replica for checkers, stories and the auditor.
 
-use crate::broker::leader::RemoteReplica;
+use crate::broker::replica::leader::RemoteReplica;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, ZkVersion};
 use crate::log::partition_log::PartitionLog;
 use crate::note::Decided;
 
-/// What a broker believes a replica of its to be.
+/// The role of a replica, according to its own broker.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Role {
-    /// It leads.
+    /// The replica is the leader.
     Leader,
-    /// It follows this leader ([`BrokerId::NONE`]: nobody at present).
+    /// The replica follows this leader, which is [`BrokerId::NONE`] if the partition has no leader.
     Follower(BrokerId),
-    /// Neither: the controller has not spoken since the broker started, or it was stopped.
+    /// The controller has not given the replica a role since the broker started.
     Idle,
 }
 
 /// A replica, as its broker sees it.
 #[derive(Copy, Clone, Debug)]
 pub struct ReplicaView<'a> {
-    /// Its role.
+    /// Whether the replica is leader, follower or idle.
     pub role: Role,
-    /// The leader epoch it is in.
+    /// The replica's current leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// Where its own epoch began, for a leader.
+    /// The start offset of the current leader epoch. `None` unless the replica is the leader.
     pub epoch_start: Option<Offset>,
-    /// Its high watermark.
+    /// The replica's high watermark.
     pub high_watermark: Offset,
-    /// The ISR as the leader holds it committed; empty on others.
+    /// The leader's committed ISR. Empty unless the replica is the leader.
     pub isr: &'a [BrokerId],
-    /// The ISR with what is proposed (KIP-497); the same as `isr` while nothing is in flight; empty on others.
+    /// The union of `isr` and any proposed ISR (KIP-497). Empty unless the replica is the leader.
     pub maximal_isr: &'a [BrokerId],
-    /// What a leader remembers of the other replicas; empty on others.
+    /// The leader's state for each follower. Empty unless the replica is the leader.
     pub followers: &'a [RemoteReplica],
-    /// The version of the state the leader holds.
+    /// The version of the partition state (the partition epoch) that the replica has.
     pub zk_version: ZkVersion,
-    /// `min.insync.replicas` as it applies.
+    /// The effective `min.insync.replicas` of the topic.
     pub min_insync_replicas: usize,
-    /// What made it cut its log last, in this life.
+    /// The rule that caused the last truncation of the log in this broker incarnation.
     pub last_cut: Option<Decided>,
-    /// Its log: start, end, batches, epochs.
+    /// The replica's log, with its offsets, batches and leader epochs.
     pub log: &'a PartitionLog,
 }

@@ -1,27 +1,28 @@
-//! What a broker that stops in order leaves for its next life: its epoch (`CleanShutdownFileHandler`).
+//! Stores the broker epoch in the clean shutdown file for the next incarnation (`CleanShutdownFileHandler`).
 //!
-//! Whoever registers with the epoch of the last life has lost nothing, and can lead as before (KIP-966).
+//! A broker that registers with the epoch of its previous incarnation has lost no data, and stays eligible as leader
+//! (KIP-966).
 
-use crate::broker::replica_manager::LOG_DIRECTORY;
+use crate::broker::replica::replica_manager::LOG_DIRECTORY;
 use crate::disk::{Disk, DiskError, Extent};
 use crate::era::Release;
 use crate::ids::BrokerEpoch;
 use crate::log::log_manager::CLEAN_SHUTDOWN;
 use bytes::Bytes;
 
-/// Whether the mark of a clean stop names the epoch.
+/// Whether the clean shutdown file contains the broker epoch, by release.
 const NAMES_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
 
-/// Whether a broker of this release leaves its epoch.
+/// Returns whether a broker of this release writes its epoch to the clean shutdown file.
 pub(super) fn names_epoch(release: Release) -> bool {
-    *release.look_up(NAMES_EPOCH).expect("the table begins with the first release")
+    *release.look_up(NAMES_EPOCH).expect("the table starts with the first release")
 }
 
 fn path() -> String {
     format!("{LOG_DIRECTORY}/{CLEAN_SHUTDOWN}")
 }
 
-/// Writes it into the mark that the broker has made already.
+/// Writes the broker epoch to the clean shutdown file, which must already exist.
 pub(super) fn write(epoch: BrokerEpoch, disk: &mut dyn Disk) -> Result<(), DiskError> {
     let file = disk.open(&path(), false)?;
     let text = format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}");
@@ -30,7 +31,8 @@ pub(super) fn write(epoch: BrokerEpoch, disk: &mut dyn Disk) -> Result<(), DiskE
     Ok(())
 }
 
-/// The epoch of the last life, if that has stopped in order. Opening the logs takes the mark away.
+/// Returns the broker epoch of the previous incarnation, if it shut down cleanly. Loading the logs deletes the file, so
+/// call this first.
 pub(super) fn read(disk: &mut dyn Disk) -> Option<BrokerEpoch> {
     if !disk.exists(&path()) {
         return None;

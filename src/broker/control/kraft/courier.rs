@@ -1,8 +1,8 @@
-//! What a broker asks of the active controller (`NodeToControllerChannelManager`).
+//! Sends a broker's requests to the active controller (`NodeToControllerChannelManager`).
 //!
-//! Requests of one kind have a connection of their own, and one is under way at a time. Where the controller is this broker's own part
-//! in the quorum says; while that knows nobody, it is asked again after a tenth of a second. A request whose connection is lost,
-//! or whose receiver is not the controller, goes out again, to whoever is by then; so it may be carried out twice.
+//! Each channel has its own connection and one request in flight at a time. The broker's Raft client says which node is
+//! the active controller. While no leader is known, the channel checks again every 100 ms. After a disconnect or
+//! NOT_CONTROLLER, the request is resent to the current controller, so it may be applied twice.
 
 use crate::client::connections::Route;
 use crate::client::{NetworkClient, Readiness};
@@ -13,20 +13,20 @@ use crate::node::{Channel, Env};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// How long it waits before it looks for a controller again.
+/// The backoff before the channel checks again for an active controller.
 const NO_CONTROLLER_BACKOFF: Micros = Micros::from_millis(100);
-/// How long it waits after a lost connection.
+/// The backoff after a disconnect or NOT_CONTROLLER.
 const RETRY_BACKOFF: Micros = Micros::from_millis(50);
 
-/// Requests of one kind.
+/// A queue of requests for the active controller that share one connection.
 #[derive(Clone, Debug)]
 pub(super) struct Courier<T> {
     channel: Channel,
-    /// With what the answer is for; the first may be under way.
+    /// The pending requests, oldest first. Only the first can be in flight.
     queue: VecDeque<Errand<T>>,
     in_flight: Option<CallId>,
     not_before: Time,
-    /// Whether it waits for a connection: an event will say that it stands.
+    /// Whether the channel is waiting for the event that its connection is established.
     is_connecting: bool,
 }
 
@@ -34,18 +34,18 @@ pub(super) struct Courier<T> {
 struct Errand<T> {
     request: Request,
     what_for: T,
-    /// Then it is given up.
+    /// The time at which the request expires.
     until: Time,
-    /// How long its answer is waited for once it is sent, if not as long as any other.
+    /// The request timeout once the request is sent. `None` means the network client's default.
     timeout: Option<Micros>,
 }
 
-/// Why there is no answer.
+/// Marks a request that expired without a response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) struct GivenUp;
 
 impl<T> Courier<T> {
-    /// Nothing to ask yet.
+    /// Creates a channel with no pending requests.
     pub fn new(channel: Channel) -> Courier<T> {
         Courier {
             channel,
@@ -56,22 +56,22 @@ impl<T> Courier<T> {
         }
     }
 
-    /// Whether nothing is asked.
+    /// Returns whether no request is pending.
     pub fn is_free(&self) -> bool {
         self.queue.is_empty()
     }
 
-    /// Asks, until an answer comes or this moment.
+    /// Queues a request, which is retried until a response arrives or the time `until` is reached.
     pub fn ask(&mut self, request: Request, what_for: T, until: Time) {
         self.queue.push_back(Errand { request, what_for, until, timeout: None });
     }
 
-    /// The same, but a request that was sent is given up only with its connection, after `timeout`.
+    /// Like `ask`, but the request does not expire while it is in flight: its connection is closed after `timeout`.
     pub fn ask_within(&mut self, request: Request, what_for: T, until: Time, timeout: Micros) {
         self.queue.push_back(Errand { request, what_for, until, timeout: Some(timeout) });
     }
 
-    /// Sends what can be sent, to whoever is the active controller.
+    /// Sends the first pending request to the active controller, if it can be sent now.
     pub fn poll(&mut self, controller: Option<NodeId>, network: &mut NetworkClient, env: &mut Env<'_>) {
         let Some(next) = self.queue.front().filter(|_| self.in_flight.is_none()) else { return };
         if self.not_before > env.now {
@@ -86,8 +86,9 @@ impl<T> Courier<T> {
         self.is_connecting = readiness == Readiness::Waiting;
         match readiness {
             Readiness::Ready => {
-                // A controller of a release without this API answers UNSUPPORTED_VERSION. In Kafka it refuses the Envelope of
-                // a forwarded request; the client then reconnects, misses the API in ApiVersions, and fails with that error.
+                // A controller of a release without this API returns UNSUPPORTED_VERSION. In Kafka it refuses the
+                // Envelope of a forwarded request; the client then reconnects, does not find the API in ApiVersions,
+                // and fails with that error.
                 let version = network.version(route, next.request.api()).unwrap_or(0);
                 let request = next.request.clone();
                 self.in_flight = Some(match next.timeout {
@@ -100,7 +101,7 @@ impl<T> Courier<T> {
         }
     }
 
-    /// An answer, if it is one of these.
+    /// Handles a response. If it completes this channel's request in flight, returns that request's purpose.
     pub fn on_response(&mut self, call: CallId, response: &Response, now: Time) -> Option<T> {
         self.in_flight.take_if(|in_flight| *in_flight == call)?;
         if response.controller_error() == Some(KafkaError::NotController) {
@@ -110,7 +111,7 @@ impl<T> Courier<T> {
         self.queue.pop_front().map(|errand| errand.what_for)
     }
 
-    /// A connection was lost.
+    /// Schedules a retry if the call that was lost in a disconnect is this channel's request in flight.
     pub fn on_lost(&mut self, call: CallId, now: Time) {
         if self.in_flight.take_if(|in_flight| *in_flight == call).is_some() {
             self.not_before = now + RETRY_BACKOFF;
@@ -122,7 +123,7 @@ impl<T> Courier<T> {
         Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
     }
 
-    /// What has taken too long.
+    /// Removes the first pending request if it has expired, and returns its purpose.
     pub fn give_up(&mut self, now: Time) -> Option<(T, GivenUp)> {
         if self.gives_up_at()? > now {
             return None;
@@ -132,7 +133,7 @@ impl<T> Courier<T> {
         Some((errand.what_for, GivenUp))
     }
 
-    /// When it next has something to do without an event.
+    /// Returns the next time at which a request must be sent or expired.
     pub fn deadline(&self) -> Option<Time> {
         let until = self.gives_up_at()?;
         let waits = self.in_flight.is_some() || self.is_connecting;

@@ -1,6 +1,8 @@
-//! Tells the controller where replicas are, if the metadata log has it otherwise (`AssignmentsManager`, KIP-858).
+//! Reports the log directory of replicas to the controller when the metadata log names a different one
+//! (`AssignmentsManager`, KIP-858).
 //!
-//! A broker has one log directory here. So it speaks up only after its disk was replaced: the log still names the old one.
+//! A simulated broker has one log directory. It therefore sends AssignReplicasToDirs only after its disk was replaced,
+//! when the metadata log still names the old directory.
 
 use super::lifecycle::Phase;
 use super::{Errand, KRaftControl};
@@ -10,11 +12,11 @@ use crate::messages::assign_replicas_to_dirs::{AssignReplicasToDirsRequest, Assi
 use crate::metadata::image::PartitionRegistration;
 use crate::time::Time;
 
-/// The most of one request (`MAX_ASSIGNMENTS_PER_REQUEST`).
+/// The maximum number of partitions in one AssignReplicasToDirs request (`MAX_ASSIGNMENTS_PER_REQUEST`).
 const MOST: usize = 2250;
 
 impl KRaftControl {
-    /// Whether this broker hosts the replica in another directory than the metadata log says.
+    /// Returns whether this broker hosts the replica in a different directory than the metadata log says.
     fn is_misplaced(
         &self,
         partition: TopicPartition,
@@ -27,7 +29,8 @@ impl KRaftControl {
             && data.replicas.partition(partition).is_some()
     }
 
-    /// This broker has begun to host these replicas. If the metadata log has another directory for one, the controller is told soon.
+    /// Checks newly hosted replicas, and schedules AssignReplicasToDirs if the metadata log names a different directory
+    /// for any of them.
     pub(super) fn look_at_directories(&mut self, hosted: &[TopicPartition], data: &DataPlane, now: Time) {
         let is_misplaced = |partition: &TopicPartition| {
             self.image.partition(*partition).is_some_and(|state| self.is_misplaced(*partition, state, data))
@@ -43,7 +46,7 @@ impl KRaftControl {
         self.assigns_at = self.assigns_at.min(now + self.era.rules.new_directory.delay());
     }
 
-    /// Tells the controller, if it is time.
+    /// Queues an AssignReplicasToDirs request if one is due.
     pub(super) fn assign_directories(&mut self, epoch: BrokerEpoch, data: &DataPlane, now: Time) {
         if self.assigns_at > now {
             return;
@@ -59,12 +62,12 @@ impl KRaftControl {
         }
     }
 
-    /// Whether the broker that starts is not ready before the controller knows where its replicas are.
+    /// Returns whether a starting broker must report its replicas' directories before it asks to be unfenced.
     pub(super) fn is_placing(&self) -> bool {
         self.assigns_at != Time::NEVER && self.era.rules.new_directory.comes_first()
     }
 
-    /// What was not written down is told again.
+    /// Handles an AssignReplicasToDirs response. Schedules another request if assignments failed or more may remain.
     pub(super) fn on_assigned(&mut self, answer: &AssignReplicasToDirsResponse, now: Time) {
         if self.lifecycle.phase == Phase::Recovery {
             self.lifecycle.speaks_at = now;

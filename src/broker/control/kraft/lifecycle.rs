@@ -1,76 +1,81 @@
-//! How a broker lives in a cluster without ZooKeeper (`BrokerLifecycleManager`).
+//! The lifecycle of a broker in a KRaft cluster (`BrokerLifecycleManager`).
 //!
 //! ```text
 //!   Starting --> Recovery --> Running --> PendingControlledShutdown --> ShuttingDown
 //! ```
 //!
-//! 1. It registers with the active controller, and says every `broker.heartbeat.interval.ms` that it is alive and how far it has read
-//!    the metadata log.
-//! 2. When it has read its own registration it takes in the cluster as it is, and asks to be unfenced.
-//! 3. Unfenced, it runs: its ports open. Should it be fenced later, it goes on as before; its next heartbeat ends that.
-//! 4. To stop, it says so with each heartbeat until the controller lets it go: its leaders have moved away, and every broker has read of
-//!    that. The second heartbeat comes soon after the first answer, all others as always: so it takes a tenth of a second, or two.
+//! 1. The broker registers with the active controller. Every `broker.heartbeat.interval.ms` it sends a heartbeat with
+//!    its offset in the metadata log.
+//! 2. When the broker has read its own registration record, it publishes the metadata image and asks to be unfenced.
+//! 3. Once unfenced, the broker opens its ports. If it is fenced later it keeps serving, and its next heartbeat
+//!    unfences it.
+//! 4. To shut down, the broker sets `want_shut_down` in each heartbeat until the controller approves: its leaderships
+//!    have moved, and every broker has read those changes. The second heartbeat follows soon after the first response,
+//!    later ones at the normal interval. A controlled shutdown therefore takes about 0.1 s or about 2 s.
+//!
+//! A broker in any phase can go directly to `ShuttingDown`.
 
 use crate::ids::{BrokerEpoch, IncarnationId};
 use crate::messages::broker_heartbeat::BrokerState;
 use crate::time::{Micros, Time};
 
-/// How long after an answer a starting broker speaks again, and a stopping one after the first.
+/// The delay from a heartbeat response to the next heartbeat while the broker is starting.
 const WHILE_STARTING: Micros = Micros::from_millis(10);
+/// The delay from the first heartbeat response of a controlled shutdown to the next heartbeat.
 const WHILE_STOPPING: Micros = Micros::from_millis(50);
-/// How long it waits for its leaders to be moved.
+/// How long a broker in controlled shutdown waits for its leaderships to move.
 const CONTROLLED_SHUTDOWN: Micros = Micros::from_millis(300_000);
 
-/// How far the broker is.
+/// The lifecycle phase of a KRaft broker (`BrokerState`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Phase {
-    /// It registers, and reads the metadata log.
+    /// The broker registers and catches up with the metadata log.
     Starting,
-    /// It has taken in the cluster, and wants to be unfenced.
+    /// The broker has published the metadata image and is waiting to be unfenced.
     Recovery,
-    /// It serves.
+    /// The broker serves requests.
     Running,
-    /// It wants to stop, and still serves.
+    /// The broker has requested a controlled shutdown and still serves requests.
     PendingControlledShutdown,
-    /// It stops.
+    /// The broker is shutting down and serves no requests.
     ShuttingDown,
 }
 
-/// The life of one process.
+/// The registration and heartbeat state of one broker incarnation.
 #[derive(Clone, Debug)]
 pub(super) struct Lifecycle {
     pub phase: Phase,
-    /// Drawn when it starts.
+    /// The incarnation id, generated at start-up.
     pub incarnation: IncarnationId,
-    /// Its epoch, once it is registered.
+    /// The broker epoch, once the broker is registered.
     pub epoch: Option<BrokerEpoch>,
-    /// When it next speaks to the controller.
+    /// The time of the next registration request or heartbeat.
     pub speaks_at: Time,
-    /// Answers that have failed to come, in a row.
+    /// The number of consecutive registrations or heartbeats that failed or timed out.
     pub failures: u32,
-    /// When it gives up unless it is registered.
+    /// The time at which the broker exits if it is still not registered.
     pub must_register_by: Time,
-    /// When it stops without having been let go.
+    /// The time at which the broker shuts down without the controller's approval.
     stops_by: Time,
-    /// Whether the controller has answered since it wants to stop.
+    /// Whether a heartbeat response has arrived since the controlled shutdown started.
     is_heard: bool,
 }
 
-/// What an answer of the controller leads to.
+/// What the broker must do after a heartbeat response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Next {
-    /// Nothing.
+    /// No action is needed.
     GoOn,
-    /// It has read its own registration: it may take in the cluster.
+    /// The broker has read its own registration record and may publish the metadata image.
     CaughtUp,
-    /// It is unfenced for the first time.
+    /// The broker is unfenced for the first time.
     Unfenced,
-    /// It may stop.
+    /// The controller has approved the shutdown.
     Stop,
 }
 
 impl Lifecycle {
-    /// Not started.
+    /// Creates the lifecycle of a broker that has not started.
     pub fn new() -> Lifecycle {
         Lifecycle {
             phase: Phase::Starting,
@@ -84,19 +89,19 @@ impl Lifecycle {
         }
     }
 
-    /// The process has started.
+    /// Schedules the first registration request. The broker must be registered within `patience`.
     pub fn start(&mut self, incarnation: IncarnationId, now: Time, patience: Micros) {
         self.incarnation = incarnation;
         (self.speaks_at, self.must_register_by) = (now, now + patience);
     }
 
-    /// The controller has taken it in.
+    /// Records the broker epoch from a successful registration, and schedules the first heartbeat.
     pub fn on_registered(&mut self, epoch: BrokerEpoch, now: Time) {
         (self.epoch, self.failures) = (Some(epoch), 0);
         (self.speaks_at, self.must_register_by) = (now, Time::NEVER);
     }
 
-    /// The controller has answered a heartbeat.
+    /// Handles a successful heartbeat response: schedules the next heartbeat, and advances the phase if possible.
     pub fn on_heartbeat(&mut self, state: BrokerState, now: Time, interval: Micros) -> Next {
         self.failures = 0;
         self.speaks_at = now
@@ -121,7 +126,8 @@ impl Lifecycle {
         }
     }
 
-    /// SIGTERM. False if it can stop at once, since it has never run.
+    /// Starts a controlled shutdown on SIGTERM. Returns false if the broker is not running yet and can stop
+    /// immediately.
     pub fn begin_shutdown(&mut self, now: Time) -> bool {
         let runs = self.phase == Phase::Running;
         if runs {
@@ -131,12 +137,12 @@ impl Lifecycle {
         runs
     }
 
-    /// Whether it stops without having been let go.
+    /// Returns whether the controlled shutdown has timed out.
     pub fn has_waited_enough(&self, now: Time) -> bool {
         self.stops_by <= now
     }
 
-    /// When it next has something to do; `speaks`: whether it may speak to the controller.
+    /// Returns the next time at which a heartbeat or a timeout is due. Heartbeats count only if `speaks` is true.
     pub fn deadline(&self, speaks: bool) -> Time {
         let speaks_at = if speaks { self.speaks_at } else { Time::NEVER };
         speaks_at.min(self.must_register_by).min(self.stops_by)

@@ -1,17 +1,17 @@
-//! The control plane of clusters without ZooKeeper, as one broker has it (`BrokerServer`).
+//! A broker's control plane in a KRaft cluster (`BrokerServer`).
 //!
-//! | part          | what it is for                                                                    |
-//! |---------------|-----------------------------------------------------------------------------------|
-//! | [`RaftClient`] | reads the metadata log                                                           |
-//! | `lifecycle`   | registration, heartbeats, the end                                                 |
-//! | `publisher`   | tells replicas, groups and clients what has changed in the cluster                |
-//! | `directories` | tells the controller in which log directory replicas are                          |
-//! | `courier`     | takes to the active controller what this broker wants, and what operators want    |
+//! | part                 | purpose                                                             |
+//! |----------------------|---------------------------------------------------------------------|
+//! | [`RaftClient`]       | reads the metadata log                                              |
+//! | `lifecycle`          | registration, heartbeats and shutdown                               |
+//! | `publisher`          | applies metadata changes to replicas, coordinators and the cache    |
+//! | `directories`        | reports the log directory of replicas to the controller             |
+//! | `controller_channel` | sends the broker's requests and admin requests to the controller    |
 //!
-//! A node can be broker and controller at once (`process.roles=broker,controller`): both read the log through the same
-//! [`RaftClient`], which is a voter then. Such a process stops as a broker first, then as a controller.
+//! A node can be both broker and controller (`process.roles=broker,controller`). Both then read the log through the
+//! same [`RaftClient`], which is a voter. Such a process shuts down its broker first, then its controller.
 //!
-//! Left out: Envelope (operators' requests are handed on as they are).
+//! Left out: Envelope (admin requests are forwarded unwrapped).
 
 mod clean_stop;
 mod courier;
@@ -52,13 +52,13 @@ use lifecycle::{Lifecycle, Next, Phase};
 use publisher::{Changes, Configs};
 use std::sync::Arc;
 
-/// The feature that gives every transaction an epoch of its own (KIP-890).
+/// The feature that bumps the producer epoch for every transaction (KIP-890).
 const TRANSACTION_VERSION: &str = "transaction.version";
 
-/// How long an operator's request is handed on for.
+/// How long a broker keeps trying to forward an admin request.
 const FORWARDING: Micros = Micros::from_millis(60_000);
 
-/// What a request to the controller is for, beside registration and heartbeats.
+/// The purpose of a broker's own request to the controller, other than registration and heartbeats.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Errand {
     AlterPartition,
@@ -66,10 +66,10 @@ enum Errand {
     Directories,
 }
 
-/// On whose behalf a request is handed on: a client's, or this broker's own.
+/// The client that waits for the response to a forwarded request. `None` if the broker made the request itself.
 type OnBehalf = Option<ReplyTo>;
 
-/// What ties one broker to the quorum.
+/// The part of a broker that communicates with the KRaft quorum.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct KRaftControl {
     era: Arc<Era>,
@@ -80,16 +80,17 @@ pub(in crate::broker) struct KRaftControl {
     snapshots: SnapshotGenerator,
     network: NetworkClient,
     lifecycle: Lifecycle,
-    /// The id of its log directory.
+    /// The id of the broker's log directory.
     directory: DirectoryId,
-    /// When it tells the controller what is there; never, as long as the metadata log has that right.
+    /// The time of the next AssignReplicasToDirs request. `Time::NEVER` while the metadata log has the right
+    /// directories.
     assigns_at: Time,
-    /// Of the last life, if that has stopped in order.
+    /// The broker epoch of the previous incarnation, if it shut down cleanly.
     previous_epoch: Option<BrokerEpoch>,
-    /// The cluster as this broker has read it, and up to where.
+    /// The metadata image after replaying the metadata log up to `read_to`.
     image: MetadataImage,
     read_to: Offset,
-    /// What has changed since replicas and clients were told.
+    /// The metadata changes that are replayed but not published yet.
     changes: Changes,
     configs: Configs,
     heartbeats: Courier<()>,
@@ -98,7 +99,7 @@ pub(in crate::broker) struct KRaftControl {
 }
 
 impl KRaftControl {
-    /// Of a broker that has not started.
+    /// Creates the control plane of a broker that has not started.
     pub(in crate::broker) fn new(
         config: &Arc<BrokerConfig>,
         era: &Arc<Era>,
@@ -143,42 +144,42 @@ impl KRaftControl {
         ControllerEpoch(self.raft.election().epoch.0)
     }
 
-    /// What it reads the metadata log with, and up to where it has taken it in.
+    /// Returns the Raft client that reads the metadata log, and the offset of the last replayed record.
     pub(in crate::broker) fn metadata_log(&self) -> (&RaftClient, Offset) {
         (&self.raft, self.read_to)
     }
 
-    /// The cluster as this broker has read it.
+    /// Returns this broker's metadata image.
     pub(in crate::broker) fn image(&self) -> &MetadataImage {
         &self.image
     }
 
-    /// Whether topics that do not say otherwise allow unclean elections.
+    /// Returns the default of `unclean.leader.election.enable` for topics that do not override it.
     pub(in crate::broker) fn allows_unclean_elections(&self) -> bool {
         self.configs.defaults().unclean_leader_election
     }
 
-    /// The controller in the same process, if there is one, and its part in the quorum.
+    /// Returns the controller in this process, if there is one, and its Raft client.
     pub(in crate::broker) fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
         Some((self.controller.as_deref()?, &self.raft))
     }
 
-    /// Whether it answers requests.
+    /// Returns whether the broker serves requests.
     pub(in crate::broker) fn is_running(&self) -> bool {
         matches!(self.lifecycle.phase, Phase::Running | Phase::PendingControlledShutdown)
     }
 
-    /// Whether its ports are closed while it starts.
+    /// Returns whether the broker's ports are closed during start-up.
     pub(in crate::broker) fn refuses_while_starting(&self) -> bool {
         self.era.rules.starting_broker.refuses()
     }
 
-    /// Whether it serves nobody any more.
+    /// Returns whether the broker has stopped serving requests because it is shutting down.
     pub(in crate::broker) fn is_closing(&self) -> bool {
         self.lifecycle.phase == Phase::ShuttingDown
     }
 
-    /// The process has started.
+    /// Loads the logs, starts the Raft client, and schedules the registration.
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.previous_epoch = clean_stop::read(&mut *env.disk);
         if data.load(env) {
@@ -186,7 +187,7 @@ impl KRaftControl {
             let incarnation = IncarnationId(draw() << 64 | draw());
             self.lifecycle.start(incarnation, env.now, data.config.initial_broker_registration_timeout);
             self.raft.start(env);
-            // If the disk fails others notice.
+            // A disk failure is ignored here: other disk operations detect it.
             let formatted =
                 meta_properties::format(LOG_DIRECTORY, data.config.id, &self.era, env.now, &mut *env.disk);
             self.directory = formatted.unwrap_or_default();
@@ -225,7 +226,7 @@ impl KRaftControl {
         dispatch(context.reply_to, request, controller, &mut self.raft, env);
     }
 
-    /// The broker there is taken for dead.
+    /// Makes the controller in this process, if there is one, treat the broker on `node` as dead.
     pub(in crate::broker) fn give_up(&mut self, node: NodeId, env: &mut Env<'_>) {
         if let Some(controller) = &mut self.controller {
             controller.give_up(node, &mut self.raft, env);
@@ -237,7 +238,7 @@ impl KRaftControl {
         self.forwarded.ask(request, Some(context.reply_to), env.now + FORWARDING);
     }
 
-    /// A connection of the control plane has changed.
+    /// Handles an event on a control-plane connection.
     pub(in crate::broker) fn on_channel(
         &mut self,
         to: NodeId,
@@ -251,7 +252,7 @@ impl KRaftControl {
         self.network.handle(Input::Channel { to, channel, event }, env);
     }
 
-    /// A call of the control plane was answered.
+    /// Handles the response or disconnect for a control-plane request.
     pub(in crate::broker) fn on_answer(
         &mut self,
         call: CallId,
@@ -282,7 +283,9 @@ impl KRaftControl {
                 (Errand::Directories, Response::AssignReplicasToDirs(answer)) => {
                     self.on_assigned(&answer, env.now);
                 }
-                (errand, other) => unreachable!("{errand:?} is answered with {:?}", other.api()),
+                (errand, other) => {
+                    unreachable!("the request for {errand:?} got a {:?} response", other.api())
+                }
             }
             return;
         }
@@ -291,7 +294,7 @@ impl KRaftControl {
         }
     }
 
-    /// The controller has answered a registration or a heartbeat.
+    /// Handles the response to a registration or a heartbeat.
     fn on_heard(&mut self, response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
         let (interval, session) = (data.config.broker_heartbeat_interval, data.config.broker_session_timeout);
         let state = match response {
@@ -304,7 +307,7 @@ impl KRaftControl {
                 Err(_) => None,
             },
             Response::BrokerHeartbeat(answer) => answer.state.ok(),
-            other => unreachable!("a broker has not asked for {:?}", other.api()),
+            other => unreachable!("a registration or heartbeat got a {:?} response", other.api()),
         };
         let Some(state) = state else {
             self.lifecycle.failures += 1;
@@ -324,7 +327,7 @@ impl KRaftControl {
         }
     }
 
-    /// Time has passed.
+    /// Handles the control plane's timeouts that are due.
     pub(in crate::broker) fn on_wake(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.raft.on_wake(env);
         if let Some(controller) = &mut self.controller {
@@ -350,7 +353,7 @@ impl KRaftControl {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which the control plane has work to do.
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let deadlines = [
             Some(self.lifecycle.deadline(self.heartbeats.is_free())),
@@ -365,14 +368,14 @@ impl KRaftControl {
         deadlines.into_iter().flatten().min().filter(|at| *at != Time::NEVER)
     }
 
-    /// SIGTERM.
+    /// Starts the shutdown on SIGTERM.
     pub(in crate::broker) fn start_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         if data.is_shutting_down {
             return;
         }
         env.note(|| Note::Broker(BrokerNote::ShutdownStarted));
         data.is_shutting_down = true;
-        // Without a controlled shutdown the controller is told nothing, and fences the broker when its session ends.
+        // Without a controlled shutdown the controller is not notified. It fences the broker when the session expires.
         if !data.config.controlled_shutdown || !self.lifecycle.begin_shutdown(env.now) {
             self.stop(data, env);
         }
@@ -385,7 +388,7 @@ impl KRaftControl {
         if let Some(epoch) = self.lifecycle.epoch
             && clean_stop::names_epoch(self.era.release)
         {
-            // Without it the next life counts as one after an unclean stop.
+            // If this write fails, the next incarnation is treated as following an unclean shutdown.
             let _ = clean_stop::write(epoch, &mut *env.disk);
         }
         match &self.controller {
@@ -394,7 +397,8 @@ impl KRaftControl {
         }
     }
 
-    /// After every step: takes in what was committed, takes up what the data plane wants, and speaks to the controller.
+    /// Runs after every step: replays committed metadata, handles the data plane's requests, and sends pending requests
+    /// to the controller.
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
             self.heartbeats.on_lost(call, env.now);
@@ -402,7 +406,7 @@ impl KRaftControl {
             self.forwarded.on_lost(call, env.now);
         }
         if self.controller.is_some() {
-            // What the controller has written may be due at once.
+            // Records that the local controller has just appended may be due for writing immediately.
             self.raft.on_wake(env);
         }
         self.read(data, env);
@@ -421,7 +425,7 @@ impl KRaftControl {
                 }
                 (Wish::InternalTopic(topic), _) => self.create_internal_topic(topic, data, env),
                 (Wish::ProducerIds, None) => data.producer_ids.on_block(None, env),
-                (Wish::WriteIsr(_), _) => unreachable!("leaders have asked the controller since 2.7"),
+                (Wish::WriteIsr(_), _) => unreachable!("a KRaft broker cannot write an ISR to ZooKeeper"),
             }
         }
         if let Some(epoch) = epoch.filter(|_| self.errands.is_free()) {
@@ -440,7 +444,7 @@ impl KRaftControl {
         self.forwarded.poll(controller, &mut self.network, env);
     }
 
-    /// Registers, or says that it is alive.
+    /// Queues a registration request or a heartbeat, if one is due.
     fn speak(&mut self, data: &DataPlane, env: &mut Env<'_>) {
         if self.lifecycle.speaks_at > env.now || !self.heartbeats.is_free() || self.is_closing() {
             return;
@@ -493,7 +497,7 @@ impl KRaftControl {
         }
     }
 
-    /// Takes in a record. While the broker starts, all that it reads is one change (rule `deleted-settings`).
+    /// Replays a metadata record. During start-up, all records form one delta (rule `deleted-settings`).
     fn replay(&mut self, record: &MetadataRecord) -> Change {
         let comes_back =
             self.lifecycle.phase == Phase::Starting && self.era.rules.deleted_settings.come_back();
@@ -509,7 +513,7 @@ impl KRaftControl {
         change
     }
 
-    /// Takes in what was committed. It counts as one change, however much it is.
+    /// Replays all newly committed metadata, and publishes it as one delta.
     fn read(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let (mut bytes, mut has_read) = (0, false);
         while let Some(event) = self.raft.next_event() {

@@ -1,11 +1,12 @@
-//! Tells a broker's parts what has changed in the cluster (`BrokerMetadataPublisher`, `ReplicaManager.applyDelta`).
+//! Applies metadata changes to the parts of a broker (`BrokerMetadataPublisher`, `ReplicaManager.applyDelta`).
 //!
-//! In this order: what clients are told; replicas that go; settings; leaders; followers. Whatever was committed at once is one change:
-//! leaders in between are never seen. So a client can hear of a leader that has not heard of it itself.
+//! The order is: metadata cache, removed replicas, configs, leaders, followers. All records that were committed
+//! together form one delta, so intermediate leaders are never seen. A client can learn of a new leader before that
+//! leader has applied the change itself.
 
 use super::KRaftControl;
+use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::data_plane::{ConfigRepository, DataPlane, Leaders};
-use crate::broker::metadata_cache::LEADER_DURING_DELETE;
 use crate::config::{BrokerConfig, Reconfiguration, TopicConfig, reconfiguration};
 use crate::era::Era;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion};
@@ -18,14 +19,14 @@ use crate::rules::quorum::stray_replicas::StrayReplicas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What has changed since it was published.
+/// The metadata changes since the last publication (`MetadataDelta`).
 #[derive(Clone, Default, Debug)]
 pub(super) struct Changes {
     brokers: bool,
     partitions: BTreeSet<TopicPartition>,
     removed: Vec<TopicPartition>,
     settings: BTreeSet<Topic>,
-    /// Those of brokers, which are what topics have by default.
+    /// Whether broker configs changed. They provide the defaults for topics.
     defaults: bool,
 }
 
@@ -54,13 +55,13 @@ impl Changes {
     }
 }
 
-/// Settings of topics as the metadata log has them.
+/// The topic configs from the metadata log.
 #[derive(Clone, Debug)]
 pub(super) struct Configs {
     era: Arc<Era>,
-    /// What the broker's own file says.
+    /// The broker's static configuration.
     of_file: Arc<BrokerConfig>,
-    /// Its defaults for topics, with what was changed while the broker ran.
+    /// The broker's defaults for topics, including dynamic changes.
     defaults: TopicConfig,
     known: BTreeMap<Topic, TopicConfig>,
 }
@@ -71,12 +72,12 @@ impl Configs {
         Configs { era: Arc::clone(era), defaults, of_file: Arc::clone(of_file), known: BTreeMap::new() }
     }
 
-    /// What a topic without settings of its own has.
+    /// Returns the config of a topic that has no overrides.
     pub fn defaults(&self) -> &TopicConfig {
         &self.defaults
     }
 
-    /// Settings of brokers have changed: a broker's own go before those of the whole cluster.
+    /// Applies dynamic broker configs. Per-broker values take precedence over cluster-wide ones.
     fn read_defaults(&mut self, data: &mut DataPlane, image: &MetadataImage) {
         let mut defaults = self.of_file.topic_defaults.clone();
         let mut transactions = self.of_file.transactions.clone();
@@ -136,7 +137,8 @@ fn state_of(
 }
 
 impl KRaftControl {
-    /// Tells everybody what has changed, if anything has. `starts`: the broker takes in the cluster for the first time.
+    /// Publishes the pending metadata changes, if there are any. `starts` is true for the first publication after
+    /// start-up.
     pub(super) fn publish(&mut self, starts: bool, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.changes.is_empty() {
             return;
@@ -154,7 +156,7 @@ impl KRaftControl {
         let strays = if starts { self.strays(data) } else { Vec::new() };
         let leaves = |state: &&LeaderAndIsrPartition| !state.replicas.contains(&own);
         let given_up = states.iter().filter(leaves).map(|state| state.partition);
-        // A topic of this name may have been made again, and the replica here may be one of the new topic.
+        // The topic may have been re-created, and the local replica may belong to the new topic.
         let is_old = |partition: &TopicPartition| {
             let known = data.replicas.partition(*partition).and_then(|replica| replica.log.topic_id());
             known.is_none() || known.as_ref() != self.image.topic_ids.get(&partition.topic)
@@ -212,7 +214,8 @@ impl KRaftControl {
         }
     }
 
-    /// The replicas that a broker finds when it starts, and that belong to no topic of today: perhaps one has the same name.
+    /// Returns the stray replicas at start-up: those whose topic no longer exists, or was re-created with a different
+    /// id.
     fn strays(&self, data: &DataPlane) -> Vec<TopicPartition> {
         let is_stray = |partition: &TopicPartition| {
             let id = data.replicas.partition(*partition).and_then(|replica| replica.log.topic_id());
@@ -227,7 +230,7 @@ impl KRaftControl {
         topics.into_iter().filter_map(|topic| Some((topic, *self.image.topic_ids.get(&topic)?))).collect()
     }
 
-    /// Clients hear of brokers that are not fenced, and of any one of them as the controller.
+    /// Updates the metadata cache. Clients see the unfenced brokers, and a random one of them as the controller.
     fn tell_clients(
         &self,
         states: &[LeaderAndIsrPartition],
@@ -258,7 +261,7 @@ impl KRaftControl {
             controller,
             controller_epoch: self.obeyed_controller(),
             broker_epoch: None,
-            // A topic may have been deleted and made again since the last time.
+            // Deletions come first, because a topic may have been deleted and re-created in the same delta.
             partitions: gone.chain(states.iter().cloned()).collect(),
             topic_ids: self.topic_ids_of(states),
             live_brokers: live,

@@ -1,14 +1,16 @@
-//! Leaders that write their ISR into ZooKeeper themselves, up to 2.6 (`ReplicationUtils.updateLeaderAndIsr`, `ZkIsrManager`,
-//! `ReplicaManager.maybePropagateIsrChanges`).
+//! Writes ISR changes from the leader directly to ZooKeeper, up to 2.6 (`ReplicationUtils.updateLeaderAndIsr`,
+//! `ZkIsrManager`, `ReplicaManager.maybePropagateIsrChanges`).
 //!
-//! 1. The state znode is set if it still has the version that the leader knows.
-//! 2. "Bad version": perhaps its own write, whose answer was lost. The znode is read; if that holds just what was to be
-//!    written, all is well; if not, the write has failed ("Cached zkVersion not equal").
-//! 3. What the end of the session cuts short is tried again in the next, or given up (rule `expired-isr-write`).
-//! 4. The controller hears of changes by a znode under `/isr_change_notification`, written after 5 s of quiet or 60 s at
-//!    most, by a check that runs every 2.5 s.
+//! 1. The leader updates the state znode on the condition that it still has the cached version.
+//! 2. A "bad version" error may be caused by the leader's own write, whose response was lost. The leader reads the
+//!    znode. If it contains exactly the new state, the write succeeded. Otherwise it failed ("Cached zkVersion not
+//!    equal").
+//! 3. A write that is interrupted by session expiry is retried in the next session, or fails (rule
+//!    `expired-isr-write`).
+//! 4. The broker notifies the controller with a znode under `/isr_change_notification`. A check runs every 2.5 s and
+//!    writes it after 5 s without ISR changes, or at the latest 60 s after the previous notification.
 
-use crate::broker::isr_change::IsrWrite;
+use crate::broker::replica::isr_change::IsrWrite;
 use crate::error::KafkaError;
 use crate::ids::{TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -20,34 +22,34 @@ use crate::zookeeper::znode::{self, PartitionState, ZnodeData};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// How often it is checked whether the controller has to be told of ISR changes.
+/// The interval of the check for ISR changes that the controller must be notified of.
 const NOTIFICATION_CHECK: Micros = Micros::from_millis(2_500);
-/// How long no ISR may have changed before the controller is told.
+/// The time without ISR changes after which the controller is notified.
 const NOTIFICATION_QUIET: Micros = Micros::from_millis(5_000);
-/// After how long it is told even if ISRs go on changing.
+/// The time after which the controller is notified even if ISRs keep changing.
 const NOTIFICATION_AT_MOST: Micros = Micros::from_millis(60_000);
 
-/// ISR changes on their way through ZooKeeper.
+/// The pending ISR writes to ZooKeeper, and the pending notification for the controller.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct IsrWriter {
     rule: ExpiredIsrWrite,
     writes: Vec<Writing>,
-    /// Partitions whose change the controller has not been told of.
+    /// The partitions with an ISR change that the controller has not been notified of.
     changed: BTreeSet<TopicPartition>,
     last_change: Time,
     last_notification: Time,
     notifying: Option<(Ticket, Arc<[TopicPartition]>)>,
-    /// The checks are counted from here.
+    /// The time from which the periodic notification checks are scheduled.
     pub started: Time,
     next_check: Option<Time>,
 }
 
-/// A write of a state znode that is not answered yet.
+/// A write to a partition's state znode that is waiting for ZooKeeper's response.
 #[derive(Clone, Debug)]
 struct Writing {
     ticket: Ticket,
     write: IsrWrite,
-    /// Whether the znode is read, to see what stands there.
+    /// Whether the znode is being read after a version conflict, to check whether the write was applied.
     checking: bool,
 }
 
@@ -57,7 +59,7 @@ impl Writing {
         PartitionState { leader, leader_epoch, isr: self.write.isr.clone(), controller_epoch }
     }
 
-    /// What is asked of ZooKeeper.
+    /// Returns the next ZooKeeper operation for this write.
     fn op(&self) -> Op {
         let path = znode::state_path(self.write.partition);
         if self.checking {
@@ -67,7 +69,7 @@ impl Writing {
     }
 }
 
-/// News of changed ISRs for the controller.
+/// Returns the operation that creates an ISR change notification for the controller.
 fn notification(told: &Arc<[TopicPartition]>) -> Op {
     Op::Create {
         path: format!("{}/isr_change_", znode::ISR_CHANGES).into(),
@@ -78,7 +80,7 @@ fn notification(told: &Arc<[TopicPartition]>) -> Op {
 }
 
 impl IsrWriter {
-    /// Nothing under way.
+    /// Creates a writer with no pending writes.
     pub(in crate::broker) fn new(rule: ExpiredIsrWrite) -> IsrWriter {
         IsrWriter {
             rule,
@@ -92,19 +94,19 @@ impl IsrWriter {
         }
     }
 
-    /// The broker has started.
+    /// Initializes the notification timers when the broker starts.
     pub(in crate::broker) fn start(&mut self, now: Time) {
         (self.started, self.last_change, self.last_notification) = (now, now, now);
     }
 
-    /// Writes what a leader wants.
+    /// Submits a leader's ISR change to ZooKeeper.
     pub(in crate::broker) fn write(&mut self, write: IsrWrite, session: &mut Session, env: &mut Env<'_>) {
         let mut writing = Writing { ticket: Ticket(0), write, checking: false };
         writing.ticket = session.submit(SessionUser::IsrWriter, vec![writing.op()], env);
         self.writes.push(writing);
     }
 
-    /// ZooKeeper answered. Returns a write that is decided: the new version of the znode, or why it failed.
+    /// Handles a ZooKeeper result. If a write has completed, returns it with the new znode version or the error.
     pub(in crate::broker) fn on_outcome(
         &mut self,
         ticket: Ticket,
@@ -135,7 +137,7 @@ impl IsrWriter {
         let writing = self.writes.remove(index);
         let written = match result {
             Ok(OpResult::Set(stat)) => Ok(stat.version),
-            // The check of a write whose answer may have been lost.
+            // The znode already has the new state: the write was applied, but its response was lost.
             Ok(OpResult::Data(ZnodeData::PartitionState(state), stat)) if state == writing.state() => {
                 Ok(stat.version)
             }
@@ -157,12 +159,12 @@ impl IsrWriter {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the time of the next notification check, if one is scheduled.
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         self.next_check
     }
 
-    /// Tells the controller of changed ISRs, if it is time.
+    /// Notifies the controller of ISR changes, if a notification is due.
     pub(in crate::broker) fn on_wake(&mut self, session: &mut Session, env: &mut Env<'_>) {
         if self.next_check.take_if(|at| *at <= env.now).is_none() || self.changed.is_empty() {
             return;

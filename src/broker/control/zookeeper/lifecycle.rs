@@ -1,22 +1,24 @@
-//! How a broker comes to life and stays registered (`KafkaServer.startup`, `KafkaHealthcheck`, `KafkaZkClient.registerBroker`).
+//! Start-up and registration of a broker in ZooKeeper mode (`KafkaServer.startup`, `KafkaHealthcheck`,
+//! `KafkaZkClient.registerBroker`).
 //!
 //! ```text
 //!   New --> Connecting --> Preparing --> Registering <--> Checking --> Running
 //!               ^______________|______________|  the session expired meanwhile
 //! ```
 //!
-//! 1. The log directory is opened, the session with ZooKeeper begun.
-//! 2. The persistent paths are made if they do not exist, the settings of all topics read.
-//! 3. `/brokers/ids/<id>` is created. If it exists and belongs to an earlier life's session, the broker closes what it has opened
-//!    and ends ([`super::shutdown`]). Its zxid is the broker epoch.
-//! 4. The controller part starts after step 3, or comes to rest before it (rule `startup-order`); configuration changes are watched.
-//! 5. Only now the broker answers. Connections are accepted all the time, as Kafka's socket server does, and what came
-//!    over them waits. (Up to 0.11 it answers just before step 3.)
-//! 6. When the session expires the broker goes on leading and following. In its next session it registers again; should
-//!    somebody else hold its id by then, it stays unregistered.
+//! 1. The broker opens its log directory and starts a ZooKeeper session.
+//! 2. It creates the persistent paths that do not exist, and reads the configs of all topics.
+//! 3. It creates `/brokers/ids/<id>`, whose zxid is the broker epoch. If the znode exists and belongs to the session of
+//!    an earlier incarnation, the broker closes its resources and exits ([`super::shutdown`]).
+//! 4. The controller component starts after step 3, or starts and becomes idle before it (rule `startup-order`). The
+//!    broker watches for config changes.
+//! 5. Only then does the broker serve requests. Like Kafka's socket server it accepts connections at all times, and
+//!    requests that arrive earlier wait. (Up to 0.11 it serves requests from just before step 3.)
+//! 6. When the session expires, the broker keeps leading and following. It registers again in its next session. If a
+//!    different session owns its id by then, it stays unregistered.
 //!
-//! Left out: the cluster id, generated broker ids, `zookeeper.connection.timeout.ms` (it waits for ever), the removal of an
-//! ephemeral node that ZooKeeper forgot (KAFKA-7165).
+//! Left out: the cluster id, generated broker ids, `zookeeper.connection.timeout.ms` (the broker waits forever), the
+//! removal of an ephemeral node that ZooKeeper failed to delete (KAFKA-7165).
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::{TopicConfigs, TopicRead};
@@ -30,11 +32,11 @@ use crate::zookeeper::session::{Outcome, SessionEvent, SessionUser, Ticket};
 use crate::zookeeper::znode::{PERSISTENT_PATHS, ZnodeData, broker_path};
 use std::sync::Arc;
 
-/// How far the broker is.
+/// The start-up and registration state of a broker in ZooKeeper mode.
 #[derive(Clone, Debug)]
 pub struct Lifecycle {
     phase: Phase,
-    /// A registration that is under way.
+    /// The registration in progress, if any.
     registering: Option<Registering>,
     epoch: BrokerEpoch,
     controller_started: bool,
@@ -52,22 +54,22 @@ enum Phase {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Registering {
     Creating(Ticket),
-    /// The znode exists: whose is it?
+    /// The broker's znode already exists, and is being read to find out which session owns it.
     Checking(Ticket),
 }
 
 impl Lifecycle {
-    /// Not started.
+    /// Creates the lifecycle of a broker that has not started.
     pub fn new() -> Lifecycle {
         Lifecycle { phase: Phase::New, registering: None, epoch: BrokerEpoch(-1), controller_started: false }
     }
 
-    /// The life the broker is in, as far as it knows: -1 before its first registration.
+    /// Returns the broker epoch of the latest registration, or -1 before the first.
     pub fn epoch(&self) -> BrokerEpoch {
         self.epoch
     }
 
-    /// Whether it answers requests.
+    /// Returns whether the broker serves requests.
     pub fn is_running(&self) -> bool {
         self.phase == Phase::Running
     }
@@ -80,7 +82,7 @@ impl Default for Lifecycle {
 }
 
 impl ZooKeeperControl {
-    /// The process has started.
+    /// Loads the logs and starts the ZooKeeper session.
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.isr_writer.start(env.now);
         if data.load(env) {
@@ -89,7 +91,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// The session has something to tell.
+    /// Handles an event of the ZooKeeper session.
     pub(super) fn on_session_event(&mut self, event: SessionEvent, data: &mut DataPlane, env: &mut Env<'_>) {
         match event {
             SessionEvent::Connected { fresh: true, .. } => self.on_new_session(data, env),
@@ -108,14 +110,14 @@ impl ZooKeeperControl {
                 {
                     data.replicas.on_isr_written(&write, written, env);
                 }
-                // A lock may have been released that a control request waits for.
+                // The completed write may have released a lock that a control request is waiting for.
                 self.carry_out_control(data, env);
             }
             SessionEvent::Answer { user: SessionUser::Broker, ticket, outcome } => {
                 self.on_own_outcome(ticket, outcome, data, env);
             }
             SessionEvent::Answer { user: SessionUser::Operator, .. } => {
-                unreachable!("no operator uses a broker's session")
+                unreachable!("a broker's ZooKeeper session returned a result for an admin tool")
             }
             SessionEvent::Watch(event) => {
                 Arc::make_mut(&mut self.configs).on_watch(&event, &mut self.session, env);
@@ -166,7 +168,7 @@ impl ZooKeeperControl {
         self.lifecycle.phase = Phase::Preparing(ticket);
     }
 
-    /// A submission of the broker itself was answered.
+    /// Handles the result of a ZooKeeper operation that was submitted as `SessionUser::Broker`.
     fn on_own_outcome(&mut self, ticket: Ticket, outcome: Outcome, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.lifecycle.phase == Phase::Preparing(ticket) {
             self.on_prepared(&outcome, data, env);
@@ -198,7 +200,7 @@ impl ZooKeeperControl {
 
     fn on_prepared(&mut self, outcome: &Outcome, data: &mut DataPlane, env: &mut Env<'_>) {
         let Some(Ok(OpResult::Children(names))) = outcome.last() else {
-            // Answered by the end of the session: the next one begins here again.
+            // The session expired. The next session repeats the preparation.
             return;
         };
         self.lifecycle.phase = Phase::Registering;
@@ -210,8 +212,9 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Where the controller part starts first, the rest of the start takes longer than its election and first look around: a broker
-    /// alone in its cluster finds itself dead, and elects once more when it has registered.
+    /// Registers the broker once its controller component is idle, in releases where that component starts first. The
+    /// rest of start-up takes longer than the controller's election and initialization, so the only broker of a cluster
+    /// first sees itself as dead, and elects leaders again after it has registered.
     fn register_at_last(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let waits = self.lifecycle.phase == Phase::Registering && self.lifecycle.registering.is_none();
         if waits && self.lifecycle.controller_started && self.controller.is_at_rest() {
@@ -255,7 +258,7 @@ impl ZooKeeperControl {
                 let ticket = self.session.submit(SessionUser::Broker, vec![get], env);
                 self.lifecycle.registering = Some(Registering::Checking(ticket));
             }
-            // The session is gone: the next one registers.
+            // The session expired. The broker registers in its next session.
             _ => {}
         }
     }
@@ -270,7 +273,7 @@ impl ZooKeeperControl {
         match result {
             Some(Ok(OpResult::Data(_, stat))) => {
                 if stat.ephemeral_owner == self.session.id() {
-                    // Its own: the create was carried out and its answer lost.
+                    // This session owns the znode: the create was applied, but its response was lost.
                     self.on_registered(BrokerEpoch(stat.czxid), data, env);
                 } else if !self.lifecycle.is_running() {
                     self.abandon_startup(ExitReason::NodeExists, data, env);

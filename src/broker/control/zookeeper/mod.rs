@@ -1,17 +1,18 @@
-//! The control plane of clusters with ZooKeeper: this broker's session, its controller, and what the active controller
-//! tells it.
+//! A broker's control plane in ZooKeeper mode: its ZooKeeper session, its controller component, and the handling of
+//! requests from the active controller.
 //!
-//! | part                | what it is for                                                            |
-//! |---------------------|---------------------------------------------------------------------------|
-//! | [`Session`]         | ZooKeeper; owned here, lent to whoever uses it                            |
-//! | [`KafkaController`] | the controller, active in one broker of the cluster                       |
-//! | [`ToController`]    | AlterPartition, ControlledShutdown and AllocateProducerIds                |
-//! | [`TopicConfigs`]    | settings of topics                                                        |
-//! | `lifecycle`         | start, registration, session expiry                                       |
-//! | `requests`          | LeaderAndIsr, StopReplica, UpdateMetadata                                 |
-//! | `isr_writer`        | ISRs that leaders write themselves                                        |
-//! | `shutdown`          | controlled shutdown and the end                                           |
-//! | `offsets_topic`, `producer_ids` | what the data plane needs besides                                   |
+//! | part                | purpose                                                 |
+//! |---------------------|---------------------------------------------------------|
+//! | [`Session`]         | the ZooKeeper session, shared by the other parts        |
+//! | [`KafkaController`] | the controller, active in one broker of the cluster     |
+//! | [`ToController`]    | AlterPartition, ControlledShutdown, AllocateProducerIds |
+//! | [`TopicConfigs`]    | topic configs                                           |
+//! | `lifecycle`         | start-up, registration, session expiry                  |
+//! | `requests`          | LeaderAndIsr, StopReplica, UpdateMetadata               |
+//! | `isr_writer`        | ISR changes that leaders write to ZooKeeper             |
+//! | `shutdown`          | controlled shutdown and exit                            |
+//! | `offsets_topic`     | creation of internal topics                             |
+//! | `producer_ids`      | allocation of producer id blocks                        |
 
 pub(in crate::broker) mod isr_writer;
 pub mod lifecycle;
@@ -46,7 +47,7 @@ use std::sync::Arc;
 use to_controller::ToController;
 use topic_configs::TopicConfigs;
 
-/// What ties one broker to ZooKeeper and to the controller.
+/// The part of a broker that communicates with ZooKeeper and with the controller.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct ZooKeeperControl {
     session: Session,
@@ -59,12 +60,12 @@ pub(in crate::broker) struct ZooKeeperControl {
     shutdown: Option<Shutdown>,
     creating_offsets: Option<Box<Creating>>,
     claiming: Option<Claiming>,
-    /// As the controller: who waits for a block, behind whom one is claimed for now.
+    /// On the controller: the brokers whose AllocateProducerIds requests are queued behind the claim in progress.
     claimants: VecDeque<(BrokerId, ReplyTo)>,
 }
 
 impl ZooKeeperControl {
-    /// Of a broker that has not started.
+    /// Creates the control plane of a broker that has not started.
     pub(in crate::broker) fn new(
         config: &Arc<BrokerConfig>,
         era: &Arc<Era>,
@@ -95,22 +96,22 @@ impl ZooKeeperControl {
         &self.controller
     }
 
-    /// The epoch of the newest controller that it has listened to, in this life.
+    /// Returns the newest controller epoch that this incarnation of the broker has accepted.
     pub(in crate::broker) fn obeyed_controller(&self) -> ControllerEpoch {
         self.requests.controller_epoch
     }
 
-    /// The last control request that it has carried out, in this life.
+    /// Returns the last control request that this incarnation of the broker has applied.
     pub(in crate::broker) fn carried_out(&self) -> CarriedOut {
         self.requests.last
     }
 
-    /// Whether the broker answers requests.
+    /// Returns whether the broker serves requests.
     pub(in crate::broker) fn is_running(&self) -> bool {
         self.lifecycle.is_running()
     }
 
-    /// Whether it serves nobody any more.
+    /// Returns whether the broker has stopped serving requests because it is shutting down.
     pub(in crate::broker) fn is_closing(&self) -> bool {
         self.shutdown.as_ref().is_some_and(Shutdown::is_closing)
     }
@@ -120,7 +121,7 @@ impl ZooKeeperControl {
         (Arc::make_mut(&mut self.controller), &mut self.session)
     }
 
-    /// A connection of the control plane has changed.
+    /// Handles an event on a control-plane connection.
     pub(in crate::broker) fn on_channel(
         &mut self,
         to: NodeId,
@@ -141,11 +142,11 @@ impl ZooKeeperControl {
                 let heard = self.to_controller.on_channel(to, event, &data.replicas.metadata, env);
                 self.on_heard(heard, data, env);
             }
-            other => unreachable!("a broker with ZooKeeper opens no {other:?}"),
+            other => unreachable!("a broker in ZooKeeper mode has no {other:?} channel"),
         }
     }
 
-    /// A call of the control plane was answered.
+    /// Handles the response or disconnect for a control-plane request.
     pub(in crate::broker) fn on_answer(
         &mut self,
         call: CallId,
@@ -169,7 +170,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// ZooKeeper has something to tell.
+    /// Handles a ZooKeeper watch event.
     pub(in crate::broker) fn on_pushed(
         &mut self,
         event: WatchEvent,
@@ -187,7 +188,7 @@ impl ZooKeeperControl {
         self.exit_if_closed(env);
     }
 
-    /// Time has passed.
+    /// Handles the control plane's timeouts that are due.
     pub(in crate::broker) fn on_wake(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let now = env.now;
         let is_due = |deadline: Option<Time>| deadline.is_some_and(|deadline| deadline <= now);
@@ -208,7 +209,7 @@ impl ZooKeeperControl {
         self.wake_shutdown(data, env);
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which the control plane has work to do.
     #[inline]
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let or_never = |deadline: Option<Time>| deadline.unwrap_or(Time::NEVER);
@@ -220,12 +221,12 @@ impl ZooKeeperControl {
         (earliest != Time::NEVER).then_some(earliest)
     }
 
-    /// Whether its shutdown will never end.
+    /// Returns whether the broker's shutdown is deadlocked.
     pub(in crate::broker) fn hangs(&self) -> bool {
         self.shutdown.as_ref().is_some_and(Shutdown::hangs)
     }
 
-    /// Takes up what the data plane wants: asked after every step.
+    /// Handles the data plane's pending requests. Called after every step.
     #[inline]
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(wish) = data.next_wish() {
@@ -243,7 +244,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Its periodic tasks move to other points of their periods.
+    /// Shifts the control plane's periodic tasks to different points within their periods.
     pub(in crate::broker) fn shift_phases(&mut self, now: Time, data: &DataPlane, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
         self.isr_writer.started = data.replicas.started;

@@ -1,6 +1,7 @@
-//! A broker makes an internal topic in ZooKeeper, as a tool would make any topic (`KafkaApis.createInternalTopic`).
+//! Creates an internal topic in ZooKeeper, in the same way as the admin tool (`KafkaApis.createInternalTopic`).
 //!
-//! In Kafka the FindCoordinator that has the topic made is answered when ZooKeeper has it; here at once.
+//! Kafka responds to the FindCoordinator request that triggers the creation after ZooKeeper has stored the topic. This
+//! broker responds immediately.
 
 use crate::admin::create_topic::CreateTopic;
 use crate::admin::tool::Next;
@@ -11,7 +12,7 @@ use crate::messages::zookeeper::ZkError;
 use crate::node::Env;
 use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
 
-/// An internal topic in the making.
+/// The creation of an internal topic that is in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Creating {
     pub ticket: Ticket,
@@ -19,7 +20,7 @@ pub(super) struct Creating {
 }
 
 impl ZooKeeperControl {
-    /// Begins, unless it is under way or there are too few brokers.
+    /// Starts creating an internal topic, unless a creation is in progress or too few brokers are live.
     pub(super) fn create_internal_topic(
         &mut self,
         which: InternalTopic,
@@ -34,7 +35,8 @@ impl ZooKeeperControl {
         }
     }
 
-    /// ZooKeeper answered. If it refuses, or another broker was quicker, the next request begins anew or finds it.
+    /// Handles a ZooKeeper result for the topic creation. If the creation fails or another broker was first, the next
+    /// FindCoordinator request starts again or finds the topic.
     pub(super) fn on_offsets_topic_outcome(
         &mut self,
         outcome: Outcome,

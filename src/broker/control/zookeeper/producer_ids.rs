@@ -1,9 +1,10 @@
-//! A block of producer ids, claimed in ZooKeeper (`ZkProducerIdManager`).
+//! Claims blocks of producer ids in ZooKeeper (`ZkProducerIdManager`).
 //!
-//! A broker reads `/latest_producer_id_block` and writes the next block there, if nobody was quicker; if somebody was, it
-//! reads again. A block whose write was carried out and not answered stays unused.
+//! A broker reads `/latest_producer_id_block` and writes the next block with a version check. If another broker wrote
+//! first, it reads again. A block whose write was applied but whose response was lost stays unused.
 //!
-//! From 3.0 on only the controller does that, for whoever asks it (KAFKA-12620; rule `producer-id-source`).
+//! From 3.0 on only the controller claims blocks, for the brokers that send it AllocateProducerIds (KAFKA-12620; rule
+//! `producer-id-source`).
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::data_plane::DataPlane;
@@ -17,22 +18,23 @@ use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
 use crate::zookeeper::znode::{PRODUCER_IDS, ZnodeData};
 use std::ops::Range;
 
-/// A question to ZooKeeper; the block that it claims, unless it only reads.
+/// A pending ZooKeeper operation on the producer id znode.
 #[derive(Clone, Debug)]
 pub(super) struct Claiming {
     pub ticket: Ticket,
+    /// The block that the operation claims. `None` for a read.
     claims: Option<Range<i64>>,
-    /// For whom, if that is another broker or this one as another.
+    /// The broker that sent AllocateProducerIds, possibly this one. `None` if this broker claims directly for itself.
     by: Option<(BrokerId, ReplyTo)>,
 }
 
-/// Writes that these ids are taken.
+/// Returns the znode data that marks this block of ids as taken.
 fn claim(broker: BrokerId, block: &Range<i64>) -> ZnodeData {
     ZnodeData::ProducerIdBlock { broker, start: block.start, end: block.end - 1 }
 }
 
 impl ZooKeeperControl {
-    /// This broker has no ids left.
+    /// Requests a new block when this broker has no producer ids left.
     pub(super) fn want_producer_ids(&mut self, data: &DataPlane, env: &mut Env<'_>) {
         if !data.era.rules.producer_id_source.is_controller() {
             return self.claim_producer_ids(None, env);
@@ -42,7 +44,7 @@ impl ZooKeeperControl {
         self.to_controller.allocate(request, &data.replicas.metadata, env);
     }
 
-    /// A broker asks this one, as the controller, for a block.
+    /// Handles an AllocateProducerIds request as the controller.
     pub(in crate::broker) fn allocate_producer_ids(
         &mut self,
         request: &AllocateProducerIdsRequest,
@@ -69,7 +71,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Sets out to claim a block.
+    /// Starts claiming a block by reading the producer id znode.
     fn claim_producer_ids(&mut self, by: Option<(BrokerId, ReplyTo)>, env: &mut Env<'_>) {
         let get = Op::GetData { path: PRODUCER_IDS.into(), watch: false };
         self.ask_for_producer_ids(get, None, by, env);
@@ -86,7 +88,7 @@ impl ZooKeeperControl {
         self.claiming = Some(Claiming { ticket, claims, by });
     }
 
-    /// A block is claimed, or could not be.
+    /// Delivers a claimed block to its requester, or handles a failed claim (`None`).
     fn give_producer_ids(
         &mut self,
         block: Option<Range<i64>>,
@@ -99,7 +101,7 @@ impl ZooKeeperControl {
             (Some((_, reply_to)), Some(block)) => {
                 env.reply(reply_to, AllocateProducerIdsResponse { block: Ok(block) }.into());
             }
-            // From the beginning, unless another is the controller by now.
+            // Retry the claim, unless this broker has stopped being the controller.
             (Some((broker, reply_to)), None) => match self.controller.active_epoch().is_some() {
                 true => self.claimants.push_front((broker, reply_to)),
                 false => {
@@ -111,7 +113,7 @@ impl ZooKeeperControl {
         self.claim_for_next(env);
     }
 
-    /// ZooKeeper answered.
+    /// Handles the result of a ZooKeeper operation on the producer id znode.
     pub(super) fn on_producer_ids_outcome(
         &mut self,
         outcome: Outcome,
@@ -135,7 +137,7 @@ impl ZooKeeperControl {
                 let create = Op::Create { path: path(), data: block, ephemeral: false, sequential: false };
                 self.ask_for_producer_ids(create, Some(first), by, env);
             }
-            // Somebody was quicker, or the session has ended: from the beginning.
+            // Another broker wrote first, or the session expired: the claim must start again.
             _ => self.give_producer_ids(None, by, data, env),
         }
     }

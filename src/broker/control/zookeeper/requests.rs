@@ -1,26 +1,25 @@
-//! What the controller tells this broker: LeaderAndIsr, StopReplica, UpdateMetadata (`KafkaApis`,
+//! Handles the controller's requests to this broker: LeaderAndIsr, StopReplica and UpdateMetadata (`KafkaApis`,
 //! `ReplicaManager.becomeLeaderOrFollower`, `stopReplicas`, `maybeUpdateMetadataCache`).
 //!
-//! 1. Requests are carried out one at a time, in the order of arrival, as under Kafka's `replicaStateChangeLock`. One that
-//!    makes a new log waits until the settings of its topic have been read from ZooKeeper; one that changes a replica whose ISR
-//!    is being written waits for that; and all that follow wait with it. See also rule `unread-settings`.
-//! 2. A request for an earlier life of the broker (rule `broker-epoch`) or of a deposed controller is refused as a whole.
-//! 3. LeaderAndIsr, partition by partition: refused if the leader epoch is not newer than the replica's, or if the broker is
-//!    not among the replicas. Those it is to lead are taken from their fetchers and made leaders. Those it is to follow are
-//!    made followers, if the leader is live in the metadata cache; otherwise nothing changes but that there is a log. A
-//!    follower whose leader or epoch changed (rule `same-leader`) is cut, if that is the rule, and fetched anew, unless the
-//!    broker is shutting down. From 2.8 on a log stores the id of its topic, and a partition whose log has another id is refused:
-//!    that log belongs to a deleted topic, and stays until an operator removes it.
-//! 4. StopReplica: fetchers first, then the replicas (rule `stop-replica`).
-//!
-//! 5. Groups move with the leadership of their partition (`groups.rs`).
+//! 1. Requests are applied one at a time in arrival order, as under Kafka's `replicaStateChangeLock`. A request that
+//!    creates a log waits until the topic's config has been read from ZooKeeper. A request that changes a replica waits
+//!    for that replica's pending ISR write. Later requests wait behind it. See also rule `unread-settings`.
+//! 2. A request with a stale broker epoch (rule `broker-epoch`) or a stale controller epoch is refused as a whole.
+//! 3. LeaderAndIsr refuses a partition if the leader epoch is not newer than the replica's, or if this broker is not in
+//!    the replica list. New leaders are removed from their fetchers and made leaders. New followers are made followers
+//!    if the leader is live in the metadata cache; otherwise only their log is created. A follower whose leader or
+//!    epoch changed (rule `same-leader`) is truncated if the release does so, and its fetcher is restarted unless the
+//!    broker is shutting down. From 2.8 on a log stores its topic id, and a partition whose log has a different id is
+//!    refused: that log belongs to a deleted topic, and stays until an operator removes it.
+//! 4. StopReplica stops the fetchers first, then the replicas (rule `stop-replica`).
+//! 5. Group coordination moves with the leadership of the group's partition (`groups.rs`).
 //!
 //! Left out: offline log directories.
 
+use crate::broker::control::metadata_cache::LEADER_DURING_DELETE;
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
-use crate::broker::metadata_cache::LEADER_DURING_DELETE;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
@@ -34,24 +33,24 @@ use crate::rules::{broker_epoch, stop_replica};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// The newest controller heard of, and what waits its turn.
+/// The newest accepted controller epoch, and the queue of control requests.
 #[derive(Clone, Debug)]
 pub struct Control {
-    /// The epoch of the newest controller that was listened to.
+    /// The newest controller epoch that the broker has accepted.
     pub controller_epoch: ControllerEpoch,
-    /// The last request that was carried out.
+    /// The last control request that the broker applied.
     pub last: CarriedOut,
     waiting: VecDeque<Waiting>,
 }
 
-/// The last control request that a broker has carried out.
+/// The last control request that a broker has applied.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct CarriedOut {
-    /// How many there were.
+    /// The number of control requests that the broker has applied.
     pub count: u64,
-    /// The life of the broker that it was meant for, if it said so.
+    /// The broker epoch in the request, if it had one.
     pub meant_for: Option<BrokerEpoch>,
-    /// The life in which it was carried out.
+    /// The broker's own epoch when it applied the request.
     pub in_life: Option<BrokerEpoch>,
 }
 
@@ -59,13 +58,13 @@ pub struct CarriedOut {
 struct Waiting {
     reply_to: ReplyTo,
     request: Request,
-    /// Settings that have to be read first; not known before its turn has come.
+    /// The topics whose configs must be read first. `None` until the request is first in the queue.
     missing: Option<BTreeSet<Topic>>,
-    /// Those that could not be read, because the session expired.
+    /// The topics whose configs could not be read because the session expired.
     unread: BTreeSet<Topic>,
 }
 
-/// Who sent a control request, and for whom.
+/// The header fields of a control request: the sending controller and the target broker epoch.
 #[derive(Copy, Clone, Debug)]
 struct Sender {
     api: ApiKey,
@@ -75,7 +74,7 @@ struct Sender {
 }
 
 impl Control {
-    /// No controller heard of yet.
+    /// Creates the state of a broker that has received no control request.
     pub fn new() -> Control {
         Control {
             controller_epoch: ControllerEpoch(0),
@@ -84,7 +83,7 @@ impl Control {
         }
     }
 
-    /// The session has expired, perhaps while the first request waited for settings.
+    /// Handles session expiry. Depending on `rule`, the first queued request stops waiting for topic configs.
     pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
         if let Some(Waiting { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
             && !missing.is_empty()
@@ -94,7 +93,7 @@ impl Control {
         }
     }
 
-    /// The settings of these topics have been read.
+    /// Records that the configs of these topics have been read, so that queued requests stop waiting for them.
     pub fn on_configs_read(&mut self, read: &[TopicRead]) {
         for waiting in &mut self.waiting {
             if let Some(missing) = &mut waiting.missing {
@@ -111,7 +110,7 @@ impl Default for Control {
 }
 
 impl ZooKeeperControl {
-    /// A control request arrived.
+    /// Queues a LeaderAndIsr, StopReplica or UpdateMetadata request, and applies it if it need not wait.
     pub(in crate::broker) fn on_control(
         &mut self,
         reply_to: ReplyTo,
@@ -128,7 +127,7 @@ impl ZooKeeperControl {
         self.carry_out_control(data, env);
     }
 
-    /// Carries out what waits, up to the first that has to wait on.
+    /// Applies the queued control requests in order, up to the first one that must still wait.
     pub(super) fn carry_out_control(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(first) = self.requests.waiting.front() {
             if first.missing.is_none() {
@@ -155,13 +154,13 @@ impl ZooKeeperControl {
                 }
                 Request::StopReplica(request) => self.on_stop_replica(request, data, env).into(),
                 Request::UpdateMetadata(request) => self.on_update_metadata(request, data, env).into(),
-                other => unreachable!("{:?} is no control request", other.api()),
+                other => unreachable!("{:?} is not a control request", other.api()),
             };
             env.reply(ready.reply_to, response);
         }
     }
 
-    /// The topics whose settings have to be read before this request is carried out: those it makes a log of.
+    /// Returns the topics whose configs must be read before this request is applied: those for which it creates a log.
     fn unread_topics(&self, request: &LeaderAndIsrRequest, data: &DataPlane) -> BTreeSet<Topic> {
         let creates = |state: &&LeaderAndIsrPartition| self.needs_settings(state, data);
         request.partitions.iter().filter(creates).map(|state| state.partition.topic).collect()
@@ -173,7 +172,8 @@ impl ZooKeeperControl {
         own && !(hosted && self.configs.get(state.partition.topic).is_some())
     }
 
-    /// Every reason to refuse a control request as a whole. One that is not refused has made its sender the controller.
+    /// Checks the broker epoch and controller epoch of a control request. On success, records the sender's controller
+    /// epoch.
     fn validate_sender(
         &mut self,
         sender: Sender,
@@ -336,8 +336,8 @@ impl ZooKeeperControl {
     }
 }
 
-/// Whether a replica that the request changes is locked for an ISR change (up to 2.6, `leaderIsrUpdateLock`), or a
-/// fetcher keeps its lock (rule `halting-follower`).
+/// Returns whether the request must wait: a replica that it changes is locked for an ISR write (up to 2.6,
+/// `leaderIsrUpdateLock`), or a halting fetcher holds its lock (rule `halting-follower`).
 fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
     match request {
         Request::LeaderAndIsr(_) | Request::StopReplica(_) if data.fetchers.is_exiting() => true,
@@ -353,7 +353,7 @@ fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
     }
 }
 
-/// Every reason to refuse one partition of a LeaderAndIsr.
+/// Checks the leader epoch and the replica list of one partition in a LeaderAndIsr request.
 fn validate_leader_and_isr(state: &LeaderAndIsrPartition, data: &DataPlane) -> Result<(), KafkaError> {
     let current = data.replicas.partition(state.partition).map(|replica| replica.leader_epoch);
     let is_over = state.leader_epoch <= current.unwrap_or(LeaderEpoch::NONE);

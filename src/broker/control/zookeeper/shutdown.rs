@@ -1,18 +1,19 @@
-//! How a broker stops in order (`KafkaServer.controlledShutdown` and `shutdown`).
+//! Shutdown of a broker in ZooKeeper mode (`KafkaServer.controlledShutdown` and `shutdown`).
 //!
-//! 1. With `controlled.shutdown.enable`: look up the controller and its address (rule `shutdown-controller`), ask it to
-//!    move this broker's leaders away, and wait for the answer. If partitions remain, or nobody answers, wait
-//!    `controlled.shutdown.retry.backoff.ms` and begin anew, at most `controlled.shutdown.max.retries` times in all. Meanwhile
-//!    the broker serves as before, except that it follows nobody new.
-//! 2. Successful or not: fetchers end, logs are flushed, checkpoints written, the mark of a clean stop is left.
-//! 3. The session is closed, so that its ephemeral nodes go at once, and the process ends.
+//! 1. With `controlled.shutdown.enable`, the broker looks up the controller's address (rule `shutdown-controller`),
+//!    sends ControlledShutdown and waits for the response. If partitions remain or no response arrives, it waits
+//!    `controlled.shutdown.retry.backoff.ms` and retries, for at most `controlled.shutdown.max.retries` attempts in
+//!    total. Meanwhile it keeps serving requests, but starts no new fetchers.
+//! 2. Whether or not step 1 succeeded, the broker stops its fetchers, flushes its logs, and writes the checkpoints and
+//!    the clean shutdown file.
+//! 3. The broker closes its session, which deletes its ephemeral nodes immediately, and exits.
 //!
-//! A start that fails because the broker's znode belongs to somebody else (`KafkaServer.startup` catches, and calls
-//! `shutdown`) does steps 2 and 3 and not 1, in every release: what was recovered is flushed, recovery points and log
-//! start offsets are written, the mark of a clean stop is left, and `/controller` goes with the session if it was won
-//! meanwhile. High watermarks are not written: no replica is known yet.
+//! If start-up fails because a different session owns the broker's znode (`KafkaServer.startup` catches the exception
+//! and calls `shutdown`), every release runs only steps 2 and 3. Recovered logs are flushed; recovery points, log start
+//! offsets and the clean shutdown file are written; and `/controller` is deleted with the session if the broker had won
+//! it. High watermarks are not written, because no replica is known yet.
 //!
-//! Left out: a broker that is told to stop before it runs (Kafka waits until it does) skips step 1.
+//! Left out: Kafka delays a shutdown until start-up has finished. Here a broker that is not running yet skips step 1.
 
 use crate::broker::control::zookeeper::ZooKeeperControl;
 use crate::broker::control::zookeeper::to_controller::Heard;
@@ -29,12 +30,12 @@ use crate::zookeeper::znode::{CONTROLLER, ZnodeData, broker_path};
 /// A shutdown in progress.
 #[derive(Clone, Debug)]
 pub struct Shutdown {
-    /// How often the controller may still be asked.
+    /// The remaining number of ControlledShutdown attempts.
     attempts: u32,
-    /// The controller as it was last found.
+    /// The controller's address from the last successful lookup.
     controller: Option<NodeId>,
     step: Step,
-    /// What the process ends with.
+    /// The reason with which the process exits.
     reason: ExitReason,
 }
 
@@ -49,12 +50,12 @@ enum Step {
     ClosingSession {
         give_up: Time,
     },
-    /// It waits for a fetcher that waits for it (rule `halting-follower`).
+    /// Deadlock: the shutdown waits for a fetcher that waits for the shutdown (rule `halting-follower`).
     Hanging,
 }
 
 impl Shutdown {
-    /// When it next wants to be woken.
+    /// Returns the time at which the retry backoff or the wait for the session to close ends.
     pub fn deadline(&self) -> Option<Time> {
         match self.step {
             Step::BackingOff { until } => Some(until),
@@ -63,19 +64,19 @@ impl Shutdown {
         }
     }
 
-    /// Whether it will never end.
+    /// Returns whether the shutdown is deadlocked.
     pub fn hangs(&self) -> bool {
         matches!(self.step, Step::Hanging)
     }
 
-    /// Whether requests are served no more.
+    /// Returns whether the broker has stopped serving requests.
     pub fn is_closing(&self) -> bool {
         matches!(self.step, Step::ClosingSession { .. } | Step::Hanging)
     }
 }
 
 impl ZooKeeperControl {
-    /// SIGTERM.
+    /// Starts the shutdown on SIGTERM.
     pub(in crate::broker) fn start_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.shutdown.is_some() {
             return;
@@ -89,7 +90,7 @@ impl ZooKeeperControl {
         self.attempt_shutdown(data, env);
     }
 
-    /// The broker cannot start: it closes what it has opened.
+    /// Shuts down a broker whose start-up has failed, without a controlled shutdown.
     pub(super) fn abandon_startup(&mut self, reason: ExitReason, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.shutdown.is_none() {
             self.shutdown = Some(Shutdown { attempts: 0, controller: None, step: Step::Asking, reason });
@@ -98,7 +99,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Asks once more, or stops without having been let go.
+    /// Starts the next ControlledShutdown attempt, or shuts down without the controller's approval if none remain.
     fn attempt_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let Some(shutdown) = &mut self.shutdown else { return };
         let Some(attempts) = shutdown.attempts.checked_sub(1) else { return self.finish_shutdown(data, env) };
@@ -113,7 +114,7 @@ impl ZooKeeperControl {
         shutdown.step = Step::FindingController(ticket);
     }
 
-    /// ZooKeeper answered where the controller is.
+    /// Handles a ZooKeeper result of the controller lookup.
     pub(super) fn on_shutdown_outcome(
         &mut self,
         ticket: Ticket,
@@ -139,7 +140,7 @@ impl ZooKeeperControl {
                 shutdown.controller = Some(*node);
                 self.ask_controller(data, env);
             }
-            // There is none now: whoever it was before is asked, if there was one.
+            // No controller was found: use the previously found controller, if there is one.
             (Step::FindingController(asked) | Step::FindingItsNode(asked), _) if asked == ticket => {
                 self.ask_controller(data, env);
             }
@@ -163,7 +164,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// The controller answered, or nobody did.
+    /// Handles the response or disconnect for a ControlledShutdown request.
     fn on_shutdown_answer(
         &mut self,
         answer: Result<ControlledShutdownResponse, Disconnected>,
@@ -180,7 +181,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// What the controller had to say.
+    /// Passes a response from the controller to the component that sent the request.
     pub(super) fn on_heard(&mut self, heard: Option<Heard>, data: &mut DataPlane, env: &mut Env<'_>) {
         match heard {
             Some(Heard::Altered(response)) => {
@@ -207,7 +208,7 @@ impl ZooKeeperControl {
         self.exit_if_closed(env);
     }
 
-    /// Ends the process once the session is closed.
+    /// Exits the process once the ZooKeeper session is closed, or closing it has timed out.
     pub(super) fn exit_if_closed(&mut self, env: &mut Env<'_>) {
         let closing = self.shutdown.as_ref().map(|shutdown| (shutdown.step, shutdown.reason));
         if let Some((Step::ClosingSession { give_up }, reason)) = closing
@@ -217,7 +218,7 @@ impl ZooKeeperControl {
         }
     }
 
-    /// Time has passed.
+    /// Handles the shutdown's timeouts that are due.
     pub(super) fn wake_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let step = self.shutdown.as_ref().map(|shutdown| shutdown.step);
         if matches!(step, Some(Step::BackingOff { until }) if until <= env.now) {

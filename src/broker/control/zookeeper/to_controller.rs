@@ -1,17 +1,18 @@
-//! What a broker asks of the controller (`BrokerToControllerChannelManager`, and the client in
+//! Sends a broker's requests to the controller in ZooKeeper mode (`BrokerToControllerChannelManager`, and the client in
 //! `KafkaServer.controlledShutdown`).
 //!
-//! 1. The first controller that the metadata cache names is kept (`activeController`), whoever is named later. AlterPartition
-//!    goes there, and from 3.0 on AllocateProducerIds. If the connection is lost or cannot be made, if nobody answers in time, or if that broker says that it is
-//!    not the controller (any more), it is forgotten: the same request is sent again, to whoever is named then, for as
-//!    long as it takes. So a controller that was deposed and does not know it, or does not answer, still gets requests.
-//! 2. ControlledShutdown goes to the broker that whoever asks has looked up, once.
+//! 1. The channel keeps the first controller that the metadata cache names (`activeController`), even if the cache
+//!    changes later. It sends AlterPartition there, and from 3.0 on AllocateProducerIds. It forgets that controller
+//!    after a connection failure, a disconnect, a request timeout or NOT_CONTROLLER. It then resends the request to the
+//!    controller in the cache, without a retry limit. A deposed controller that is unaware of it, or that does not
+//!    respond, therefore still receives requests.
+//! 2. ControlledShutdown is sent once, to the broker that the caller has looked up.
 //!
-//! Both share one connection per broker here; Kafka opens one for each. Left out: forwarding of clients' requests
+//! Here both share one connection per broker; Kafka opens one for each. Left out: forwarding of client requests
 //! (KIP-590).
 
-use crate::broker::fetcher_manager::Calls;
-use crate::broker::metadata_cache::MetadataCache;
+use crate::broker::control::metadata_cache::MetadataCache;
+use crate::broker::follower::fetcher_manager::Calls;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -26,35 +27,35 @@ use std::sync::Arc;
 
 /// `reconnect.backoff.ms` of the channel manager's client.
 const RECONNECT_BACKOFF: Micros = Micros::from_millis(50);
-/// How long it waits before it looks for a controller again.
+/// The backoff before the metadata cache is checked again for a controller.
 const NO_CONTROLLER_BACKOFF: Micros = Micros::from_millis(100);
 
-/// What is asked until it is answered: an AlterPartition.
+/// The index of the AlterPartition request in `standing`.
 const ALTER: usize = 0;
-/// An AllocateProducerIds.
+/// The index of the AllocateProducerIds request in `standing`.
 const PRODUCER_IDS: usize = 1;
 
-/// Connections to controllers and what is under way on them.
+/// A broker's connections to controllers, and the requests that are pending on them.
 #[derive(Clone, Debug)]
 pub struct ToController {
     config: Arc<BrokerConfig>,
     calls: Calls,
     links: Vec<Link>,
-    /// AlterPartition and AllocateProducerIds: asked until they are answered.
+    /// The pending AlterPartition and AllocateProducerIds requests, which are retried until a response arrives.
     standing: [Option<Asking<Request>>; 2],
     shutdown: Option<Asking<ControlledShutdownRequest>>,
-    /// The controller that AlterPartition goes to, until that fails.
+    /// The controller that receives AlterPartition and AllocateProducerIds until a request to it fails.
     active: Option<NodeId>,
 }
 
-/// What came of a request.
+/// The result of a request to the controller.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Heard {
-    /// The controller answered an AlterPartition.
+    /// The controller's response to AlterPartition.
     Altered(AlterPartitionResponse),
-    /// The controller answered an AllocateProducerIds.
+    /// The controller's response to AllocateProducerIds.
     ProducerIds(AllocateProducerIdsResponse),
-    /// What became of a ControlledShutdown.
+    /// The controller's response to ControlledShutdown, or the loss of the connection.
     ShutDown(Result<ControlledShutdownResponse, Disconnected>),
 }
 
@@ -70,7 +71,7 @@ enum LinkState {
         give_up: Time,
     },
     Connected(Box<Era>),
-    /// Its calls have been answered with nothing; the event that says so is on its way.
+    /// A request on this connection failed with a disconnect, and the `Disconnected` event has not arrived yet.
     Lost,
 }
 
@@ -82,16 +83,16 @@ struct Asking<R> {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Stage {
-    /// Not before this moment.
+    /// The request is backing off until this time.
     Waiting { until: Time },
-    /// For the connection to this broker.
+    /// The request is waiting for the connection to this broker.
     Connecting(NodeId),
-    /// For the answer of this broker.
+    /// The request is waiting for this broker's response.
     Sent { to: NodeId, call: CallId, give_up: Time },
 }
 
 impl ToController {
-    /// Nothing asked yet. Its calls carry `CallId::new(part, _)`.
+    /// Creates a channel with no pending requests. Its call ids are `CallId::new(part, _)`.
     pub fn new(config: &Arc<BrokerConfig>, era: &Arc<Era>, part: u8) -> ToController {
         ToController {
             config: Arc::clone(config),
@@ -103,12 +104,12 @@ impl ToController {
         }
     }
 
-    /// Whether an AlterPartition may be handed in: one at a time.
+    /// Returns whether an AlterPartition request can be submitted. Only one can be pending at a time.
     pub fn is_free(&self) -> bool {
         self.standing[ALTER].is_none()
     }
 
-    /// The metadata cache has changed: keeps the controller that it names, unless there is one already.
+    /// Takes the controller from the metadata cache, unless the channel already has one.
     #[inline]
     pub fn on_metadata(&mut self, metadata: &MetadataCache) {
         if self.active.is_none() {
@@ -116,13 +117,14 @@ impl ToController {
         }
     }
 
-    /// Sends an AlterPartition, however often it takes.
+    /// Sends an AlterPartition request, and retries until a response arrives.
     pub fn alter(&mut self, request: AlterPartitionRequest, metadata: &MetadataCache, env: &mut Env<'_>) {
-        assert!(self.is_free(), "one AlterPartition at a time");
+        assert!(self.is_free(), "an AlterPartition request was submitted while another is pending");
         self.ask(ALTER, request.into(), metadata, env);
     }
 
-    /// Asks for producer ids, however often it takes. Whoever has asked has to wait for the answer.
+    /// Sends an AllocateProducerIds request, and retries until a response arrives. The caller must wait for the
+    /// response before it sends another.
     pub fn allocate(
         &mut self,
         request: AllocateProducerIdsRequest,
@@ -137,14 +139,14 @@ impl ToController {
         self.go_on(metadata, env);
     }
 
-    /// Sends a ControlledShutdown to this broker, once.
+    /// Sends a ControlledShutdown request to this broker, without retries.
     pub fn shut_down(&mut self, request: ControlledShutdownRequest, to: NodeId, env: &mut Env<'_>) {
         self.shutdown = Some(Asking { request, stage: Stage::Connecting(to) });
         self.connect(to, env);
         self.send_shutdown(to, env);
     }
 
-    /// A `Channel::ToController` changed.
+    /// Handles an event on a `Channel::ToController` connection.
     pub fn on_channel(
         &mut self,
         to: NodeId,
@@ -168,7 +170,7 @@ impl ToController {
             ChannelEvent::Disconnected => {
                 self.links.remove(index);
                 self.go_on(metadata, env);
-                // Somebody may have waited for the event, to connect anew.
+                // A ControlledShutdown request may have been waiting for this event in order to reconnect.
                 let asking = self.shutdown.as_ref().map(|asking| asking.stage);
                 if asking == Some(Stage::Connecting(to)) {
                     self.connect(to, env);
@@ -178,7 +180,7 @@ impl ToController {
         }
     }
 
-    /// A call of this part was answered.
+    /// Handles the response or disconnect for a request of this channel.
     pub fn on_answer(
         &mut self,
         call: CallId,
@@ -187,7 +189,8 @@ impl ToController {
     ) -> Option<Heard> {
         let asked = self.standing.iter().position(|asking| sent(asking.as_ref(), call).is_some());
         if let Some(which) = asked {
-            let to = sent(self.standing[which].as_ref(), call).expect("just found");
+            let to =
+                sent(self.standing[which].as_ref(), call).expect("the request was found by this call id");
             let until = env.now + RECONNECT_BACKOFF;
             match answer {
                 Ok(response) if !says_not_controller(&response) => {
@@ -195,7 +198,10 @@ impl ToController {
                     return match response {
                         Response::AlterPartition(response) => Some(Heard::Altered(response)),
                         Response::AllocateProducerIds(response) => Some(Heard::ProducerIds(response)),
-                        other => unreachable!("it does not ask for this: {:?}", other.api()),
+                        other => unreachable!(
+                            "a request to the controller got an unexpected {:?} response",
+                            other.api()
+                        ),
                     };
                 }
                 Ok(_) => self.disconnect(to, env),
@@ -218,7 +224,7 @@ impl ToController {
         }
     }
 
-    /// Time has passed.
+    /// Handles request timeouts, connection timeouts and backoffs that are due.
     pub fn on_wake(&mut self, metadata: &MetadataCache, env: &mut Env<'_>) -> Option<Heard> {
         let now = env.now;
         let standing = self.standing.iter_mut().flatten().map(|asking| &mut asking.stage);
@@ -226,7 +232,7 @@ impl ToController {
             if let Stage::Sent { to, give_up, .. } = stage
                 && *give_up <= now
             {
-                // The answer to the call is now that there is none.
+                // The request timed out. Disconnecting makes it fail with `Disconnected`.
                 let to = *to;
                 *give_up = Time::NEVER;
                 env.push(Effect::Disconnect { to, channel: Channel::ToController });
@@ -246,7 +252,7 @@ impl ToController {
         None
     }
 
-    /// When it next wants to be woken.
+    /// Returns the next time at which a timeout or a backoff ends.
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         let of_link = |link: &Link| match link.state {
@@ -265,14 +271,14 @@ impl ToController {
         (first != Time::NEVER).then_some(first)
     }
 
-    /// Takes up what is to be asked until it is answered, when its time has come.
+    /// Connects and sends the pending AlterPartition and AllocateProducerIds requests whose backoff has ended.
     fn go_on(&mut self, metadata: &MetadataCache, env: &mut Env<'_>) {
         self.on_metadata(metadata);
         for which in 0..self.standing.len() {
             let Some(asking) = &mut self.standing[which] else { continue };
             let due = match asking.stage {
                 Stage::Waiting { until } => until <= env.now,
-                // The connection it waited for went before it stood.
+                // The connection that the request was waiting for was closed before it was established.
                 Stage::Connecting(to) => !self.links.iter().any(|link| link.to == to),
                 Stage::Sent { .. } => false,
             };
@@ -349,7 +355,7 @@ impl ToController {
         self.shutdown = Some(asking);
     }
 
-    /// Sends if the connection stands.
+    /// Sends the request if the connection is established, and returns the request's new state.
     fn send(
         &mut self,
         to: NodeId,
@@ -373,7 +379,7 @@ impl ToController {
     }
 }
 
-/// Whether any error in it says so: that of the request, or (from 3.3 on) of a partition.
+/// Returns whether the response contains NOT_CONTROLLER, at the top level or (from 3.3 on) for a partition.
 fn says_not_controller(response: &Response) -> bool {
     let not_controller = Some(KafkaError::NotController);
     match response {
@@ -428,7 +434,7 @@ mod tests {
             });
         }
 
-        /// What it wants done, in short, and the last call it sent.
+        /// Returns a summary of the effects so far, and the id of the last request sent.
         fn effects(&mut self) -> (String, Option<CallId>) {
             let (mut text, mut last) = (Vec::new(), None);
             for effect in std::mem::take(&mut self.env.effects) {
@@ -468,7 +474,7 @@ mod tests {
             self.asking.alter(request, &self.metadata, &mut self.env.env());
         }
 
-        /// Lets time pass up to the next deadline.
+        /// Advances the time to the next deadline.
         fn wake(&mut self) -> Option<Heard> {
             self.env.now = self.asking.deadline().expect("something to wait for");
             self.asking.on_wake(&self.metadata, &mut self.env.env())
@@ -476,7 +482,7 @@ mod tests {
     }
 
     #[test]
-    fn an_isr_change_goes_on_until_a_controller_answers() {
+    fn an_isr_change_is_retried_until_a_controller_responds() {
         let mut desk = Desk::new();
         desk.alter();
         assert_eq!(desk.effects().0, "", "no controller is known");
@@ -490,7 +496,7 @@ mod tests {
         let (text, call) = desk.effects();
         assert_eq!(text, "AlterPartition to 2");
 
-        // The connection breaks; the event that says so may come late.
+        // The request fails with a disconnect before the `Disconnected` event arrives.
         let call = call.expect("sent");
         assert_eq!(desk.asking.on_answer(call, Err(Disconnected), &mut desk.env.env()), None);
         desk.wake();
@@ -500,14 +506,14 @@ mod tests {
         desk.connected(2);
         let call = desk.effects().1.expect("sent again");
 
-        // It is not the controller any more.
+        // Broker 2 has stopped being the controller.
         assert_eq!(desk.answer(call, Some(KafkaError::NotController)), None);
         assert_eq!(desk.effects().0, "disconnect 2");
         desk.controller_is(3);
         desk.wake();
         assert_eq!(desk.effects().0, "connect 3");
         desk.connected(3);
-        let call = desk.effects().1.expect("sent to the new one");
+        let call = desk.effects().1.expect("sent to the new controller");
         assert!(!desk.asking.is_free());
         assert!(matches!(desk.answer(call, None), Some(Heard::Altered(_))));
         assert!(desk.asking.is_free());
@@ -515,27 +521,27 @@ mod tests {
     }
 
     #[test]
-    fn the_controller_it_knows_is_asked_until_that_fails() {
+    fn the_cached_controller_is_used_until_a_request_to_it_fails() {
         let mut desk = Desk::new();
         desk.controller_is(2);
         desk.asking.on_metadata(&desk.metadata);
         desk.controller_is(3);
         desk.asking.on_metadata(&desk.metadata);
         desk.alter();
-        assert_eq!(desk.effects().0, "connect 2", "the first that was named");
+        assert_eq!(desk.effects().0, "connect 2", "the first controller in the cache");
         desk.connected(2);
         let call = desk.effects().1.expect("sent");
         assert!(matches!(desk.answer(call, None), Some(Heard::Altered(_))));
         desk.alter();
-        let call = desk.effects().1.expect("the connection stands");
-        // One partition's error is enough.
+        let call = desk.effects().1.expect("the connection is open");
+        // NOT_CONTROLLER for one partition is enough to drop the controller.
         let partitions = vec![(TopicPartition::new("t", 0), Err(KafkaError::NotController))];
         let response = AlterPartitionResponse { error: None, partitions };
         assert_eq!(desk.asking.on_answer(call, Ok(response.into()), &mut desk.env.env()), None);
         assert_eq!(desk.effects().0, "disconnect 2");
         desk.wake();
         assert_eq!(desk.effects().0, "connect 3");
-        // Nobody there: whoever is named by then is next.
+        // The connection fails, so the channel takes the current controller from the cache.
         desk.controller_is(1);
         desk.channel(3, ChannelEvent::Failed);
         desk.wake();
@@ -543,7 +549,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_that_is_never_answered_is_given_up() {
+    fn a_request_without_a_response_times_out() {
         let mut desk = Desk::new();
         desk.controller_is(2);
         desk.alter();
@@ -558,7 +564,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shutdown_is_asked_for_once_even_beside_an_isr_change() {
+    fn controlled_shutdown_shares_the_connection_and_is_not_retried() {
         let mut desk = Desk::new();
         desk.controller_is(2);
         desk.alter();

@@ -1,13 +1,11 @@
-//! Topic settings as they stand in ZooKeeper (`DynamicConfigManager`, `ZkNodeChangeNotificationListener`,
-//! `LogManager`).
+//! Reads topic configs from ZooKeeper (`DynamicConfigManager`, `ZkNodeChangeNotificationListener`, `LogManager`).
 //!
-//! 1. At start all of `/config/topics` is read.
-//! 2. `/config/changes` is watched. A child that is newer than the last one seen names a topic; its settings are read
-//!    again.
-//! 3. Before a log is created the settings of its topic are read, since nothing announces those of a new topic.
+//! 1. At start-up the broker reads all of `/config/topics`.
+//! 2. It watches `/config/changes`. Each new notification there names a topic, whose config is then read again.
+//! 3. Before it creates a log, it reads the topic's config, because a new topic causes no notification.
 //!
-//! Left out: settings of brokers, clients and users; removal of notifications after 15 minutes; the check of a topic's
-//! settings against the message format. Settings that cannot be (Kafka's tools refuse to write them) count as none.
+//! Left out: configs of brokers, clients and users; removal of notifications after 15 minutes; validation of a topic's
+//! config against the message format. An invalid config (which Kafka's tools refuse to write) is treated as empty.
 
 use crate::broker::data_plane::ConfigRepository;
 use crate::config::TopicConfig;
@@ -20,26 +18,26 @@ use crate::zookeeper::znode::{self, CONFIG_CHANGES, TOPIC_CONFIGS, ZnodeData};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The settings of all topics that were ever asked for.
+/// A broker's cache of the topic configs in ZooKeeper.
 #[derive(Clone, Debug)]
 pub struct TopicConfigs {
     era: Arc<Era>,
     defaults: TopicConfig,
     known: BTreeMap<Topic, TopicConfig>,
-    /// The newest notification that was seen.
+    /// The sequence number of the newest config change notification that was processed.
     last_change: i64,
     readings: BTreeMap<Ticket, Reading>,
-    /// Still to be read, in this ZooKeeper session or its successor.
+    /// The topics whose configs must still be read, in this ZooKeeper session or the next.
     wanted: BTreeSet<Topic>,
 }
 
 #[derive(Clone, Debug)]
 enum Reading {
-    /// The names under `/config/changes`.
+    /// A listing of the children of `/config/changes`.
     Changes,
-    /// What these notifications say.
+    /// A read of the notifications with these sequence numbers.
     Notifications(Vec<i64>),
-    /// The settings of these topics; whether because a notification named them.
+    /// A read of these topics' configs. `announced` is true if a change notification caused the read.
     Topics { topics: Vec<Topic>, announced: bool },
 }
 
@@ -49,17 +47,18 @@ impl ConfigRepository for TopicConfigs {
     }
 }
 
-/// A topic whose settings are known from now on.
+/// A topic whose config has just been read from ZooKeeper.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TopicRead {
-    /// Which.
+    /// The topic whose config was read.
     pub topic: Topic,
-    /// A notification named it, and its own settings allow unclean election: the controller wants to hear of that.
+    /// Whether a change notification named the topic and its own config enables unclean leader election. The controller
+    /// must be informed of that.
     pub unclean_announced: bool,
 }
 
 impl TopicConfigs {
-    /// Nothing is known yet; a topic without settings of its own will have `defaults`.
+    /// Creates an empty cache. A topic without overrides gets `defaults`.
     pub fn new(era: &Arc<Era>, defaults: &TopicConfig) -> TopicConfigs {
         TopicConfigs {
             era: Arc::clone(era),
@@ -71,17 +70,17 @@ impl TopicConfigs {
         }
     }
 
-    /// A topic's settings, if they were read.
+    /// Returns a topic's config, if it has been read.
     pub fn get(&self, topic: Topic) -> Option<&TopicConfig> {
         self.known.get(&topic)
     }
 
-    /// Forgets a topic that is gone: one of the same name may have other settings.
+    /// Removes a deleted topic from the cache, because a new topic of the same name may have a different config.
     pub fn forget(&mut self, topic: Topic) {
         self.known.remove(&topic);
     }
 
-    /// The operation that names the topics with settings of their own: part of what a start asks for.
+    /// Returns the operation that lists the topics under `/config/topics`. It is used at start-up.
     pub fn list_topics() -> Op {
         Op::GetChildren { path: TOPIC_CONFIGS.into(), watch: false }
     }
@@ -101,14 +100,14 @@ impl TopicConfigs {
         self.readings.insert(ticket, Reading::Topics { topics, announced });
     }
 
-    /// Watches `/config/changes`, and looks at what is there already.
+    /// Sets a watch on `/config/changes`, and processes the notifications that already exist.
     pub fn watch(&mut self, session: &mut Session, env: &mut Env<'_>) {
         let children = Op::GetChildren { path: CONFIG_CHANGES.into(), watch: true };
         let ticket = session.submit(SessionUser::Broker, vec![children], env);
         self.readings.insert(ticket, Reading::Changes);
     }
 
-    /// A new session stands: its watches are new, and what the old one was asked for has to be asked again.
+    /// Handles a new session: sets the watch again, and repeats the reads that the old session did not complete.
     pub fn on_new_session(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.readings.clear();
         self.watch(session, env);
@@ -116,19 +115,19 @@ impl TopicConfigs {
         self.read_topics(wanted, true, session, env);
     }
 
-    /// A watch fired, perhaps this one.
+    /// Handles a watch event if it is for `/config/changes`.
     pub fn on_watch(&mut self, event: &WatchEvent, session: &mut Session, env: &mut Env<'_>) {
         if &*event.path == CONFIG_CHANGES {
             self.watch(session, env);
         }
     }
 
-    /// Whether this submission was made here.
+    /// Returns whether this ticket belongs to a pending read of this cache.
     pub fn awaits(&self, ticket: Ticket) -> bool {
         self.readings.contains_key(&ticket)
     }
 
-    /// A submission was answered. The topics whose settings are now known.
+    /// Handles the result of a ZooKeeper read. Returns the topics whose configs were read.
     pub fn on_outcome(
         &mut self,
         ticket: Ticket,
@@ -145,7 +144,7 @@ impl TopicConfigs {
             Some(Reading::Notifications(numbers)) => {
                 let mut changed = BTreeSet::new();
                 for (number, result) in numbers.iter().zip(&outcome) {
-                    // With the session gone they are looked at again in the next.
+                    // After session expiry, the remaining notifications are read in the next session.
                     if let Err(ZkError::SessionExpired) = result {
                         break;
                     }
@@ -183,7 +182,7 @@ impl TopicConfigs {
                 Ok(OpResult::Data(ZnodeData::Config(settings), _)) => {
                     settings.iter().map(|(name, value)| (name.clone(), value.clone())).collect()
                 }
-                // Still wanted: the next session will be asked.
+                // The topic stays in `wanted` and is read in the next session.
                 Err(ZkError::SessionExpired) => continue,
                 _ => Vec::new(),
             };

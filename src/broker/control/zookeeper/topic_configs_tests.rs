@@ -1,4 +1,4 @@
-//! Topic settings, against ZooKeeper.
+//! Tests of reading topic configs from a simulated ZooKeeper.
 
 use super::{TopicConfigs, TopicRead};
 use crate::config::BrokerConfig;
@@ -109,7 +109,7 @@ fn read(bench: &mut Bench<Reader>, topic: &str) {
 }
 
 #[test]
-fn a_topic_without_settings_has_the_brokers() {
+fn a_topic_without_overrides_has_the_broker_defaults() {
     let mut bench = bench();
     assert_eq!(bench.nodes[0].min_isr("orders"), None);
     read(&mut bench, "orders");
@@ -131,7 +131,7 @@ fn a_change_is_read_when_it_is_announced_and_each_announcement_once() {
 }
 
 #[test]
-fn changes_made_while_no_session_stood_are_read_in_the_next() {
+fn changes_made_without_a_session_are_read_in_the_next_session() {
     let mut bench = bench();
     create(&mut bench, "/config/topics/orders", settings("1"), false);
     change(&mut bench, "orders", "2");
@@ -144,15 +144,11 @@ fn changes_made_while_no_session_stood_are_read_in_the_next() {
     bench.cut.clear();
     bench.advance(Micros::from_millis(20_000));
     assert_eq!(bench.nodes[0].min_isr("orders"), Some(3));
-    assert_eq!(
-        bench.nodes[0].min_isr("other"),
-        Some(1),
-        "what was asked for in the old session is asked again"
-    );
+    assert_eq!(bench.nodes[0].min_isr("other"), Some(1), "a read from the old session is repeated");
 }
 
 #[test]
-fn a_topic_that_is_gone_is_forgotten_and_settings_that_cannot_be_count_as_none() {
+fn an_invalid_config_is_ignored_and_a_deleted_topic_is_removed() {
     let mut bench = bench();
     create(&mut bench, "/config/topics/orders", settings("many"), false);
     read(&mut bench, "orders");

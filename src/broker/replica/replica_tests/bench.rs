@@ -1,7 +1,7 @@
-//! Broker 1 with its replicas of `t-0` and `t-1`, asked by hand.
+//! A test fixture: the replica manager of broker 1, with replicas of `t-0` and `t-1`.
 
 use crate::broker::control::zookeeper::isr_writer::IsrWriter;
-use crate::broker::replica_manager::ReplicaManager;
+use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -38,7 +38,7 @@ pub struct Bench {
     writer: IsrWriter,
     pub topic: TopicConfig,
     requests: u32,
-    /// Operations seen by [`Bench::written`] that have no answer yet.
+    /// The ZooKeeper operations that [`Bench::written`] has returned and that have no response yet.
     unanswered: VecDeque<CallId>,
 }
 
@@ -77,7 +77,7 @@ impl Bench {
         Bench::on(release, TestEnv::new())
     }
 
-    /// The same on a disk that may hold something.
+    /// Like [`Bench::new`], but on the given disk, which may already contain logs.
     pub fn on(release: &str, mut test: TestEnv) -> Bench {
         let era = Arc::new(Era::parse(release).unwrap());
         let lag = [("replica.lag.time.max.ms".to_owned(), "10000".to_owned())];
@@ -144,13 +144,13 @@ impl Bench {
         self.submit();
     }
 
-    /// What happened since the last call, notes apart.
+    /// Returns the effects since the last call, without notes.
     pub fn effects(&mut self) -> Vec<Effect> {
         let effects = std::mem::take(&mut self.test.effects);
         effects.into_iter().filter(|effect| !matches!(effect, Effect::Note(_))).collect()
     }
 
-    /// The notes among what happens in `act`, by name.
+    /// Runs `act` and returns the names of the notes that it emits.
     pub fn notes(&mut self, act: impl FnOnce(&mut Bench)) -> Vec<&'static str> {
         self.test.effects.clear();
         act(self);
@@ -161,14 +161,14 @@ impl Bench {
         names.collect()
     }
 
-    /// Sends a request, of the newest version of this release. Its number, to find the answer by.
+    /// Sends a request in this release's newest version. Returns a number that identifies its response.
     pub fn send(&mut self, request: Request) -> u32 {
         let api = request.api();
         let version = api.newest_version(self.era.release).unwrap();
         self.send_version(request, version)
     }
 
-    /// What was done so far was another step.
+    /// Ends the current step, so that later changes belong to a new one.
     fn end_step(&mut self) {
         self.manager.end_step(&self.test.env());
         self.test.marks.clear();
@@ -197,13 +197,13 @@ impl Bench {
                 manager.on_offsets_for_leader_epoch(reply_to, from, version, request, &mut env);
             }
             Request::DeleteRecords(request) => manager.on_delete_records(reply_to, request, &mut env),
-            _ => unreachable!("no business of a replica manager"),
+            _ => unreachable!("the replica manager does not handle this request"),
         }
         self.submit();
         self.requests
     }
 
-    /// Takes the answer of a request, if it has been answered.
+    /// Removes and returns the response to a request, if it has been sent.
     pub fn answer(&mut self, number: u32) -> Option<Response> {
         let is_answer =
             |effect: &Effect| matches!(effect, Effect::Reply { to, .. } if to.connection.0 == number);
@@ -228,7 +228,7 @@ impl Bench {
         )
     }
 
-    /// What a produce of one batch was answered.
+    /// Returns the result of a single-batch produce, if its response has been sent.
     pub fn produced(&mut self, number: u32) -> Option<Result<Offset, KafkaError>> {
         match self.answer(number)? {
             Response::Produce(response) => Some(response.partitions[0].result),
@@ -248,7 +248,7 @@ impl Bench {
         }
     }
 
-    /// A fetch of one partition that waits up to 500 ms for anything.
+    /// Builds a fetch of one partition that waits up to 500 ms for any data.
     pub fn fetch_request(replica: i32, asked: FetchPartition) -> FetchRequest {
         FetchRequest {
             isolation: Default::default(),
@@ -265,12 +265,12 @@ impl Bench {
         }
     }
 
-    /// A follower (or with -1 a consumer) fetches.
+    /// Sends a fetch from follower `replica`, or from a consumer if `replica` is -1.
     pub fn fetch(&mut self, replica: i32, tp: TopicPartition, offset: i64) -> u32 {
         self.send(Bench::fetch_request(replica, Bench::asked(tp, offset)).into())
     }
 
-    /// What a fetch of one partition was answered.
+    /// Returns the result of a single-partition fetch, if its response has been sent.
     pub fn fetched(&mut self, number: u32) -> Option<FetchedPartition> {
         match self.answer(number)? {
             Response::Fetch(mut response) => Some(response.partitions.remove(0)),
@@ -278,7 +278,7 @@ impl Bench {
         }
     }
 
-    /// Fetches and is answered at once: error, high watermark, number of batches.
+    /// Sends a fetch that must complete immediately. Returns the error, the high watermark and the number of batches.
     pub fn read(
         &mut self,
         replica: i32,
@@ -302,7 +302,7 @@ impl Bench {
         self.manager.partition(tp).unwrap().view(&self.era.rules).maximal_isr.to_vec()
     }
 
-    /// Time passes; the broker wakes whenever it wants to.
+    /// Advances the time by `millis` ms, and wakes the broker at each of its deadlines.
     pub fn pass(&mut self, millis: i64) {
         let end = self.test.now + Micros::from_millis(millis);
         loop {
@@ -321,14 +321,14 @@ impl Bench {
         }
     }
 
-    /// Has written what the leader wants to be written.
+    /// Submits the leader's queued ISR writes to ZooKeeper.
     fn submit(&mut self) {
         while let Some(write) = self.manager.take_isr_write() {
             self.writer.write(write, &mut self.session, &mut self.test.env());
         }
     }
 
-    /// The next operation that was sent to ZooKeeper, if there is one more.
+    /// Removes and returns the next operation that was sent to ZooKeeper, if any.
     pub fn written(&mut self) -> Option<Op> {
         let is_op = |effect: &Effect| {
             let sent = |request: &Request| matches!(request, Request::ZooKeeper(ZooKeeperRequest::Op(_)));
@@ -352,7 +352,7 @@ impl Bench {
         }
     }
 
-    /// ZooKeeper answers the oldest operation that [`Bench::written`] has shown.
+    /// Delivers ZooKeeper's response to the oldest operation that [`Bench::written`] has returned.
     pub fn zookeeper_answers(&mut self, result: Result<OpResult, ZkError>) {
         let call = self.unanswered.pop_front().expect("an operation was seen");
         let answer = ZooKeeperResponse { zxid: 2, answer: ZooKeeperAnswer::Op(result) };
@@ -368,13 +368,13 @@ impl Bench {
         self.submit();
     }
 
-    /// The ISR that the leader asks the controller for.
+    /// Returns the ISR in the leader's next AlterPartition request, if there is one.
     pub fn requested(&mut self) -> Option<Vec<BrokerId>> {
         let request = self.manager.take_alter_partition_request(BrokerEpoch(1))?;
         Some(request.partitions[0].new_isr.clone())
     }
 
-    /// The controller answers for `t-0`.
+    /// Delivers the controller's AlterPartition response for `t-0`.
     pub fn controller_answers(&mut self, result: Result<(&[i32], i32, i32), KafkaError>) {
         let result = result.map(|(isr, epoch, version)| AlteredPartition {
             leader: BrokerId(1),

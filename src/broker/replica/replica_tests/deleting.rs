@@ -1,4 +1,4 @@
-//! What an operator sees who has records deleted (KIP-107).
+//! Tests of DeleteRecords (KIP-107).
 
 use super::bench::{Bench, t};
 use crate::config::CleanupPolicy;
@@ -10,7 +10,8 @@ use crate::messages::produce::Acks;
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use crate::time::Micros;
 
-/// Broker 1 leads `t-0`, which holds m0 to m3 in epoch 1; brokers 1 and those given are alive, broker 2 has everything.
+/// Returns broker 1 as leader of `t-0`, with records m0 to m3 in epoch 1. The brokers in `live` are alive, and broker 2
+/// is caught up.
 fn leader(release: &str, live: &[i32]) -> Bench {
     let mut broker = Bench::new(release);
     broker.knows(&[t(0)], live);
@@ -23,7 +24,7 @@ fn leader(release: &str, live: &[i32]) -> Bench {
 }
 
 impl Bench {
-    /// The controller tells of these partitions and of the brokers that are alive.
+    /// Adds these partitions to the metadata cache, and sets the live brokers.
     fn knows(&mut self, partitions: &[crate::ids::TopicPartition], live: &[i32]) {
         self.manager.metadata.update(UpdateMetadataRequest {
             controller: BrokerId(1),
@@ -36,20 +37,20 @@ impl Bench {
         });
     }
 
-    /// A follower fetches, and with that tells where its log ends and starts.
+    /// Sends a follower's fetch that reports this log end offset and log start offset.
     fn tells(&mut self, replica: i32, end: i64, start: i64) {
         let asked = Bench::asked(t(0), end);
         let asked = crate::messages::fetch::FetchPartition { log_start_offset: Some(Offset(start)), ..asked };
         self.send(Bench::fetch_request(replica, asked).into());
     }
 
-    /// An operator asks for a deletion, and waits 10 s.
+    /// Sends a DeleteRecords request with a timeout of 10 s.
     fn delete(&mut self, before: i64) -> u32 {
         let timeout = Micros::from_millis(10_000);
         self.send(DeleteRecordsRequest { timeout, partitions: vec![(t(0), Offset(before))] }.into())
     }
 
-    /// What he was answered.
+    /// Returns the result of a DeleteRecords request, if its response has been sent.
     fn deleted(&mut self, number: u32) -> Option<Result<i64, KafkaError>> {
         match self.answer(number)? {
             Response::DeleteRecords(response) => Some(response.partitions[0].1.map(|offset| offset.0)),
@@ -70,7 +71,7 @@ fn a_deletion_waits_for_the_live_replicas() {
         assert_eq!(
             (broker.log_start(), broker.deleted(delete)),
             (3, None),
-            "{release}: at once, and it waits"
+            "{release}: the leader deletes immediately, and the request waits"
         );
         broker.tells(2, 4, 2);
         assert_eq!(broker.deleted(delete), None, "{release}: not far enough");
@@ -88,21 +89,21 @@ fn a_deletion_waits_for_the_live_replicas() {
 }
 
 #[test]
-fn who_does_not_fetch_is_waited_for_until_time_is_up() {
+fn a_deletion_times_out_if_a_live_follower_does_not_fetch() {
     let mut broker = leader("2.8.2", &[1, 2, 3]);
     let delete = broker.delete(2);
     broker.tells(2, 4, 2);
     broker.pass(9_999);
     assert_eq!(broker.deleted(delete), None);
-    // As in Kafka: nobody looks again when broker 3 dies.
+    // As in Kafka, the request is not checked again when broker 3 dies.
     broker.knows(&[], &[1, 2]);
     broker.pass(1);
     assert_eq!(broker.deleted(delete), Some(Err(KafkaError::RequestTimedOut)));
-    assert_eq!(broker.log_start(), 2, "the leader has deleted all the same");
+    assert_eq!(broker.log_start(), 2, "the leader has deleted despite the timeout");
 }
 
 #[test]
-fn deletions_that_cannot_be_are_refused() {
+fn invalid_deletions_are_refused() {
     let mut broker = leader("2.8.2", &[1, 2]);
     for before in [5, -2] {
         let delete = broker.delete(before);
@@ -129,7 +130,7 @@ fn a_compacted_topic_refuses_before_it_deletes_since_1_1() {
 }
 
 #[test]
-fn a_restart_forgets_what_no_checkpoint_has() {
+fn a_restart_loses_a_log_start_offset_that_was_not_checkpointed() {
     for (millis, start) in [(29_999, 0), (30_000, 3)] {
         let mut broker = leader("2.8.2", &[1, 2]);
         broker.delete(3);
@@ -137,6 +138,6 @@ fn a_restart_forgets_what_no_checkpoint_has() {
         let broker = broker.restart();
         assert_eq!(broker.log_start(), start, "after {millis} ms");
         let epochs = broker.manager.partition(t(0)).unwrap().log.epochs().to_vec();
-        assert_eq!(epochs[0].start, Offset(3), "the epoch cache was cut at once");
+        assert_eq!(epochs[0].start, Offset(3), "the epoch cache was truncated immediately");
     }
 }

@@ -1,4 +1,4 @@
-//! What consumers see that read committed records alone.
+//! Tests of consumers with `isolation.level=read_committed`.
 
 use super::bench::{Bench, t};
 use crate::command::ProducerRecord;
@@ -10,7 +10,7 @@ use crate::messages::fetch::{AbortedTransaction, FetchRequest, IsolationLevel};
 use crate::messages::list_offsets::{ListOffsetsRequest, OffsetQuery};
 use crate::time::Timestamp;
 
-/// The leader has this in its log, and nobody has copied it.
+/// Appends a batch directly to the leader's log. No follower has replicated it yet.
 fn append(broker: &mut Bench, batch: RecordBatch) {
     let env = broker.test.env();
     let log = &mut broker.manager.partition_mut(t(0)).expect("it leads").log;
@@ -37,13 +37,13 @@ fn read_committed(broker: &mut Bench, tp: TopicPartition, offset: i64) -> u32 {
     broker.send(FetchRequest { isolation: IsolationLevel::ReadCommitted, ..request }.into())
 }
 
-/// Last stable offset, first offsets of aborted transactions, base offsets.
+/// Returns a fetch's last stable offset, the first offsets of its aborted transactions, and its batches' base offsets.
 fn told(broker: &mut Bench, number: u32) -> Option<(i64, Vec<i64>, Vec<i64>)> {
     let fetched = broker.fetched(number)?;
     assert_eq!(fetched.error, None);
     let first = |aborted: &AbortedTransaction| aborted.first_offset.0;
     let records = fetched.records.iter().map(|batch| batch.header.base_offset.0).collect();
-    let stable = fetched.last_stable_offset.expect("it is told").0;
+    let stable = fetched.last_stable_offset.expect("the response has a last stable offset").0;
     Some((stable, fetched.aborted.iter().map(first).collect(), records))
 }
 
@@ -56,7 +56,7 @@ fn list(broker: &mut Bench, isolation: IsolationLevel, query: OffsetQuery) -> Of
     }
 }
 
-/// A plain record, then one of a transaction that is open, all committed.
+/// Returns a leader with a plain record and then a record of an open transaction, both below the high watermark.
 fn with_an_open_transaction(release: &str) -> Bench {
     let mut broker = Bench::new(release);
     broker.lead(t(0), 1, &[1, 2]);
@@ -68,16 +68,16 @@ fn with_an_open_transaction(release: &str) -> Bench {
 }
 
 #[test]
-fn committed_readers_wait_for_the_marker_and_are_told_what_was_aborted() {
+fn read_committed_waits_for_the_marker_and_gets_the_aborted_transactions() {
     let mut broker = with_an_open_transaction("2.8.2");
-    assert_eq!(broker.read(-1, t(0), 0), (None, 2, 2), "who reads all is not held back");
+    assert_eq!(broker.read(-1, t(0), 0), (None, 2, 2), "read_uncommitted is not held back");
     let number = read_committed(&mut broker, t(0), 0);
     assert_eq!(told(&mut broker, number), Some((1, vec![], vec![0])));
 
     let waiting = read_committed(&mut broker, t(0), 1);
     append(&mut broker, in_transaction(8, 0));
     broker.fetch(2, t(0), 3);
-    assert_eq!(told(&mut broker, waiting), None, "the high watermark alone gives it nothing");
+    assert_eq!(told(&mut broker, waiting), None, "the last stable offset has not advanced");
     append(&mut broker, marker(7, ControlRecord::Abort { coordinator_epoch: 0 }));
     assert_eq!(told(&mut broker, waiting), None, "the marker is not committed");
     broker.fetch(2, t(0), 4);
@@ -92,7 +92,7 @@ fn committed_readers_wait_for_the_marker_and_are_told_what_was_aborted() {
 }
 
 #[test]
-fn the_end_is_the_last_stable_offset() {
+fn the_latest_offset_for_read_committed_is_the_last_stable_offset() {
     let (all, committed) = (IsolationLevel::ReadUncommitted, IsolationLevel::ReadCommitted);
     for (release, by_time) in [("0.11.0.0", 1), ("0.11.0.1", -1), ("3.9.2", -1)] {
         let mut broker = with_an_open_transaction(release);
@@ -104,7 +104,7 @@ fn the_end_is_the_last_stable_offset() {
             OffsetQuery::AtOrAfter(partition.log.batches()[1].max_timestamp)
         };
         let found = list(&mut broker, committed, late);
-        // Both records are of one moment: the first is found unless it was deleted.
+        // Both records have the same timestamp, so the first is found unless it was deleted.
         assert_eq!(found, Offset(0), "{release}");
         let log = &mut broker.manager.partition_mut(t(0)).expect("it leads").log;
         log.advance_start_offset(Offset(1), &mut *broker.test.env().disk).expect("in the log");

@@ -1,4 +1,4 @@
-//! The ISR, the high watermark, roles, and what survives a restart.
+//! Tests of the ISR, the high watermark, role changes, and the state that survives a restart.
 
 use super::bench::{Bench, ids, stat, t};
 use crate::error::KafkaError;
@@ -13,7 +13,7 @@ fn set(version: i32) -> Result<OpResult, ZkError> {
     Ok(OpResult::Set(stat(version)))
 }
 
-/// Broker 1 leads `t-0` in epoch 1 (version 10) with ISR {1, 2}; one record that broker 2 lacks, waited for.
+/// Returns broker 1 as leader of `t-0` in epoch 1 (version 10) with ISR {1, 2}, and a produce that waits for broker 2.
 fn waiting(release: &str) -> (Bench, u32) {
     let mut broker = Bench::new(release);
     broker.lead(t(0), 1, &[1, 2]);
@@ -23,7 +23,7 @@ fn waiting(release: &str) -> (Bench, u32) {
 }
 
 #[test]
-fn up_to_2_6_a_shrink_holds_the_partition_until_zookeeper_has_answered() {
+fn up_to_2_6_a_shrink_locks_the_partition_until_zookeeper_responds() {
     let (mut broker, first) = waiting("2.6.3");
     broker.pass(10_000);
     assert_eq!(broker.written(), None, "lagging is more than 10 s, checked every 5 s");
@@ -31,7 +31,7 @@ fn up_to_2_6_a_shrink_holds_the_partition_until_zookeeper_has_answered() {
     assert_eq!(broker.written_isr(), Some((ids(&[1]), Some(ZkVersion(10)))));
     let second = broker.produce(t(0), Acks::Leader, "m2");
     let fetch = broker.fetch(2, t(0), 0);
-    assert_eq!((broker.produced(second), broker.fetched(fetch)), (None, None), "they wait for the lock");
+    assert_eq!((broker.produced(second), broker.fetched(fetch)), (None, None), "both wait for the lock");
     assert_eq!(broker.manager.partition(t(0)).unwrap().log.end_offset(), Offset(1));
     assert_eq!((broker.isr(t(0)), broker.maximal_isr(t(0))), (ids(&[1, 2]), ids(&[1, 2])));
 
@@ -44,7 +44,7 @@ fn up_to_2_6_a_shrink_holds_the_partition_until_zookeeper_has_answered() {
     assert_eq!(records, 2);
 
     broker.pass(4_000);
-    assert_eq!(broker.written(), None, "5 s of quiet");
+    assert_eq!(broker.written(), None, "the notification waits for 5 s without ISR changes");
     broker.pass(4_000);
     match broker.written() {
         Some(Op::Create { path, data: ZnodeData::IsrChange(told), sequential: true, .. }) => {
@@ -55,7 +55,7 @@ fn up_to_2_6_a_shrink_holds_the_partition_until_zookeeper_has_answered() {
 }
 
 #[test]
-fn the_check_waits_at_the_first_partition_that_zookeeper_does_not_answer_for() {
+fn the_lag_check_blocks_at_the_first_pending_zookeeper_write() {
     let (mut broker, _) = waiting("2.4.1");
     broker.lead(t(1), 1, &[1, 2]);
     broker.produce(t(1), Acks::Leader, "m1");
@@ -66,13 +66,13 @@ fn the_check_waits_at_the_first_partition_that_zookeeper_does_not_answer_for() {
     let elsewhere = broker.produce(t(1), Acks::Leader, "m2");
     assert_eq!(broker.produced(elsewhere), Some(Ok(Offset(1))), "t-1 is not locked");
     broker.pass(60_000);
-    assert_eq!(broker.written(), None, "however long it takes");
+    assert_eq!(broker.written(), None, "the lag check is still blocked");
     broker.zookeeper_answers(set(11));
-    assert!(broker.written_isr().is_some(), "now t-1");
+    assert!(broker.written_isr().is_some(), "the lag check continues with t-1");
 }
 
 #[test]
-fn a_bad_version_may_be_its_own_write_and_else_leaves_the_isr() {
+fn a_bad_version_commits_the_isr_only_if_the_znode_has_the_leaders_own_write() {
     let written = |isr: &[i32]| {
         let state = PartitionState {
             leader: BrokerId(1),
@@ -102,7 +102,7 @@ fn a_bad_version_may_be_its_own_write_and_else_leaves_the_isr() {
 }
 
 #[test]
-fn a_write_that_the_end_of_the_session_cuts_short_is_tried_again_up_to_1_0() {
+fn an_isr_write_interrupted_by_session_expiry_is_retried_up_to_1_0() {
     for (release, again) in [("0.10.2", true), ("1.0.2", true), ("1.1.0", false), ("2.6.3", false)] {
         let (mut broker, produce) = waiting(release);
         broker.lead(t(1), 1, &[1, 2]);
@@ -112,29 +112,29 @@ fn a_write_that_the_end_of_the_session_cuts_short_is_tried_again_up_to_1_0() {
         assert!(wanted.is_some(), "{release}");
         broker.zookeeper_answers(Err(ZkError::SessionExpired));
         if again {
-            assert_eq!(broker.written_isr(), wanted, "{release}: the same, with the version it knew");
+            assert_eq!(broker.written_isr(), wanted, "{release}: the write is repeated unchanged");
             let waits = broker.produce(t(0), Acks::Leader, "m2");
             assert_eq!(broker.produced(waits), None, "{release}: the lock is held");
             broker.zookeeper_answers(set(11));
             assert_eq!(broker.isr(t(0)), ids(&[1]), "{release}");
             assert_eq!(broker.produced(produce), Some(Ok(Offset(0))), "{release}");
-            assert!(broker.written_isr().is_some(), "{release}: the check goes on with t-1");
+            assert!(broker.written_isr().is_some(), "{release}: the lag check continues with t-1");
         } else {
-            assert_eq!(broker.written(), None, "{release}: the exception ends the round, too");
+            assert_eq!(broker.written(), None, "{release}: the exception also aborts the lag check");
             assert_eq!(broker.isr(t(0)), ids(&[1, 2]), "{release}");
             broker.pass(5_000);
-            assert_eq!(broker.written_isr(), wanted, "{release}: the next check begins anew");
+            assert_eq!(broker.written_isr(), wanted, "{release}: the next lag check retries");
         }
     }
 }
 
 #[test]
-fn a_follower_enters_and_its_fetch_waits_for_that() {
+fn a_fetch_that_expands_the_isr_waits_for_the_write() {
     let mut broker = Bench::new("2.6.3");
     broker.lead(t(0), 1, &[1]);
     broker.produce(t(0), Acks::All, "m1");
     broker.read(2, t(0), 0);
-    assert_eq!(broker.written(), None, "it lacks a committed record");
+    assert_eq!(broker.written(), None, "broker 2 lacks a committed record");
     let fetch = broker.fetch(2, t(0), 1);
     assert_eq!(broker.written_isr(), Some((ids(&[1, 2]), Some(ZkVersion(10)))));
     assert_eq!((broker.isr(t(0)), broker.maximal_isr(t(0))), (ids(&[1]), ids(&[1, 2])));
@@ -155,9 +155,9 @@ fn a_refused_expansion_is_not_tried_again_by_the_same_fetch() {
     broker.zookeeper_answers(Err(ZkError::NoNode));
     assert_eq!((broker.written(), broker.isr(t(0))), (None, ids(&[1])));
     broker.pass(500);
-    assert!(broker.fetched(fetch).is_some(), "it waited for records, and ran out of time");
+    assert!(broker.fetched(fetch).is_some(), "the fetch waited for records and expired");
     broker.fetch(2, t(0), 0);
-    assert!(broker.written_isr().is_some(), "the next one tries");
+    assert!(broker.written_isr().is_some(), "the next fetch retries the expansion");
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn from_2_0_1_on_a_follower_must_have_reached_the_epoch() {
 }
 
 #[test]
-fn a_silent_follower_that_lacks_nothing_stays_from_2_1_on() {
+fn a_silent_follower_that_is_caught_up_stays_in_the_isr_from_2_1_on() {
     for (release, leaves) in [("2.0.1", true), ("2.1.1", false)] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 1, &[1, 2]);
@@ -184,14 +184,14 @@ fn a_silent_follower_that_lacks_nothing_stays_from_2_1_on() {
 }
 
 #[test]
-fn from_2_7_on_the_controller_is_asked_and_the_partition_goes_on() {
+fn from_2_7_on_an_isr_change_goes_to_the_controller_without_blocking() {
     // In 2.7 to 3.0 the high watermark waits for the next append (KAFKA-13091).
     for (release, at_once) in [("2.8.2", false), ("3.0.2", false), ("3.1.2", true)] {
         let (mut broker, first) = waiting(release);
         broker.pass(15_000);
         assert_eq!(broker.written(), None, "{release}");
         assert_eq!(broker.requested(), Some(ids(&[1])), "{release}");
-        assert_eq!(broker.maximal_isr(t(0)), ids(&[1, 2]), "{release}: it may still be refused");
+        assert_eq!(broker.maximal_isr(t(0)), ids(&[1, 2]), "{release}: the shrink may still be refused");
         let second = broker.produce(t(0), Acks::Leader, "m2");
         assert_eq!(broker.produced(second), Some(Ok(Offset(1))), "{release}");
         broker.controller_answers(Ok((&[1], 1, 11)));
@@ -203,7 +203,7 @@ fn from_2_7_on_the_controller_is_asked_and_the_partition_goes_on() {
 }
 
 #[test]
-fn a_state_that_is_older_than_the_answer_to_a_change_is_skipped() {
+fn a_state_that_is_older_than_an_alter_partition_response_is_skipped() {
     for (version, isr) in [(10, &[1][..]), (12, &[1, 2])] {
         let (mut broker, _) = waiting("3.3.2");
         broker.pass(45_000);
@@ -217,21 +217,21 @@ fn a_state_that_is_older_than_the_answer_to_a_change_is_skipped() {
 }
 
 #[test]
-fn a_member_that_is_about_to_enter_is_waited_for() {
+fn the_high_watermark_waits_for_a_joining_member() {
     for (rule, committed) in [("maximal-isr", 0), ("committed-isr", 1)] {
         let mut broker = Bench::new("2.8.2");
         let mut era = crate::era::Era::clone(&broker.era);
         era.rules.set("high-watermark", rule).unwrap();
         let manager = std::mem::replace(&mut broker.manager, {
             let config = crate::config::BrokerConfig::new(&era, BrokerId(1), &[]).unwrap();
-            crate::broker::replica_manager::ReplicaManager::new(&config.into(), &era.into())
+            crate::broker::replica::replica_manager::ReplicaManager::new(&config.into(), &era.into())
         });
         drop(manager);
         broker.manager.load(&mut broker.test.env()).unwrap();
         broker.lead(t(0), 1, &[1]);
         broker.fetch(2, t(0), 0);
         assert_eq!(broker.requested(), Some(ids(&[1, 2])));
-        // Long enough for broker 2 not to count as caught up lately.
+        // Advance the clock until broker 2 does not count as recently caught up.
         broker.test.wall.0 += 60_000;
         broker.produce(t(0), Acks::Leader, "m1");
         assert_eq!(broker.high_watermark(t(0)), committed, "{rule}");
@@ -239,19 +239,19 @@ fn a_member_that_is_about_to_enter_is_waited_for() {
 }
 
 #[test]
-fn from_3_3_on_only_live_brokers_enter() {
+fn from_3_3_on_only_live_brokers_join_the_isr() {
     for (release, enters) in [("3.2.3", true), ("3.3.2", false)] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 1, &[1]);
         broker.fetch(2, t(0), 0);
-        assert_eq!(broker.requested().is_some(), enters, "{release}: its metadata knows no broker");
+        assert_eq!(broker.requested().is_some(), enters, "{release}: the cache has no live broker");
     }
 }
 
 #[test]
-fn an_answer_that_does_not_fit_leaves_the_change_pending() {
+fn a_mismatched_response_leaves_the_change_pending() {
     let stale = Err(KafkaError::InvalidUpdateVersion);
-    // the answer; whether the change is still pending
+    // Each case: the release, the response, and whether the change stays pending.
     for (release, answer, pending) in [
         ("2.8.0", stale, true),
         ("2.8.0", Ok((&[1][..], 2, 11)), true),
@@ -268,12 +268,12 @@ fn an_answer_that_does_not_fit_leaves_the_change_pending() {
         assert_eq!(leader.pending.is_some(), pending, "{release} {answer:?}");
         broker.lead(t(0), 2, &[1, 2]);
         let leader = broker.manager.partition(t(0)).unwrap().leader().unwrap().clone();
-        assert!(leader.pending.is_none(), "{release} {answer:?}: a LeaderAndIsr settles it");
+        assert!(leader.pending.is_none(), "{release} {answer:?}: a LeaderAndIsr clears the change");
     }
 }
 
 #[test]
-fn a_leader_that_takes_over_knows_its_followers_only_from_their_fetches() {
+fn a_new_leader_knows_its_followers_only_from_their_fetches() {
     let mut broker = Bench::new("2.4.1");
     broker.lead(t(0), 1, &[1, 2]);
     broker.produce(t(0), Acks::Leader, "m1");
@@ -304,7 +304,7 @@ fn following_the_same_leader_in_a_newer_epoch() {
 }
 
 #[test]
-fn a_follower_takes_the_leaders_high_watermark_as_far_as_its_log_goes() {
+fn a_follower_limits_the_leaders_high_watermark_to_its_own_log_end() {
     let mut leader = Bench::new("2.8.2");
     leader.lead(t(0), 1, &[1]);
     for value in ["m1", "m2"] {
@@ -329,11 +329,11 @@ fn a_follower_takes_the_leaders_high_watermark_as_far_as_its_log_goes() {
     assert_eq!(append(&mut follower, &[], 2), 2);
     let cut = Decided::by(Truncation::OnFetch);
     follower.manager.truncate(t(0), Offset(1), cut, &mut follower.test.env()).unwrap();
-    assert_eq!((follower.high_watermark(t(0)), append(&mut follower, &[], 0)), (1, 0), "it may go back");
+    assert_eq!((follower.high_watermark(t(0)), append(&mut follower, &[], 0)), (1, 0), "it can decrease");
 }
 
 #[test]
-fn a_restart_knows_the_high_watermark_of_the_last_checkpoint() {
+fn a_restart_restores_the_high_watermark_of_the_last_checkpoint() {
     for orderly in [false, true] {
         let mut broker = Bench::new("2.4.1");
         broker.lead(t(0), 1, &[1]);
@@ -346,14 +346,18 @@ fn a_restart_knows_the_high_watermark_of_the_last_checkpoint() {
         }
         let mut broker = broker.restart();
         assert_eq!(broker.high_watermark(t(0)), if orderly { 2 } else { 1 });
-        assert_eq!(broker.manager.partition(t(0)).unwrap().log.end_offset(), Offset(2), "nothing is cut");
+        assert_eq!(
+            broker.manager.partition(t(0)).unwrap().log.end_offset(),
+            Offset(2),
+            "nothing is truncated"
+        );
         broker.lead(t(0), 2, &[1, 2]);
         assert_eq!(broker.high_watermark(t(0)), if orderly { 2 } else { 1 });
     }
 }
 
 #[test]
-fn a_replica_that_the_controller_never_named_loses_its_high_watermark() {
+fn a_replica_that_the_controller_never_assigned_loses_its_high_watermark() {
     let mut broker = Bench::new("2.4.1");
     for tp in [t(0), t(1)] {
         broker.lead(tp, 1, &[1]);
@@ -368,7 +372,7 @@ fn a_replica_that_the_controller_never_named_loses_its_high_watermark() {
 }
 
 #[test]
-fn a_deleted_replica_answers_nobody_and_its_files_go() {
+fn deleting_a_replica_fails_its_delayed_requests_and_removes_its_files() {
     let (mut broker, produce) = waiting("2.4.1");
     let fetch = broker.fetch(-1, t(0), 0);
     // UpdateMetadata removes a deleted topic from the cache before StopReplica arrives.

@@ -1,4 +1,4 @@
-//! What consumers and followers see.
+//! Tests of Fetch, ListOffsets and OffsetsForLeaderEpoch from consumers and followers.
 
 use super::bench::{Bench, batch, t};
 use crate::error::KafkaError;
@@ -11,7 +11,7 @@ use crate::messages::produce::Acks;
 use crate::messages::update_metadata::UpdateMetadataRequest;
 use std::sync::Arc;
 
-/// Broker 1 leads `t-0` in epoch 1 with ISR {1, 2}; two records, the first of them committed.
+/// Returns broker 1 as leader of `t-0` in epoch 1 with ISR {1, 2}. It has two records, of which the first is committed.
 fn half_committed(release: &str) -> Bench {
     let mut broker = Bench::new(release);
     broker.lead(t(0), 1, &[1, 2]);
@@ -38,13 +38,13 @@ fn consumers_read_what_is_committed_and_followers_everything() {
 }
 
 #[test]
-fn a_fetch_waits_no_longer_than_it_wants_to() {
+fn a_fetch_expires_after_max_wait() {
     let mut broker = half_committed("2.8.2");
     let waiting = broker.fetch(-1, t(0), 1);
     broker.pass(499);
     assert_eq!(broker.fetched(waiting), None);
     broker.pass(1);
-    let empty = broker.fetched(waiting).expect("out of time");
+    let empty = broker.fetched(waiting).expect("the fetch has expired");
     assert_eq!((empty.error, empty.records.len()), (None, 0));
 }
 
@@ -64,7 +64,7 @@ fn out_of_range_is_below_the_start_or_above_the_end() {
     assert_eq!(broker.read(-1, t(0), -1), out);
     assert_eq!(broker.read(-1, t(0), 3), out);
     let between = broker.fetch(-1, t(0), 2);
-    assert_eq!(broker.fetched(between), None, "above the high watermark, in the log: it waits");
+    assert_eq!(broker.fetched(between), None, "a fetch above the high watermark but in the log waits");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn bytes_are_bounded_but_the_first_batch_comes_whole() {
         broker.produce(tp, Acks::Leader, "m");
     }
     let one = batch("m").size() as u32;
-    // request's bound, partition's bound; batches of t-0 and t-1
+    // Each case: the request's limit, the partition's limit, and the number of batches read from t-0 and t-1.
     for (request_bound, bound, read) in [
         (1000, 1000, [2, 1]),
         (1, 1000, [1, 0]),
@@ -148,11 +148,11 @@ fn a_diverging_fetch_counted_as_progress_in_2_8_0() {
         broker.produce(t(0), Acks::All, "m0");
         broker.lead(t(0), 3, &[1, 2]);
         broker.produce(t(0), Acks::All, "m2");
-        // Broker 2 has another record, of epoch 2, at offset 1.
+        // Broker 2 has a different record at offset 1, from epoch 2.
         let asked = FetchPartition { last_fetched_epoch: Some(LeaderEpoch(2)), ..Bench::asked(t(0), 2) };
         let number = broker.send(Bench::fetch_request(2, asked).into());
-        let fetched = broker.fetched(number).expect("a divergence is told at once");
-        let diverging = fetched.diverging_epoch.expect("its log parts at offset 1");
+        let fetched = broker.fetched(number).expect("a divergence is returned immediately");
+        let diverging = fetched.diverging_epoch.expect("the logs diverge at offset 1");
         assert_eq!((diverging.epoch, diverging.end_offset), (LeaderEpoch(1), Offset(1)), "{release}");
         assert!(fetched.records.is_empty());
         assert_eq!(broker.high_watermark(t(0)), if rose { 2 } else { 1 }, "{release}");
@@ -160,7 +160,7 @@ fn a_diverging_fetch_counted_as_progress_in_2_8_0() {
 }
 
 #[test]
-fn an_epoch_that_the_leader_cannot_place_is_out_of_range() {
+fn a_last_fetched_epoch_above_the_leaders_is_out_of_range() {
     let mut broker = half_committed("2.8.2");
     let asked = FetchPartition { last_fetched_epoch: Some(LeaderEpoch(7)), ..Bench::asked(t(0), 1) };
     let number = broker.send(Bench::fetch_request(2, asked).into());
@@ -168,12 +168,12 @@ fn an_epoch_that_the_leader_cannot_place_is_out_of_range() {
 }
 
 #[test]
-fn a_fetcher_that_is_not_assigned_gets_nothing_and_counts_for_nothing() {
+fn an_unassigned_replica_gets_no_records_and_does_not_move_the_high_watermark() {
     let mut broker = half_committed("2.8.2");
     let stranger = broker.fetch(7, t(0), 0);
     assert_eq!(broker.fetched(stranger), None);
     broker.pass(500);
-    let fetched = broker.fetched(stranger).expect("out of time");
+    let fetched = broker.fetched(stranger).expect("the fetch has expired");
     assert_eq!((fetched.error, fetched.records.len()), (None, 0));
     assert_eq!(broker.high_watermark(t(0)), 1);
 }
@@ -192,7 +192,7 @@ fn end_of(broker: &mut Bench, replica: i32, query: OffsetQuery) -> Result<i64, K
 }
 
 #[test]
-fn the_end_is_the_high_watermark_for_a_client_unless_its_leader_is_too_new_to_know_it() {
+fn the_latest_offset_for_a_client_is_the_high_watermark_once_it_reaches_the_epoch_start() {
     for (release, told) in [("2.1.1", Ok(1)), ("2.2.0", Err(KafkaError::OffsetNotAvailable))] {
         let mut broker = half_committed(release);
         assert_eq!(end_of(&mut broker, -1, OffsetQuery::Latest), Ok(1), "{release}");
@@ -211,8 +211,8 @@ fn the_end_is_the_high_watermark_for_a_client_unless_its_leader_is_too_new_to_kn
 }
 
 #[test]
-fn where_an_epoch_ended() {
-    // Records of epoch 1 and 3; the question, the answer
+fn the_leader_returns_the_end_offset_of_an_epoch() {
+    // The log has records of epochs 1 and 3. Each case: the release, the requested epoch, and the response.
     for (release, asked, answer) in [
         ("0.11.0.3", 1, (None, 1)),
         ("2.0.1", 1, (Some(1), 1)),
@@ -241,7 +241,7 @@ fn where_an_epoch_ended() {
 }
 
 #[test]
-fn a_consumer_in_another_rack_is_named_a_replica_there() {
+fn a_consumer_in_another_rack_gets_a_preferred_replica_in_its_rack() {
     for (release, at_once) in [("2.4.1", false), ("3.1.2", false), ("3.2.0", true), ("3.8.0", true)] {
         let mut broker = Bench::new(release);
         Arc::make_mut(&mut broker.manager.config).rack_aware_reads = true;
@@ -265,7 +265,7 @@ fn a_consumer_in_another_rack_is_named_a_replica_there() {
         };
         let asked = ask(&mut broker, "b");
         if !at_once {
-            assert!(broker.fetched(asked).is_none(), "{release}: it waits as if there were nothing to read");
+            assert!(broker.fetched(asked).is_none(), "{release}: the redirect waits for max_wait");
             broker.pass(500);
         }
         let named = broker.fetched(asked).expect("answered");

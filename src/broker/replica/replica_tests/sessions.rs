@@ -1,4 +1,4 @@
-//! Fetch sessions: what is named, what is answered, what is checked.
+//! Tests of incremental fetch sessions: their requests, their responses and their epoch checks.
 
 use super::bench::{Bench, batch, ids, t};
 use crate::error::KafkaError;
@@ -7,7 +7,7 @@ use crate::messages::Response;
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse};
 use crate::messages::produce::Acks;
 
-/// A fetch of a session.
+/// Builds a fetch from broker 2 with this session id and session epoch.
 fn request(session: i32, epoch: i32, partitions: &[(TopicPartition, i64)]) -> FetchRequest {
     let asked = partitions.iter().map(|(tp, offset)| FetchPartition {
         current_leader_epoch: Some(LeaderEpoch(1)),
@@ -29,12 +29,12 @@ fn answered(broker: &mut Bench, request: FetchRequest) -> Option<FetchResponse> 
     })
 }
 
-/// Partition and number of batches of what is told.
+/// Returns the partition number and the batch count of each partition in a response.
 fn told(answer: &FetchResponse) -> Vec<(i32, usize)> {
     answer.partitions.iter().map(|fetched| (fetched.partition.partition, fetched.records.len())).collect()
 }
 
-/// Broker 1 leads `t-0` and `t-1` with a record each, and broker 2 has begun a session.
+/// Returns broker 1 as leader of `t-0` and `t-1` with one record each, and the id of broker 2's fetch session.
 fn in_session(release: &str) -> (Bench, i32) {
     let mut broker = Bench::new(release);
     for tp in [t(0), t(1)] {
@@ -47,14 +47,14 @@ fn in_session(release: &str) -> (Bench, i32) {
 }
 
 #[test]
-fn only_news_is_told() {
+fn an_incremental_response_contains_only_changed_partitions() {
     let (mut broker, session) = in_session("3.9");
     assert_ne!(session, FetchMetadata::NO_SESSION);
-    // Both records are committed by this, and there is another of t-1.
+    // The next fetch commits both records, and returns a new record of t-1.
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 1, &[(t(0), 1), (t(1), 1)]));
     assert_eq!(told(&answer.expect("there is a record")), [(1, 1)]);
-    // So much is new of t-0 that it is committed.
+    // The only change to t-0 is its high watermark.
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 2, &[(t(1), 2)]));
     assert_eq!(told(&answer.expect("there is a record")), [(0, 0), (1, 1)]);
@@ -63,12 +63,12 @@ fn only_news_is_told() {
     assert_eq!(told(&answer.expect("there is a record")), [(1, 1)]);
     let waiting = broker.send(request(session, 4, &[(t(1), 4)]).into());
     broker.pass(500);
-    let Some(Response::Fetch(answer)) = broker.answer(waiting) else { panic!("out of time") };
-    assert_eq!(told(&answer), [(1, 0)], "its last record is committed");
+    let Some(Response::Fetch(answer)) = broker.answer(waiting) else { panic!("the fetch has not expired") };
+    assert_eq!(told(&answer), [(1, 0)], "only the high watermark of t-1 has changed");
 }
 
 #[test]
-fn who_waits_in_vain_stays_in_the_isr_and_hears_of_every_change() {
+fn an_idle_follower_stays_in_the_isr_and_receives_every_change() {
     let (mut broker, session) = in_session("3.9");
     let mut epoch = 0;
     let mut ask = |broker: &mut Bench, asked: &[(TopicPartition, i64)]| {
@@ -79,7 +79,7 @@ fn who_waits_in_vain_stays_in_the_isr_and_hears_of_every_change() {
         Some(Response::Fetch(answer)) => told(&answer),
         other => panic!("{other:?}"),
     };
-    // First it is told that its records are committed, and then nothing for longer than it may lag.
+    // The first response has the new high watermarks. Empty responses then follow for longer than the maximum lag.
     for round in 0..40 {
         let both = [(t(0), 1), (t(1), 1)];
         let waiting = ask(&mut broker, if round == 0 { &both } else { &[] });
@@ -93,11 +93,11 @@ fn who_waits_in_vain_stays_in_the_isr_and_hears_of_every_change() {
     assert_eq!(answer(&mut broker, waiting), [(1, 1)], "a record");
     broker.lead(t(0), 2, &[1, 2]);
     let refused = ask(&mut broker, &[(t(1), 2)]);
-    assert_eq!(answer(&mut broker, refused), [(0, 0)], "another epoch");
+    assert_eq!(answer(&mut broker, refused), [(0, 0)], "the leader epoch has changed");
 }
 
 #[test]
-fn a_request_out_of_turn_is_refused_and_so_is_an_unknown_session() {
+fn a_wrong_session_epoch_or_an_unknown_session_is_refused() {
     let (mut broker, session) = in_session("3.9");
     for (session, epoch, error) in [
         (session, 2, KafkaError::InvalidFetchSessionEpoch),
@@ -106,13 +106,13 @@ fn a_request_out_of_turn_is_refused_and_so_is_an_unknown_session() {
         let answer = answered(&mut broker, request(session, epoch, &[])).expect("refused at once");
         assert_eq!((answer.error, answer.partitions.len()), (Some(error), 0));
     }
-    // Whoever names all partitions ends the session; whoever takes all back, too.
-    let anew = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("there is a record");
-    assert!(anew.session != session && anew.error.is_none());
-    let gone = FetchRequest { forgotten: vec![t(0)], ..request(anew.session, 1, &[]) };
+    // A full fetch closes the session, and so does a fetch that removes all partitions.
+    let full = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("there is a record");
+    assert!(full.session != session && full.error.is_none());
+    let gone = FetchRequest { forgotten: vec![t(0)], ..request(full.session, 1, &[]) };
     let answer = answered(&mut broker, gone).expect("nothing to wait for");
     assert_eq!((answer.session, answer.partitions.len()), (FetchMetadata::NO_SESSION, 0));
-    let answer = answered(&mut broker, request(anew.session, 2, &[])).expect("refused at once");
+    let answer = answered(&mut broker, request(full.session, 2, &[])).expect("refused at once");
     assert_eq!(answer.error, Some(KafkaError::FetchSessionIdNotFound));
 }
 
@@ -121,19 +121,19 @@ fn an_epoch_is_checked_once_up_to_2_4() {
     for (release, error) in [("2.4", None), ("2.5", Some(KafkaError::FencedLeaderEpoch))] {
         let (mut broker, session) = in_session(release);
         broker.lead(t(0), 3, &[1, 2]);
-        // Both times it names the epoch that is over.
-        let answer = answered(&mut broker, request(session, 1, &[(t(0), 0)])).expect("told at once");
+        // Both requests contain the stale leader epoch.
+        let answer = answered(&mut broker, request(session, 1, &[(t(0), 0)])).expect("an immediate response");
         assert_eq!(answer.partitions[0].error, error, "{release}");
-        let anew = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("told at once");
-        assert_eq!(anew.partitions[0].error, Some(KafkaError::FencedLeaderEpoch), "{release}");
+        let full = answered(&mut broker, request(session, 0, &[(t(0), 0)])).expect("an immediate response");
+        assert_eq!(full.partitions[0].error, Some(KafkaError::FencedLeaderEpoch), "{release}");
     }
 }
 
 #[test]
-fn who_was_only_told_something_waits_another_turn_up_to_2_8() {
+fn a_partition_that_returned_no_records_also_moves_to_the_end_up_to_2_8() {
     for (release, next) in [("2.8", 0), ("3.0", 1)] {
         let (mut broker, session) = in_session(release);
-        // There is room for one record: t-0's. Of t-1 there is a high watermark to tell.
+        // The response has room for one record, which comes from t-0. For t-1 it has only a new high watermark.
         let one = batch("m").size() as u32;
         for tp in [t(0), t(0), t(1)] {
             broker.produce(tp, Acks::Leader, "m");

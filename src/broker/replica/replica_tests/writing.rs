@@ -1,4 +1,4 @@
-//! What producers see.
+//! Tests of Produce requests.
 
 use super::bench::{Bench, t};
 use crate::error::KafkaError;
@@ -9,7 +9,8 @@ use crate::node::{Effect, ExitReason};
 
 #[test]
 fn acks_all_waits_for_every_member_and_a_follower_learns_one_fetch_late() {
-    // What the second fetch is answered: from 2.4 to 2.5 it hurries with the high watermark it has just raised.
+    // Each case: the release, and the high watermark if the second fetch returns immediately, as it does in 2.4 and
+    // 2.5.
     for (release, hurried) in
         [("0.10.2.2", None), ("2.3.1", None), ("2.4.1", Some(1)), ("2.6.3", None), ("3.1.2", None)]
     {
@@ -18,7 +19,7 @@ fn acks_all_waits_for_every_member_and_a_follower_learns_one_fetch_late() {
         let produce = broker.produce(t(0), Acks::All, "m1");
         assert_eq!(broker.produced(produce), None, "{release}");
         assert_eq!(broker.read(2, t(0), 0), (None, 0, 1), "{release}");
-        assert_eq!(broker.produced(produce), None, "{release}: asking for offset 0 says that it has nothing");
+        assert_eq!(broker.produced(produce), None, "{release}: a fetch at offset 0 acknowledges nothing");
         let second = broker.fetch(2, t(0), 1);
         assert_eq!(broker.produced(produce), Some(Ok(Offset(0))), "{release}");
         let answered = broker.fetched(second).map(|fetched| fetched.high_watermark.0);
@@ -27,7 +28,7 @@ fn acks_all_waits_for_every_member_and_a_follower_learns_one_fetch_late() {
 }
 
 #[test]
-fn a_lone_member_commits_by_itself_and_acks_1_asks_nobody() {
+fn a_leader_alone_in_the_isr_commits_immediately_and_acks_1_does_not_wait() {
     let mut broker = Bench::new("2.8.2");
     broker.lead(t(0), 1, &[1]);
     let produce = broker.produce(t(0), Acks::All, "m1");
@@ -50,12 +51,12 @@ fn too_small_an_isr_is_refused_before_and_after_the_append() {
     let refused = broker.produce(t(0), Acks::All, "m2");
     assert_eq!(broker.produced(refused), Some(Err(KafkaError::NotEnoughReplicas)));
     let accepted = broker.produce(t(0), Acks::Leader, "m3");
-    assert_eq!(broker.produced(accepted), Some(Ok(Offset(1))), "m1 stands in the log, m2 does not");
+    assert_eq!(broker.produced(accepted), Some(Ok(Offset(1))), "m1 is in the log, m2 is not");
     assert_eq!(broker.high_watermark(t(0)), 2, "up to 3.6 acks=1 is readable below the minimum");
 }
 
 #[test]
-fn below_the_minimum_the_high_watermark_stands_still_from_3_7_on() {
+fn below_the_minimum_the_high_watermark_does_not_advance_from_3_7_on() {
     let mut broker = Bench::new("3.7.0");
     broker.topic.min_insync_replicas = 2;
     broker.lead(t(0), 1, &[1, 2]);
@@ -67,12 +68,12 @@ fn below_the_minimum_the_high_watermark_stands_still_from_3_7_on() {
 }
 
 #[test]
-fn a_produce_that_waits_is_told_when_time_or_leadership_ends() {
+fn a_delayed_produce_fails_on_timeout_or_loss_of_leadership() {
     let mut broker = Bench::new("2.0.1");
     broker.lead(t(0), 1, &[1, 2]);
     let first = broker.produce(t(0), Acks::All, "m1");
     broker.pass(29_999);
-    // The lag check has written a smaller ISR; that the write is unanswered does not hold up the time-out.
+    // The lag check has started writing a smaller ISR. The pending write does not delay the produce timeout.
     assert_eq!(broker.produced(first), None);
     broker.pass(1);
     assert_eq!(broker.produced(first), Some(Err(KafkaError::RequestTimedOut)));
@@ -88,7 +89,7 @@ fn a_produce_that_waits_is_told_when_time_or_leadership_ends() {
 }
 
 #[test]
-fn acks_0_is_answered_by_nothing_or_by_a_closed_connection() {
+fn acks_0_gets_no_response_and_an_error_closes_the_connection() {
     let mut broker = Bench::new("1.1.1");
     broker.lead(t(0), 1, &[1, 2]);
     let accepted = broker.produce(t(0), Acks::None, "m1");
@@ -99,15 +100,15 @@ fn acks_0_is_answered_by_nothing_or_by_a_closed_connection() {
 }
 
 #[test]
-fn a_partition_that_is_not_here() {
+fn a_produce_to_a_partition_that_is_not_hosted_is_refused() {
     for (release, told) in
         [("1.1.1", KafkaError::UnknownTopicOrPartition), ("2.4.1", KafkaError::UnknownTopicOrPartition)]
     {
         let mut broker = Bench::new(release);
         let produce = broker.produce(t(0), Acks::Leader, "m1");
-        assert_eq!(broker.produced(produce), Some(Err(told)), "{release}: its metadata does not know it");
+        assert_eq!(broker.produced(produce), Some(Err(told)), "{release}: not in the metadata cache");
     }
-    // Found on disk, but the controller has not spoken yet.
+    // The replica is on disk, but the controller has not assigned it yet.
     let mut broker = Bench::new("2.4.1");
     broker.lead(t(0), 1, &[1]);
     let mut broker = broker.restart();
@@ -154,7 +155,7 @@ fn epochs_are_stamped_from_0_11_on() {
 }
 
 #[test]
-fn a_new_leader_enters_its_epoch_at_once_from_2_0_1_on() {
+fn a_new_leader_adds_its_epoch_to_the_cache_immediately_from_2_0_1_on() {
     for (release, entries) in [("0.10.2.2", 0), ("2.0.0", 0), ("2.0.1", 1)] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 4, &[1]);
@@ -163,7 +164,7 @@ fn a_new_leader_enters_its_epoch_at_once_from_2_0_1_on() {
 }
 
 #[test]
-fn a_failed_disk_ends_the_process_and_is_told_from_1_0_on() {
+fn a_failed_disk_exits_the_process_and_returns_an_error_from_1_0_on() {
     for (release, told) in [("0.11.0.3", None), ("1.0.0", Some(Err(KafkaError::KafkaStorageError)))] {
         let mut broker = Bench::new(release);
         broker.lead(t(0), 1, &[1]);
