@@ -406,7 +406,8 @@ pub enum Delivery {
         /// The position after the reset.
         to: Offset,
     },
-    /// Consumer: the log was truncated below its position and no reset policy is set (`LogTruncationException`, KIP-320).
+    /// Consumer: the log was truncated below its position and no reset policy is set (`LogTruncationException`,
+    /// KIP-320).
     LogTruncated {
         /// The partition that was truncated.
         partition: TopicPartition,

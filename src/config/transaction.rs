@@ -31,8 +31,8 @@ pub struct TransactionConfig {
     /// `producer.id.expiration.ms`: a partition removes the state of a producer that has not written for this long.
     /// Releases up to 3.3 use `transactional.id.expiration.ms` instead.
     pub producer_expiration: Micros,
-    /// `trial.first.producer.epoch`, which is not a setting of Kafka: the epoch that InitProducerId returns to a new idempotent
-    /// producer or a new transactional id. In Kafka it is always 0.
+    /// `trial.first.producer.epoch`, which is not a setting of Kafka: the epoch that InitProducerId returns to a new
+    /// idempotent producer or a new transactional id. In Kafka it is always 0.
     pub first_producer_epoch: i16,
 }
 

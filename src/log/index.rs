@@ -65,7 +65,7 @@ impl OffsetIndex {
     /// Loads the offset index from its file. The inner `Err` means that the index is corrupt and must be rebuilt.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn load(file: FileId, disk: &mut dyn Disk) -> Result<Result<OffsetIndex, CorruptIndex>, DiskError> {
         let length = disk.length(file);
         if !length.is_multiple_of(OFFSET_ENTRY) {
@@ -86,7 +86,7 @@ impl OffsetIndex {
     /// Adds an entry.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn append(&mut self, relative: i32, position: u32, disk: &mut dyn Disk) -> Result<(), DiskError> {
         let mut bytes = [0; OFFSET_ENTRY as usize];
         bytes[..4].copy_from_slice(&relative.to_be_bytes());
@@ -99,7 +99,7 @@ impl OffsetIndex {
     /// Drops the entries whose relative offset is at or above `relative`.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn truncate(&mut self, relative: i64, disk: &mut dyn Disk) -> Result<(), DiskError> {
         while self.entries > 0 {
             let last = entry(self.file, self.entries - 1, OFFSET_ENTRY, disk)?;
@@ -121,7 +121,7 @@ impl TimeIndex {
     /// Loads the time index from its file. The inner `Err` means that the index is corrupt and must be rebuilt.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn load(
         file: FileId,
         base: Offset,
@@ -150,7 +150,7 @@ impl TimeIndex {
     /// Adds an entry if its timestamp is later than that of the last entry, like Kafka's `maybeAppend`.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn append_if_later(
         &mut self,
         entry: TimestampOffset,
@@ -172,7 +172,7 @@ impl TimeIndex {
     /// Drops the entries whose offset is at or above `offset`.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn truncate(&mut self, offset: Offset, base: Offset, disk: &mut dyn Disk) -> Result<(), DiskError> {
         while self.entries > 0 && self.last.offset >= offset {
             self.entries -= 1;

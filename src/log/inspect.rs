@@ -26,7 +26,7 @@ pub struct Inspection {
 /// Inspects the directory of one partition, such as `/kafka-logs/orders-0`.
 ///
 /// # Errors
-/// If there is no such directory or the disk fails.
+/// Returns an error if the directory does not exist or the disk fails.
 pub fn partition(directory: &str, disk: &mut dyn Disk) -> Result<Inspection, DiskError> {
     let mut found = Inspection::default();
     for name in disk.list(directory)? {
@@ -43,7 +43,7 @@ pub fn partition(directory: &str, disk: &mut dyn Disk) -> Result<Inspection, Dis
 /// missing.
 ///
 /// # Errors
-/// If the disk fails.
+/// Returns an error if the disk fails.
 pub fn log_directory(
     directory: &str,
     disk: &mut dyn Disk,

@@ -124,7 +124,7 @@ impl LogManager {
     /// broker applies each topic's own settings afterwards with [`PartitionLog::set_config`].
     ///
     /// # Errors
-    /// See [`OpenError`].
+    /// Returns an [`OpenError`] if the directory belongs to another broker, a file is malformed, or the disk fails.
     pub fn open(
         directory: &str,
         broker: BrokerId,
@@ -278,7 +278,7 @@ impl LogManager {
     /// Creates a partition's log.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn create(
         &mut self,
         partition: TopicPartition,
@@ -293,7 +293,7 @@ impl LogManager {
     /// caller must drop its [`PartitionLog`] for the partition.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn delete(
         &mut self,
         partition: TopicPartition,
@@ -323,7 +323,7 @@ impl LogManager {
     /// Removes the directories of deleted logs whose deletion delay has expired.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn delete_due(&mut self, now: Time, disk: &mut dyn Disk) -> Result<(), LogError> {
         while let Some(due) = self.deletions.iter().position(|(at, _)| *at <= now) {
             let (_, directory) = self.deletions.remove(due);
@@ -338,7 +338,7 @@ impl LogManager {
     /// Writes the high watermark of every partition.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn checkpoint_high_watermarks(
         &self,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
@@ -350,7 +350,7 @@ impl LogManager {
     /// Like [`LogManager::checkpoint_high_watermarks`], but reuses the text in `written` if the offsets are unchanged.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn checkpoint_high_watermarks_again(
         &self,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
@@ -365,7 +365,7 @@ impl LogManager {
     /// Writes the recovery point of every log.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn checkpoint_recovery_points<'a>(
         &self,
         logs: impl IntoIterator<Item = &'a PartitionLog>,
@@ -379,7 +379,7 @@ impl LogManager {
     /// 0.11.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn checkpoint_log_start_offsets<'a>(
         &self,
         logs: impl IntoIterator<Item = &'a PartitionLog>,
@@ -407,7 +407,7 @@ impl LogManager {
     /// Writes the clean shutdown marker. It is the last file that a broker writes before it exits.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn mark_clean_shutdown(&self, disk: &mut dyn Disk) -> Result<(), LogError> {
         let file = disk.open(&self.path(CLEAN_SHUTDOWN), true)?;
         disk.close(file);

@@ -50,7 +50,7 @@ pub(super) fn owner(text: &str, supports_kraft: bool) -> Option<BrokerId> {
 /// directory has none.
 ///
 /// # Errors
-/// If the disk fails.
+/// Returns an error if the disk fails.
 pub fn format(
     directory: &str,
     node: BrokerId,

@@ -142,7 +142,7 @@ impl PartitionLog {
     /// through [`super::log_manager::LogManager`], which knows the broker's era.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn create(
         directory: &str,
         partition: TopicPartition,
@@ -156,7 +156,7 @@ impl PartitionLog {
     /// Creates an empty log in `directory/topic-n` with the given rules. Existing files of the same names are emptied.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn create_with(
         directory: &str,
         partition: TopicPartition,
@@ -290,7 +290,7 @@ impl PartitionLog {
     /// the release has no such cache.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn assign_epoch(&mut self, epoch: LeaderEpoch, disk: &mut dyn Disk) -> Result<(), LogError> {
         self.enter_epoch(epoch, self.end, disk)
     }
@@ -364,7 +364,7 @@ impl PartitionLog {
     /// Flushes the log and closes it cleanly, as at the end of a controlled shutdown.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn close(&mut self, now: Time, disk: &mut dyn Disk) -> Result<(), LogError> {
         self.flush(now, disk)?;
         self.producers.take_snapshot(&self.directory, self.end, &self.rules, disk)?;

@@ -44,7 +44,7 @@ impl PartitionLog {
     /// releases that have topic ids.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn assign_topic_id(&mut self, id: TopicId, disk: &mut dyn Disk) -> Result<(), LogError> {
         if self.topic_id == Some(id) {
             return Ok(());

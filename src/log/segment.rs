@@ -110,7 +110,7 @@ impl Segment {
     /// Creates an empty segment. Existing files with the same names are emptied.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn create(
         directory: &str,
         base: Offset,
@@ -206,7 +206,7 @@ impl Segment {
     /// Adds an entry to the offset index, and one to the time index if the largest timestamp has increased.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn add_entries(
         &mut self,
         offset: Offset,
@@ -220,7 +220,7 @@ impl Segment {
     /// Adds the largest timestamp to the time index. Called when the segment is rolled, closed cleanly or recovered.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn finish_time_index(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         self.time_index.append_if_later(self.largest_timestamp, self.base, disk)
     }
@@ -229,7 +229,7 @@ impl Segment {
     /// batches that remain.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn truncate(
         &mut self,
         offset: Offset,
@@ -257,7 +257,7 @@ impl Segment {
     /// Flushes the segment's log and index files.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn flush(&self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         disk.flush(self.log)?;
         disk.flush(self.offset_index.file)?;
@@ -267,7 +267,7 @@ impl Segment {
     /// Deletes the segment's log and index files.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn delete(&self, directory: &str, disk: &mut dyn Disk) -> Result<(), DiskError> {
         for file in [self.log, self.offset_index.file, self.time_index.file] {
             disk.close(file);

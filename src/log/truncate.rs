@@ -27,7 +27,7 @@ impl PartitionLog {
     /// (rule `truncate-at-log-end`). Returns the removed batches, oldest first.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn truncate_to(
         &mut self,
         offset: Offset,
@@ -75,8 +75,8 @@ impl PartitionLog {
         Ok(dropped)
     }
 
-    /// Asserts that a truncation left nothing past the log end offset. These invariants do not hold at all times: after
-    /// recovery, the start offset and the recovery point come from checkpoint files, and may be past the end.
+    /// Asserts that a truncation left nothing past the log end offset. This is not checked when a log is opened,
+    /// because a start offset from the checkpoint file may then be past the end (rule `lost-segments`).
     fn assert_nothing_is_past_the_end(&self) {
         let (partition, end) = (self.partition, self.end);
         assert!(self.start <= end, "the log start offset of {partition} is past the log end offset {end}");
@@ -133,7 +133,7 @@ impl PartitionLog {
     /// Empties the log and starts it at `offset`.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn truncate_fully_and_start_at(
         &mut self,
         offset: Offset,
@@ -173,7 +173,7 @@ impl PartitionLog {
     /// (`deleteLogStartOffsetBreachedSegments`). Returns the number of deleted segments.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// Returns an error if the disk fails.
     pub fn delete_old_segments(&mut self, disk: &mut dyn Disk) -> Result<usize, LogError> {
         let count = self.old_segments();
         for segment in self.closed.iter().take(count) {

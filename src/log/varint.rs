@@ -1,8 +1,8 @@
-//! Variable-length integers (KIP-98): seven bits a byte, lowest first, the top bit says that more follow.
+//! Variable-length integers (KIP-98): seven bits per byte, lowest bits first. The top bit is set if more bytes follow.
 //!
 //! Signed ones are zigzag coded (0, -1, 1, -2, ... become 0, 1, 2, 3, ...). Kafka's class: `ByteUtils`.
 
-/// The zigzag image of a number.
+/// Returns the zigzag encoding of a number.
 #[inline]
 fn zigzag(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)) as u64
@@ -18,34 +18,35 @@ pub fn write_unsigned(out: &mut Vec<u8>, mut value: u64) {
     out.push(value as u8);
 }
 
-/// Writes a signed number. A varint and a varlong of one number are the same bytes.
+/// Writes a signed number. The varint and varlong encodings of a number are identical.
 #[inline(always)]
 pub fn write(out: &mut Vec<u8>, value: i64) {
     write_unsigned(out, zigzag(value));
 }
 
-/// A few numbers on their way into a longer piece of bytes. It stays for programs that use it: [`write()`] is quicker.
+/// A buffer that collects a few varints and bytes before they are appended to a larger buffer. It is kept for API
+/// compatibility: calling [`write()`] directly is faster.
 #[derive(Default)]
 pub struct Gathered(Vec<u8>);
 
 impl Gathered {
-    /// One byte.
+    /// Adds one byte to the buffer.
     pub fn byte(&mut self, byte: u8) {
         self.0.push(byte);
     }
 
-    /// A signed number.
+    /// Adds a signed varint to the buffer.
     pub fn number(&mut self, value: i64) {
         write(&mut self.0, value);
     }
 
-    /// Appends all of it to `out`, and begins anew.
+    /// Appends the buffered bytes to `out`, and empties the buffer.
     pub fn flush(&mut self, out: &mut Vec<u8>) {
         out.append(&mut self.0);
     }
 }
 
-/// How many bytes [`write()`] takes.
+/// Returns the number of bytes that [`write()`] produces for `value`.
 #[inline]
 pub fn size(value: i64) -> usize {
     match zigzag(value) {
@@ -55,8 +56,8 @@ pub fn size(value: i64) -> usize {
     }
 }
 
-/// Reads an unsigned number of at most `bytes` bytes from the front of `input`, which moves on. `None` if it is cut
-/// off, longer than that, or has bits that do not fit 64.
+/// Reads an unsigned varint of at most `bytes` bytes, and advances `input` past it. Returns `None` if the varint is
+/// truncated, is longer than that, or does not fit into 64 bits.
 fn read_bytes(input: &mut &[u8], bytes: usize) -> Option<u64> {
     let mut value = 0u64;
     for (index, byte) in input.iter().take(bytes).enumerate() {
@@ -96,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_cut_off_or_too_long_is_refused() {
+    fn a_truncated_or_overlong_varint_is_rejected() {
         assert_eq!(read(&mut &[0x80, 0x80][..]), None);
         assert_eq!(read(&mut &[0xff, 0xff, 0xff, 0xff, 0x1f][..]), None);
         assert_eq!(read_long(&mut &[0xff; 10][..]), None);
@@ -104,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_what_is_written() {
+    fn size_matches_the_encoded_length() {
         for value in [0, -1, 63, 64, -64, -65, 8191, 8192, i64::from(i32::MAX), i64::MIN, i64::MAX] {
             let mut bytes = Vec::new();
             write(&mut bytes, value);
