@@ -10,6 +10,9 @@ use std::fmt::Write;
 fn label(record: &Audited) -> String {
     match record.batch.filter(|_| !record.is_named) {
         Some(batch) => format!("#{}", batch.base_offset),
+        None if record.is_named && record.count > 1 => {
+            format!("{} and {} more", record.name, record.count - 1)
+        }
         None => record.name.to_string(),
     }
 }
