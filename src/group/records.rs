@@ -99,7 +99,7 @@ pub struct GroupMetadataValue {
 pub struct MemberMetadataValue {
     /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 3 on).
+    /// `group.instance.id` (from version 3 on).
     pub instance: Option<Arc<str>>,
     /// `client.id`.
     pub client: Arc<str>,

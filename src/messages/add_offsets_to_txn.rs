@@ -1,14 +1,14 @@
-//! AddOffsetsToTxn (API key 25): a transaction will commit offsets of this group. The coordinator adds the partition of
-//! `__consumer_offsets` that the group belongs to.
+//! AddOffsetsToTxn (API key 25): a producer declares that its transaction will commit offsets for a group. The
+//! transaction coordinator adds the group's partition of `__consumer_offsets` to the transaction.
 //!
-//! With `transaction.version` 2 nobody asks: the coordinator of the group adds its partition itself.
+//! With `transaction.version` 2 producers do not send this request: the group coordinator adds the partition itself.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -22,7 +22,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
 pub struct AddOffsetsToTxnRequest {
     /// `transactional.id`.
     pub transactional_id: Arc<str>,
-    /// Who asks.
+    /// The producer id and epoch of the sender.
     pub producer: ProducerIdAndEpoch,
     /// `group.id`.
     pub group: Arc<str>,
@@ -31,19 +31,19 @@ pub struct AddOffsetsToTxnRequest {
 /// An AddOffsetsToTxn response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddOffsetsToTxnResponse {
-    /// Why not.
+    /// The error, if the group's partition was not added.
     pub error: Option<KafkaError>,
 }
 
 impl AddOffsetsToTxnRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + (self.transactional_id.len() + self.group.len()) as u64
     }
 }
 
 impl AddOffsetsToTxnResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16
     }

@@ -1,18 +1,18 @@
-//! AddPartitionsToTxn (API key 24): partitions belong to a transaction from now on, so that its end is written there.
+//! AddPartitionsToTxn (API key 24): adds partitions to a transaction, so that they receive its commit or abort marker.
 //!
-//! | asked by                    | versions            | what for                                                             |
-//! |-----------------------------|---------------------|----------------------------------------------------------------------|
-//! | a producer                  | 0 to 3              | before it sends to a partition for the first time in a transaction   |
-//! | the leader of a partition   | from 4 on (KIP-890) | is it in the transaction (`verify_only`)? From 4.0 on it may add it  |
+//! | sender             | versions            | purpose                                                                 |
+//! |--------------------|---------------------|-------------------------------------------------------------------------|
+//! | a producer         | 0 to 3              | adds a partition before its first write to it in a transaction          |
+//! | a partition leader | from 4 on (KIP-890) | verifies a partition (`verify_only`); from release 4.0 on it may add it |
 //!
-//! Left out: several transactions in one request, which leaders gather; here each asks for its own.
+//! Left out: several transactions in one request. Kafka's leaders batch them; here each has its own request.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -22,7 +22,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(3, 8, 0), 5),
 ];
 
-/// The newest version that producers use.
+/// The newest version of AddPartitionsToTxn that producers use. Later versions are for brokers.
 pub const LAST_OF_PRODUCERS: i16 = 3;
 
 /// An AddPartitionsToTxn request.
@@ -30,36 +30,36 @@ pub const LAST_OF_PRODUCERS: i16 = 3;
 pub struct AddPartitionsToTxnRequest {
     /// `transactional.id`.
     pub transactional_id: Arc<str>,
-    /// Who sends to the partitions.
+    /// The id and epoch of the producer that writes to the partitions.
     pub producer: ProducerIdAndEpoch,
-    /// Whether to say only if they are in the transaction (version 4 on).
+    /// Whether to only verify that the partitions are in the transaction, without adding them (from version 4 on).
     pub verify_only: bool,
-    /// Which.
+    /// The partitions to add or verify.
     pub partitions: Vec<TopicPartition>,
 }
 
 /// An AddPartitionsToTxn response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddPartitionsToTxnResponse {
-    /// Partition by partition.
+    /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl AddPartitionsToTxnRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> AddPartitionsToTxnRequest {
         self.verify_only &= version > LAST_OF_PRODUCERS;
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.transactional_id.len() as u64 + 16 * self.partitions.len() as u64
     }
 }
 
 impl AddPartitionsToTxnResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }

@@ -1,15 +1,15 @@
-//! AddRaftVoter (API key 80, KIP-853): an operator wants another voter in the metadata quorum. Any broker takes it, and hands it on to the
-//! leader of the quorum. Controllers that join by themselves send it, too.
+//! AddRaftVoter (API key 80, KIP-853): an operator adds a voter to the metadata quorum. Any broker accepts the request
+//! and forwards it to the quorum leader. Controllers that join automatically also send it.
 //!
-//! | field              | since          | why                                                              |
-//! |--------------------|----------------|------------------------------------------------------------------|
-//! | ack_when_committed | 1 (KAFKA-19078) | who needs a majority for the change that it is part of cannot wait |
+//! | field              | since           | purpose                                                                  |
+//! |--------------------|-----------------|--------------------------------------------------------------------------|
+//! | ack_when_committed | 1 (KAFKA-19078) | a sender that is itself needed for the new majority cannot wait for that |
 
 use crate::command::OperatorError;
 use crate::common::Voter;
 use crate::era::Release;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0), (Release::new(4, 2, 0), 1)];
 
 /// An AddRaftVoter request.
@@ -17,19 +17,19 @@ pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0), (Release::
 pub struct AddRaftVoterRequest {
     /// The new voter.
     pub voter: Voter,
-    /// Whether the answer waits until the change is committed; it does where nothing is said.
+    /// Whether the response waits until the change is committed. `None` means that it waits.
     pub ack_when_committed: Option<bool>,
 }
 
 /// An AddRaftVoter response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AddRaftVoterResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl AddRaftVoterRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> AddRaftVoterRequest {
         if version < 1 {
             self.ack_when_committed = None;
@@ -37,14 +37,14 @@ impl AddRaftVoterRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         96
     }
 }
 
 impl AddRaftVoterResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

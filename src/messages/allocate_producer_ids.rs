@@ -1,38 +1,38 @@
-//! AllocateProducerIds (API key 67, KIP-730): a broker asks the active controller for a block of producer ids.
+//! AllocateProducerIds (API key 67, KIP-730): a broker requests a block of producer ids from the active controller.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId};
 use std::ops::Range;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 0, 0), 0)];
 
 /// An AllocateProducerIds request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AllocateProducerIdsRequest {
-    /// The broker.
+    /// The broker that requests the block.
     pub broker: BrokerId,
-    /// Its epoch.
+    /// The broker epoch of the sender.
     pub epoch: BrokerEpoch,
 }
 
 /// An AllocateProducerIds response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AllocateProducerIdsResponse {
-    /// The ids, or why not.
+    /// The allocated range of producer ids, or an error.
     pub block: Result<Range<i64>, KafkaError>,
 }
 
 impl AllocateProducerIdsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32
     }
 }
 
 impl AllocateProducerIdsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32
     }

@@ -1,7 +1,7 @@
-//! AlterPartition (API key 56, KIP-497; called AlterIsr up to 3.1): a leader asks the controller to change its ISR.
+//! AlterPartition (API key 56, KIP-497; called AlterIsr up to 3.1): a leader proposes an ISR change to the controller.
 //!
-//! Up to 2.6 the leader writes the state znode itself. From 2.7 it asks; the controller accepts only a request that
-//! names the version of the state it holds, and answers with the state as it now is.
+//! Up to 2.6 the leader writes the state znode itself. From 2.7 on it sends this request. The controller accepts it
+//! only if it has the current version of the partition state, and responds with the resulting state.
 //!
 //! Left out: leader recovery state (version 1).
 
@@ -9,7 +9,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, LeaderEpoch, TopicId, TopicPartition, ZkVersion};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 7, 0), 0),
     (Release::new(3, 2, 0), 1),
@@ -20,28 +20,29 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An AlterPartition request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct AlterPartitionRequest {
-    /// The leader that asks.
+    /// The leader that sends the request.
     pub broker: BrokerId,
-    /// Its life.
+    /// The broker epoch of the sender.
     pub broker_epoch: BrokerEpoch,
-    /// The changes.
+    /// The proposed ISR changes.
     pub partitions: Vec<IsrChange>,
 }
 
-/// One proposed ISR.
+/// The proposed ISR of one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IsrChange {
-    /// Which partition.
+    /// The partition whose ISR is to change.
     pub partition: TopicPartition,
-    /// The id of its topic (version 2 on).
+    /// The topic id (from version 2 on).
     pub topic_id: Option<TopicId>,
-    /// The epoch in which the sender leads.
+    /// The leader epoch of the sender.
     pub leader_epoch: LeaderEpoch,
-    /// The ISR it wants.
+    /// The proposed ISR.
     pub new_isr: Vec<BrokerId>,
-    /// In which life each of them was in sync, if that is known (KIP-903); empty with ZooKeeper, and up to version 2.
+    /// The broker epoch with which each member of the new ISR was in sync, if known (KIP-903). Empty with ZooKeeper,
+    /// and up to version 2.
     pub lives: Vec<Option<BrokerEpoch>>,
-    /// The version of the state it wants to change.
+    /// The version of the partition state that the change is based on.
     pub zk_version: ZkVersion,
 }
 
@@ -50,25 +51,25 @@ pub struct IsrChange {
 pub struct AlterPartitionResponse {
     /// NOT_CONTROLLER or STALE_BROKER_EPOCH for the whole request.
     pub error: Option<KafkaError>,
-    /// Partition by partition.
+    /// The new state or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<AlteredPartition, KafkaError>)>,
 }
 
-/// A partition's state after the change.
+/// A partition's state after an AlterPartition request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AlteredPartition {
-    /// The leader.
+    /// The partition's leader.
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
-    /// The ISR.
+    /// The committed ISR.
     pub isr: Vec<BrokerId>,
-    /// The new version.
+    /// The new version of the partition state.
     pub zk_version: ZkVersion,
 }
 
 impl AlterPartitionRequest {
-    /// Without what this version does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> AlterPartitionRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|change| change.topic_id = None);
@@ -79,14 +80,14 @@ impl AlterPartitionRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.partitions.iter().map(|change| 40 + 4 * change.new_isr.len() as u64).sum::<u64>()
     }
 }
 
 impl AlterPartitionResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 48 * self.partitions.len() as u64
     }

@@ -1,36 +1,37 @@
-//! AlterPartitionReassignments (API key 45): an operator moves partitions to other brokers (KIP-455). Any broker takes it, and hands it on to the active controller.
+//! AlterPartitionReassignments (API key 45, KIP-455): an operator reassigns partitions to other brokers. Any broker
+//! accepts the request and forwards it to the active controller.
 
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, TopicPartition};
 use std::collections::BTreeMap;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 4, 0), 0), (Release::new(4, 1, 0), 1)];
 
-/// A AlterPartitionReassignments request.
+/// An AlterPartitionReassignments request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AlterPartitionReassignmentsRequest {
-    /// The replicas that each is to have; `None` gives a move up.
+    /// The target replicas of each partition. `None` cancels the partition's reassignment.
     pub partitions: BTreeMap<TopicPartition, Option<Vec<BrokerId>>>,
 }
 
-/// A AlterPartitionReassignments response.
+/// An AlterPartitionReassignments response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AlterPartitionReassignmentsResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl AlterPartitionReassignmentsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + 48 * self.partitions.len() as u64
     }
 }
 
 impl AlterPartitionReassignmentsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

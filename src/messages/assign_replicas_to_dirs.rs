@@ -1,43 +1,44 @@
-//! AssignReplicasToDirs (API key 73, KIP-858): a broker tells the active controller in which log directory its replicas are.
+//! AssignReplicasToDirs (API key 73, KIP-858): a broker reports to the active controller which log directory holds its
+//! replicas.
 //!
-//! Left out: several directories in one request, since a broker has only one here.
+//! Left out: several directories in one request, because a simulated broker has only one.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, TopicId};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 7, 0), 0)];
 
 /// An AssignReplicasToDirs request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AssignReplicasToDirsRequest {
-    /// The broker.
+    /// The broker that sends the request.
     pub broker: BrokerId,
-    /// Its epoch.
+    /// The broker epoch of the sender.
     pub epoch: BrokerEpoch,
-    /// The directory.
+    /// The id of the log directory.
     pub directory: DirectoryId,
-    /// Whose replicas are there.
+    /// The partitions whose replicas are in that directory, as topic id and partition number.
     pub partitions: Vec<(TopicId, i32)>,
 }
 
 /// An AssignReplicasToDirs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AssignReplicasToDirsResponse {
-    /// For each partition whether it was written down, in the order of the request; or why nothing was.
+    /// The error of each partition, if any, in request order; or the error of the whole request.
     pub partitions: Result<Vec<Option<KafkaError>>, KafkaError>,
 }
 
 impl AssignReplicasToDirsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48 + 20 * self.partitions.len() as u64
     }
 }
 
 impl AssignReplicasToDirsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + 6 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }

@@ -1,4 +1,4 @@
-//! BeginQuorumEpoch (API key 53, KIP-595): the new leader of the metadata quorum makes itself known to voters.
+//! BeginQuorumEpoch (API key 53, KIP-595): the new leader of the metadata quorum announces its election to the voters.
 //!
 //! Left out: the cluster id, directory ids and endpoints (version 1, KIP-853).
 
@@ -6,38 +6,38 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 7, 0), 0), (Release::new(3, 9, 0), 1)];
 
 /// A BeginQuorumEpoch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BeginQuorumEpochRequest {
-    /// The leader.
+    /// The newly elected leader.
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The epoch of the new leader.
     pub epoch: LeaderEpoch,
 }
 
 /// A BeginQuorumEpoch response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BeginQuorumEpochResponse {
-    /// Why the voter does not follow.
+    /// The error, if the voter rejects the new leader.
     pub error: Option<KafkaError>,
-    /// The leader that it knows.
+    /// The leader that the voter knows, if any.
     pub leader: Option<BrokerId>,
-    /// Its epoch.
+    /// The voter's current epoch.
     pub epoch: LeaderEpoch,
 }
 
 impl BeginQuorumEpochRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         56
     }
 }
 
 impl BeginQuorumEpochResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

@@ -1,4 +1,5 @@
-//! BrokerHeartbeat (API key 63, KIP-631): a broker is alive, says how far it has read the metadata log, and what it wants.
+//! BrokerHeartbeat (API key 63, KIP-631): a broker reports that it is alive, how far it has read the metadata log, and
+//! whether it wants to be fenced or to shut down.
 //!
 //! Left out: log directories that have failed (version 1, KIP-858).
 
@@ -6,54 +7,55 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, Offset};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(2, 8, 0), 0), (Release::new(3, 7, 0), 1), (Release::new(4, 3, 0), 2)];
 
 /// A BrokerHeartbeat request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerHeartbeatRequest {
-    /// The broker.
+    /// The broker that sends the heartbeat.
     pub broker: BrokerId,
-    /// Its epoch.
+    /// The broker epoch of the sender.
     pub epoch: BrokerEpoch,
-    /// The last offset of the metadata log that it has taken in.
+    /// The last offset of the metadata log that the broker has applied.
     pub metadata_offset: Offset,
-    /// Whether it wants to be fenced, or to stay so.
+    /// Whether the broker wants to be fenced, or to stay fenced.
     pub want_fence: bool,
-    /// Whether it wants to stop.
+    /// Whether the broker wants to shut down.
     pub want_shut_down: bool,
-    /// Its log directories that take no new replicas (version 2, KIP-1066); `None` until it has taken in the cluster.
+    /// The broker's log directories that accept no new replicas (version 2, KIP-1066). `None` until the broker has
+    /// loaded the cluster metadata.
     pub cordoned_log_dirs: Option<Vec<DirectoryId>>,
 }
 
 /// A BrokerHeartbeat response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerHeartbeatResponse {
-    /// What it is now, or why there is no answer.
+    /// The broker's state according to the controller, or an error.
     pub state: Result<BrokerState, KafkaError>,
 }
 
-/// What a broker is to the controller.
+/// The state of a broker, as the controller reports it in a heartbeat response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct BrokerState {
-    /// It has read as far as its own registration.
+    /// Whether the broker has read the metadata log up to its own registration.
     pub is_caught_up: bool,
-    /// It may lead nothing.
+    /// Whether the broker is fenced, and so cannot lead partitions.
     pub is_fenced: bool,
-    /// It may stop now.
+    /// Whether the broker may shut down.
     pub should_shut_down: bool,
 }
 
 impl BrokerHeartbeatRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }
 }
 
 impl BrokerHeartbeatResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24
     }

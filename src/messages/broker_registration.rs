@@ -1,11 +1,11 @@
-//! BrokerRegistration (API key 62, KIP-631): the process of a broker tells the active controller that it is there.
+//! BrokerRegistration (API key 62, KIP-631): a broker process registers with the active controller.
 //!
-//! | field              | since        | why                                                                  |
+//! | field              | since        | purpose                                                              |
 //! |--------------------|--------------|----------------------------------------------------------------------|
-//! | log_dirs           | 2 (KIP-858)  | its log directories                                                  |
-//! | previous_epoch     | 3 (KIP-966)  | of its last life, if that has stopped in order                       |
+//! | log_dirs           | 2 (KIP-858)  | the broker's log directories                                          |
+//! | previous_epoch     | 3 (KIP-966)  | the previous broker epoch, after a clean shutdown                     |
 //!
-//! Left out: the cluster id, the move from ZooKeeper (version 1).
+//! Left out: the cluster id, and the migration from ZooKeeper (version 1).
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -13,7 +13,7 @@ use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, NodeId};
 use crate::metadata::records::BrokerFeature;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(2, 8, 0), 0),
     (Release::new(3, 4, 0), 1),
@@ -24,31 +24,31 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A BrokerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistrationRequest {
-    /// The broker.
+    /// The broker that registers.
     pub broker: BrokerId,
-    /// Its process.
+    /// The incarnation id of the broker process.
     pub incarnation: IncarnationId,
-    /// Where it listens.
+    /// The broker's address.
     pub node: NodeId,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
-    /// The levels of features that it supports.
+    /// The feature levels that the broker supports.
     pub features: Vec<BrokerFeature>,
-    /// Its log directories.
+    /// The ids of the broker's log directories.
     pub log_dirs: Option<Vec<DirectoryId>>,
-    /// Its epoch in its last life, if that has stopped in order.
+    /// The broker epoch of the previous incarnation, if that incarnation shut down cleanly.
     pub previous_epoch: Option<BrokerEpoch>,
 }
 
 /// A BrokerRegistration response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerRegistrationResponse {
-    /// Its epoch from now on, or why not.
+    /// The new broker epoch, or an error.
     pub epoch: Result<BrokerEpoch, KafkaError>,
 }
 
 impl BrokerRegistrationRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> BrokerRegistrationRequest {
         if version < 2 {
             self.log_dirs = None;
@@ -59,14 +59,14 @@ impl BrokerRegistrationRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         160
     }
 }
 
 impl BrokerRegistrationResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24
     }

@@ -1,14 +1,15 @@
-//! ControlledShutdown (API key 7): a broker that is about to stop asks the controller to move its leaders away.
+//! ControlledShutdown (API key 7): a broker that is about to stop requests the controller to move its leaderships to
+//! other brokers.
 //!
-//! | field                       | since         | why                                                         |
+//! | field                       | since         | purpose                                                     |
 //! |-----------------------------|---------------|-------------------------------------------------------------|
-//! | broker_epoch                | 2 (KIP-380)   | a retry from an earlier life of the broker is refused       |
+//! | broker_epoch                | 2 (KIP-380)   | a retry from an earlier incarnation is rejected              |
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, TopicPartition};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new_0(10, 2, 0), 1), (Release::new(2, 2, 0), 2), (Release::new(2, 4, 0), 3)];
 
@@ -17,21 +18,21 @@ pub const VERSIONS: &[(Release, i16)] =
 pub struct ControlledShutdownRequest {
     /// The broker that wants to stop.
     pub broker: BrokerId,
-    /// Its life (version 2 on).
+    /// The broker epoch of the sender (from version 2 on).
     pub broker_epoch: Option<BrokerEpoch>,
 }
 
 /// A ControlledShutdown response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ControlledShutdownResponse {
-    /// Why nothing was done.
+    /// The error, if the controller rejected the request.
     pub error: Option<KafkaError>,
-    /// Partitions that the broker still leads: it asks again until there are none.
+    /// The partitions that the broker still leads. The broker retries until there are none.
     pub remaining: Vec<TopicPartition>,
 }
 
 impl ControlledShutdownRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> ControlledShutdownRequest {
         if version < 2 {
             self.broker_epoch = None;
@@ -39,14 +40,14 @@ impl ControlledShutdownRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16
     }
 }
 
 impl ControlledShutdownResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 24 * self.remaining.len() as u64
     }

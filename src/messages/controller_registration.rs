@@ -1,42 +1,43 @@
-//! ControllerRegistration (API key 70, KIP-919): the process of a controller tells the active one that it is there, and what it supports.
+//! ControllerRegistration (API key 70, KIP-919): a controller process registers with the active controller, and reports
+//! the features that it supports.
 //!
-//! Left out: where it listens, the move from ZooKeeper.
+//! Left out: listeners, and the migration from ZooKeeper.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, IncarnationId};
 use crate::metadata::records::ControllerFeature;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 7, 0), 0)];
 
 /// A ControllerRegistration request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistrationRequest {
-    /// The controller.
+    /// The controller that registers.
     pub controller: BrokerId,
-    /// Its process.
+    /// The incarnation id of the controller process.
     pub incarnation: IncarnationId,
-    /// The levels of features that it supports.
+    /// The feature levels that the controller supports.
     pub features: Vec<ControllerFeature>,
 }
 
 /// A ControllerRegistration response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistrationResponse {
-    /// Why not.
+    /// The error, if the registration was rejected.
     pub error: Option<KafkaError>,
 }
 
 impl ControllerRegistrationRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         160
     }
 }
 
 impl ControllerRegistrationResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16
     }

@@ -1,4 +1,5 @@
-//! CreatePartitions (API key 37): an operator wants more partitions in a topic. Any broker takes it, and hands it on to the active controller.
+//! CreatePartitions (API key 37): an operator adds partitions to a topic. Any broker accepts the request and forwards
+//! it to the active controller.
 //!
 //! Left out: several topics at once, `validate_only`.
 
@@ -6,7 +7,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, Topic};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(1, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -17,30 +18,30 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A CreatePartitions request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CreatePartitionsRequest {
-    /// Which topic.
+    /// The topic to add partitions to.
     pub topic: Topic,
-    /// How many in all.
+    /// The new total number of partitions.
     pub count: i32,
-    /// The replicas of the new ones; placed by the controller if left out.
+    /// The replicas of each new partition. If `None`, the controller places them.
     pub assignment: Option<Vec<Vec<BrokerId>>>,
 }
 
 /// A CreatePartitions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CreatePartitionsResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl CreatePartitionsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         56
     }
 }
 
 impl CreatePartitionsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

@@ -1,4 +1,5 @@
-//! CreateTopics (API key 19): an operator makes a topic, or a broker the one of groups. Any broker takes it, and hands it on to the active controller.
+//! CreateTopics (API key 19): an operator creates a topic, or a broker creates an internal topic. Any broker accepts
+//! the request and forwards it to the active controller.
 //!
 //! Left out: several topics at once, `validate_only`.
 
@@ -7,7 +8,7 @@ use crate::era::Release;
 use crate::ids::Topic;
 use std::collections::BTreeMap;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),
@@ -20,30 +21,30 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A CreateTopics request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CreateTopicsRequest {
-    /// Its name.
+    /// The name of the new topic.
     pub topic: Topic,
-    /// Its replicas, or how many partitions and replicas to place.
+    /// The explicit replica assignment, or the number of partitions and the replication factor.
     pub placement: Placement,
-    /// Its settings, by Kafka's names.
+    /// The topic's configuration, by Kafka's setting names.
     pub settings: BTreeMap<String, String>,
 }
 
 /// A CreateTopics response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CreateTopicsResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl CreateTopicsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         64 + 32 * self.settings.len() as u64
     }
 }
 
 impl CreateTopicsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

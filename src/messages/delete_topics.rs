@@ -1,4 +1,5 @@
-//! DeleteTopics (API key 20): an operator deletes a topic. Any broker takes it, and hands it on to the active controller.
+//! DeleteTopics (API key 20): an operator deletes a topic. Any broker accepts the request and forwards it to the active
+//! controller.
 //!
 //! Left out: several topics at once, topics by id.
 
@@ -6,7 +7,7 @@ use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::Topic;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -20,26 +21,26 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A DeleteTopics request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeleteTopicsRequest {
-    /// Which topic.
+    /// The topic to delete.
     pub topic: Topic,
 }
 
 /// A DeleteTopics response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DeleteTopicsResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl DeleteTopicsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }
 }
 
 impl DeleteTopicsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

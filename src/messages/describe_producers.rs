@@ -1,53 +1,53 @@
-//! DescribeProducers (API key 61): who writes to a partition, and whose transaction is open there (KIP-664)? An operator asks its
-//! leader.
+//! DescribeProducers (API key 61, KIP-664): an operator requests the active producers of a partition, and their open
+//! transactions, from its leader.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0)];
 
 /// A DescribeProducers request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeProducersRequest {
-    /// Which partitions.
+    /// The partitions whose producers are requested.
     pub partitions: Vec<TopicPartition>,
 }
 
-/// A producer, as the leader of a partition knows it.
+/// The state of a producer in one partition, according to the partition's leader.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ProducerState {
-    /// Who.
+    /// The producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// The sequence number of its last record, or -1.
+    /// The sequence number of the producer's last record, or -1.
     pub last_sequence: i32,
-    /// The epoch of the coordinator in its last marker, or -1.
+    /// The coordinator epoch in the producer's last transaction marker, or -1.
     pub coordinator_epoch: i32,
-    /// Where its open transaction begins.
+    /// The first offset of the producer's open transaction, if it has one.
     pub transaction: Option<Offset>,
 }
 
 /// A DescribeProducers response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeProducersResponse {
-    /// Partition by partition.
+    /// The active producers or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<Vec<ProducerState>, KafkaError>)>,
 }
 
 impl DescribeProducersRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }
 }
 
 impl DescribeProducersResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let producers =
-            |(_, told): &(_, Result<Vec<ProducerState>, _>)| told.as_ref().map_or(0, Vec::len) as u64;
-        16 + self.partitions.iter().map(|told| 16 + 32 * producers(told)).sum::<u64>()
+            |(_, result): &(_, Result<Vec<ProducerState>, _>)| result.as_ref().map_or(0, Vec::len) as u64;
+        16 + self.partitions.iter().map(|result| 16 + 32 * producers(result)).sum::<u64>()
     }
 }
 

@@ -1,7 +1,7 @@
-//! DescribeTransactions (API key 65): how far is the transaction of an id, and which partitions has it (KIP-664)? An operator asks its
-//! coordinator.
+//! DescribeTransactions (API key 65, KIP-664): an operator requests the state and the partitions of a transaction from
+//! its coordinator.
 //!
-//! Left out: several ids at once.
+//! Left out: several transactional ids in one request.
 
 use crate::common::TransactionState;
 use crate::era::Release;
@@ -10,49 +10,49 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 0, 0), 0)];
 
 /// A DescribeTransactions request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeTransactionsRequest {
-    /// Which id.
+    /// The transactional id to describe.
     pub transactional_id: Arc<str>,
 }
 
-/// A transactional id, as its coordinator has it.
+/// The state of a transactional id, according to its coordinator.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionDescription {
-    /// Who may write.
+    /// The current producer id and epoch.
     pub producer: ProducerIdAndEpoch,
-    /// How far it is.
+    /// The state of the transaction.
     pub state: TransactionState,
-    /// How long a transaction may last.
+    /// The transaction timeout (`transaction.timeout.ms`).
     pub timeout: Micros,
-    /// When its last transaction began, or -1.
+    /// The start time of the last transaction, or -1.
     pub start: Timestamp,
-    /// The partitions of its transaction that have no marker yet.
+    /// The partitions of the transaction that have no marker yet.
     pub partitions: Vec<TopicPartition>,
 }
 
 /// A DescribeTransactions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribeTransactionsResponse {
-    /// What the coordinator knows.
+    /// The description of the transactional id, or an error.
     pub transaction: Result<Box<TransactionDescription>, KafkaError>,
 }
 
 impl DescribeTransactionsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + self.transactional_id.len() as u64
     }
 }
 
 impl DescribeTransactionsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
-        64 + 16 * self.transaction.as_ref().map_or(0, |told| told.partitions.len()) as u64
+        64 + 16 * self.transaction.as_ref().map_or(0, |description| description.partitions.len()) as u64
     }
 }
 

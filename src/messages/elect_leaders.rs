@@ -1,37 +1,38 @@
-//! ElectLeaders (API key 43): an operator wants leaders to be elected. Any broker takes it, and hands it on to the active controller.
+//! ElectLeaders (API key 43): an operator triggers leader elections. Any broker accepts the request and forwards it to
+//! the active controller.
 
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::TopicPartition;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 2, 0), 0), (Release::new(2, 4, 0), 2)];
 
-/// A ElectLeaders request.
+/// An ElectLeaders request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ElectLeadersRequest {
-    /// Which partitions; all if empty.
+    /// The partitions to elect leaders for. An empty list means all partitions.
     pub partitions: Vec<TopicPartition>,
-    /// Whether anybody alive may lead (KIP-460).
+    /// Whether the election is unclean: any live replica may become the leader (KIP-460).
     pub unclean: bool,
 }
 
-/// A ElectLeaders response.
+/// An ElectLeaders response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ElectLeadersResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl ElectLeadersRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + 32 * self.partitions.len() as u64
     }
 }
 
 impl ElectLeadersResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

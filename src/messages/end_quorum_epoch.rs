@@ -1,4 +1,4 @@
-//! EndQuorumEpoch (API key 54, KIP-595): the leader of the metadata quorum gives up, and says who should come next.
+//! EndQuorumEpoch (API key 54, KIP-595): the leader of the metadata quorum resigns, and lists its preferred successors.
 //!
 //! Left out: the cluster id, directory ids and endpoints (version 1, KIP-853).
 
@@ -6,40 +6,40 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 7, 0), 0), (Release::new(3, 9, 0), 1)];
 
 /// An EndQuorumEpoch request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndQuorumEpochRequest {
-    /// The leader that gives up.
+    /// The leader that resigns.
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The epoch of the resigning leader.
     pub epoch: LeaderEpoch,
-    /// The other voters, the one with the longest log first.
+    /// The other voters, sorted by descending log end offset.
     pub preferred_successors: Vec<BrokerId>,
 }
 
 /// An EndQuorumEpoch response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndQuorumEpochResponse {
-    /// Why the voter does not care.
+    /// The error, if the voter rejects the request.
     pub error: Option<KafkaError>,
-    /// The leader that it knows.
+    /// The leader that the voter knows, if any.
     pub leader: Option<BrokerId>,
-    /// Its epoch.
+    /// The voter's current epoch.
     pub epoch: LeaderEpoch,
 }
 
 impl EndQuorumEpochRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         56 + 4 * self.preferred_successors.len() as u64
     }
 }
 
 impl EndQuorumEpochResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

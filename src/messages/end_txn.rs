@@ -1,13 +1,14 @@
 //! EndTxn (API key 26): a producer commits or aborts its transaction.
 //!
-//! From version 5 on (KIP-890, `transaction.version` 2) the answer names the id and epoch of the next transaction.
+//! From version 5 on (KIP-890, `transaction.version` 2) the response has the producer id and epoch for the next
+//! transaction.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::ProducerIdAndEpoch;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -17,7 +18,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 0, 0), 5),
 ];
 
-/// The first version in which every transaction has an epoch of its own.
+/// The first version of EndTxn that bumps the producer epoch after every transaction.
 pub const BUMPS_EPOCH: i16 = 5;
 
 /// An EndTxn request.
@@ -25,28 +26,28 @@ pub const BUMPS_EPOCH: i16 = 5;
 pub struct EndTxnRequest {
     /// `transactional.id`.
     pub transactional_id: Arc<str>,
-    /// Who asks.
+    /// The producer id and epoch of the sender.
     pub producer: ProducerIdAndEpoch,
-    /// Whether it commits; else it aborts.
+    /// True to commit, false to abort.
     pub committed: bool,
 }
 
 /// An EndTxn response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EndTxnResponse {
-    /// What the producer is from now on, if that has changed (version 5 on); or why not.
+    /// The producer id and epoch for the next transaction (from version 5 on), or an error.
     pub result: Result<Option<ProducerIdAndEpoch>, KafkaError>,
 }
 
 impl EndTxnRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.transactional_id.len() as u64
     }
 }
 
 impl EndTxnResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24
     }

@@ -1,27 +1,27 @@
-//! Fetch (API key 1): a follower or a consumer reads from the leader (a consumer, since KIP-392, perhaps from a
-//! follower).
+//! Fetch (API key 1): a follower or a consumer reads from the leader. Since KIP-392 a consumer may also read from a
+//! follower.
 //!
-//! | field                      | since         | why                                                        |
-//! |----------------------------|---------------|------------------------------------------------------------|
-//! | replica_id                 | 0             | a follower's broker id; -1 for a consumer                  |
-//! | max_bytes                  | 3 (KIP-74)    | bounds the whole response                                  |
-//! | records in format v2       | 4 (KIP-98)    | v1 up to version 3: converted, if the log has v2           |
-//! | isolation_level            | 4 (KIP-98)    | read_committed: nothing behind an open transaction         |
-//! | answer.last_stable_offset  | 4 (KIP-98)    | where the first open transaction begins                    |
-//! | answer.aborted             | 4 (KIP-98)    | which records of the answer were aborted                   |
-//! | log_start_offset           | 5 (KIP-107)   | the follower's; the leader's in the answer                 |
-//! | session_id, session_epoch  | 7 (KIP-227)   | only what has changed since the last fetch is named        |
-//! | forgotten_topics_data      | 7 (KIP-227)   | what is not read any more                                  |
-//! | answer.error, .session_id  | 7 (KIP-227)   | the session is unknown; its id                             |
-//! | current_leader_epoch       | 9 (KIP-320)   | fences asker and asked if they disagree on who leads       |
-//! | last_fetched_epoch         | 12 (KIP-595)  | of the record below the fetch offset: finds divergence     |
-//! | answer.diverging_epoch     | 12 (KIP-595)  | where the asker's log leaves the leader's                  |
-//! | answer.current_leader      | 12 (KIP-595)  | the quorum's, in answers about the metadata log            |
-//! | answer.snapshot            | 12 (KIP-630)  | what to read instead, if the log begins behind the asker's |
-//! | topic_id                   | 13 (KIP-516)  | a deleted topic is not taken for a new one of its name     |
-//! | directory                  | 17 (KIP-853)  | of the metadata log: the disk of who asks                  |
-//! | rack_id                    | 11 (KIP-392)  | lets the leader name a nearer replica                      |
-//! | answer.preferred_replica   | 11 (KIP-392)  | that replica                                               |
+//! | field                       | since        | purpose                                                        |
+//! |-----------------------------|--------------|----------------------------------------------------------------|
+//! | replica_id                  | 0            | a follower's broker id; -1 for a consumer                      |
+//! | max_bytes                   | 3 (KIP-74)   | limits the size of the whole response                          |
+//! | records in format v2        | 4 (KIP-98)   | up to version 3, v2 records are down-converted to v1           |
+//! | isolation_level             | 4 (KIP-98)   | read_committed: no records from the last stable offset on      |
+//! | response.last_stable_offset | 4 (KIP-98)   | the first offset of the earliest open transaction              |
+//! | response.aborted            | 4 (KIP-98)   | the aborted transactions among the returned records            |
+//! | log_start_offset            | 5 (KIP-107)  | the follower's in the request; the leader's in the response    |
+//! | session_id, session_epoch   | 7 (KIP-227)  | an incremental fetch lists only the changed partitions         |
+//! | forgotten_topics_data       | 7 (KIP-227)  | the partitions to remove from the fetch session                |
+//! | response.error, .session_id | 7 (KIP-227)  | reports an unknown fetch session; the id of the session        |
+//! | current_leader_epoch        | 9 (KIP-320)  | fences a fetch if the two sides disagree on the leader epoch   |
+//! | last_fetched_epoch          | 12 (KIP-595) | the epoch of the fetcher's last record, to detect divergence   |
+//! | response.diverging_epoch    | 12 (KIP-595) | where the fetcher's log diverges from the leader's             |
+//! | response.current_leader     | 12 (KIP-595) | the quorum leader, in responses for the metadata log           |
+//! | response.snapshot           | 12 (KIP-630) | the snapshot to fetch if the offset is below the log start     |
+//! | topic_id                    | 13 (KIP-516) | distinguishes a deleted topic from a new one of the same name  |
+//! | directory                   | 17 (KIP-853) | the fetcher's directory id, for the metadata log               |
+//! | rack_id                     | 11 (KIP-392) | lets the leader redirect a consumer to a nearer replica        |
+//! | response.preferred_replica  | 11 (KIP-392) | the nearer replica                                             |
 
 use crate::common::OffsetAndEpoch;
 use crate::era::Release;
@@ -31,7 +31,7 @@ use crate::log::batch::RecordBatch;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 3),
     (Release::new_0(11, 0, 0), 5),
@@ -48,178 +48,178 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 1, 0), 18),
 ];
 
-/// The first version whose answers carry message format v2.
+/// The first version of Fetch whose responses carry message format v2.
 pub const CARRIES_V2: i16 = 4;
 
-/// The first version that can belong to a session.
+/// The first version of Fetch that supports fetch sessions.
 pub const HAS_SESSIONS: i16 = 7;
 
-/// What a consumer is given of transactions (`isolation.level`).
+/// Which transactional records a consumer receives (`isolation.level`).
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum IsolationLevel {
-    /// Every record.
+    /// The consumer receives all records, including those of open and aborted transactions.
     #[default]
     ReadUncommitted,
-    /// Only what is committed, or in no transaction.
+    /// The consumer receives only committed and non-transactional records.
     ReadCommitted,
 }
 
-/// A transaction of which an answer has records, and that was aborted.
+/// An aborted transaction that has records in a fetch response.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct AbortedTransaction {
-    /// Its first record in this partition.
+    /// The offset of the transaction's first record in this partition.
     pub first_offset: Offset,
-    /// Whose.
+    /// The id of the producer that wrote the transaction.
     pub producer_id: i64,
 }
 
 /// A fetch request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FetchRequest {
-    /// What a consumer wants of transactions.
+    /// The consumer's isolation level.
     pub isolation: IsolationLevel,
-    /// The life of the follower that asks, in clusters without ZooKeeper (KIP-903).
+    /// The broker epoch of the fetching follower, in KRaft clusters (KIP-903).
     pub replica_epoch: Option<BrokerEpoch>,
-    /// The follower that asks, or [`BrokerId::NONE`] for a consumer.
+    /// The fetching follower, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
-    /// Of the metadata log: the disk of whoever asks.
+    /// The directory id of the fetching replica. Used only for the metadata log.
     pub directory: Option<DirectoryId>,
     /// How long the broker may wait for `min_bytes`.
     pub max_wait: Micros,
-    /// How much is worth answering.
+    /// The number of bytes that the broker waits for before it responds.
     pub min_bytes: u32,
-    /// Bound on the whole response; the first batch is returned whole in any case.
+    /// The size limit of the whole response. The first batch is returned in full even if it is larger.
     pub max_bytes: u32,
-    /// Where a consumer stands (`client.rack`).
+    /// The consumer's rack (`client.rack`).
     pub rack: Option<Arc<str>>,
-    /// Where it stands in a session.
+    /// The id and epoch of the fetch session.
     pub session: Option<FetchMetadata>,
-    /// What is read, in this order; of a session's request only what is new or has changed.
+    /// The partitions to read, in this order. An incremental fetch lists only new and changed partitions.
     pub partitions: Vec<FetchPartition>,
-    /// What a session is not to read any more.
+    /// The partitions to remove from the fetch session.
     pub forgotten: Vec<TopicPartition>,
 }
 
-/// Where a fetch stands in a session (`FetchMetadata`).
+/// The fetch session id and epoch of a fetch request (`FetchMetadata`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct FetchMetadata {
-    /// The session, or [`FetchMetadata::NO_SESSION`]. A request that names all partitions ends it.
+    /// The session id, or [`FetchMetadata::NO_SESSION`]. A full fetch request closes the session with this id.
     pub session: i32,
-    /// 0 in a request that names all partitions and asks for a session; then 1, 2, 3 ...
+    /// The session epoch: 0 in a full request that creates a session, then 1, 2, 3 and so on in incremental requests.
     pub epoch: i32,
 }
 
 /// One partition of a fetch request.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub struct FetchPartition {
-    /// Which partition.
+    /// The partition to read.
     pub partition: TopicPartition,
-    /// The id of its topic, as the sender knows it.
+    /// The topic id, as the sender knows it.
     pub topic_id: Option<TopicId>,
-    /// From where: for a follower its log end offset.
+    /// The offset to read from. For a follower this is its log end offset.
     pub fetch_offset: Offset,
     /// The follower's log start offset.
     pub log_start_offset: Option<Offset>,
-    /// Bound on this partition's bytes.
+    /// The maximum number of bytes to return for this partition.
     pub max_bytes: u32,
-    /// The leader epoch the asker believes in.
+    /// The current leader epoch, as the sender knows it.
     pub current_leader_epoch: Option<LeaderEpoch>,
-    /// The epoch of the asker's last record.
+    /// The leader epoch of the sender's last record.
     pub last_fetched_epoch: Option<LeaderEpoch>,
 }
 
 /// A fetch response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FetchResponse {
-    /// Why there is nothing: the session is unknown, or at another request.
+    /// The top-level error: the fetch session is unknown, or expects a different epoch.
     pub error: Option<KafkaError>,
-    /// The session that the next request may belong to, or [`FetchMetadata::NO_SESSION`].
+    /// The session id for the next request, or [`FetchMetadata::NO_SESSION`].
     pub session: i32,
-    /// Partition by partition, in the order of the request; in a session only those with news.
+    /// The data of each partition, in request order. An incremental response lists only the partitions with changes.
     pub partitions: Vec<FetchedPartition>,
-    /// Bytes of batches that did not fit as a whole: a broker sends what the asker's bounds leave room for, and the asker
-    /// throws it away. Counted for consumers alone.
+    /// The bytes of partial batches: a broker fills the response up to the size limits, and the client discards an
+    /// incomplete last batch. Counted only for consumers.
     pub cut_off: u64,
 }
 
-/// What was read of one partition.
+/// One partition of a fetch response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct FetchedPartition {
-    /// Which partition.
+    /// The partition that was read.
     pub partition: TopicPartition,
-    /// Why nothing was read.
+    /// The error, if the partition could not be read.
     pub error: Option<KafkaError>,
     /// The leader's high watermark; [`Offset::NONE`] with an error.
     pub high_watermark: Offset,
-    /// Up to where nothing can be aborted any more, for who reads committed records alone.
+    /// The last stable offset: all transactions below it are decided. Only for `read_committed` fetches.
     pub last_stable_offset: Option<Offset>,
-    /// Aborted transactions that the records are part of, for the same.
+    /// The aborted transactions among the returned records. Only for `read_committed` fetches.
     pub aborted: Vec<AbortedTransaction>,
     /// The leader's log start offset.
     pub log_start_offset: Option<Offset>,
-    /// Set instead of records if the asker's log has left the leader's.
+    /// Set instead of records if the fetcher's log diverges from the leader's.
     pub diverging_epoch: Option<DivergingEpoch>,
-    /// A nearer replica to read from; no records then.
+    /// A nearer replica that the consumer should read from. If it is set, no records are returned.
     pub preferred_replica: Option<BrokerId>,
-    /// Of the metadata log: who leads its quorum, and in which epoch. From version 16 on also who leads a partition that a
-    /// consumer is refused (KIP-951).
+    /// For the metadata log, the quorum leader and its epoch. From version 16 on, also the leader of a partition for
+    /// which a consumer's fetch was rejected (KIP-951).
     pub current_leader: Option<CurrentLeader>,
-    /// Of the metadata log: the snapshot that its reader needs instead of records.
+    /// For the metadata log, the snapshot that the replica must fetch instead of records.
     pub snapshot: Option<OffsetAndEpoch>,
-    /// Whole batches; the first may begin below the fetch offset.
+    /// Complete record batches. The first may start below the fetch offset.
     pub records: Vec<RecordBatch>,
 }
 
-/// Who leads the quorum, or a partition (`LeaderIdAndEpoch`).
+/// The current leader of the quorum or of a partition, with its epoch (`LeaderIdAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct CurrentLeader {
-    /// The leader, if whoever answers knows one.
+    /// The leader, if the responding node knows it.
     pub leader: Option<BrokerId>,
-    /// The epoch.
+    /// The leader epoch.
     pub epoch: LeaderEpoch,
 }
 
-/// The largest epoch not above the asker's that the leader knows, and where it ended.
+/// The leader's largest epoch that is not above the fetcher's last epoch, with its end offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct DivergingEpoch {
-    /// The epoch.
+    /// The largest leader epoch in the leader's log that is not above the fetcher's last epoch.
     pub epoch: LeaderEpoch,
-    /// Its end offset in the leader's log.
+    /// The end offset of that epoch in the leader's log.
     pub end_offset: Offset,
 }
 
 impl FetchMetadata {
-    /// The id of no session.
+    /// The session id that means "no fetch session".
     pub const NO_SESSION: i32 = 0;
-    /// Names all partitions, and would like a session.
+    /// The session id and epoch of a full fetch request that creates a session.
     pub const INITIAL: FetchMetadata = FetchMetadata { session: FetchMetadata::NO_SESSION, epoch: 0 };
     /// The epoch of a request that closes its session, if it has one, and does not want a new one.
     pub const FINAL_EPOCH: i32 = -1;
 
-    /// Whether the request names all its partitions.
+    /// Returns whether this is a full fetch request, which lists all its partitions.
     pub fn is_full(self) -> bool {
         self.epoch == 0 || self.epoch == FetchMetadata::FINAL_EPOCH
     }
 
-    /// Of the next request in the same fetch session.
+    /// Returns the session id and epoch of the next incremental request in the same fetch session.
     pub fn next(self) -> FetchMetadata {
         FetchMetadata { epoch: self.epoch.checked_add(1).unwrap_or(1), ..self }
     }
 
-    /// Of a request that ends the fetch session and would like another.
+    /// Returns the session id and epoch of a request that closes this fetch session and creates a new one.
     pub fn anew(self) -> FetchMetadata {
         FetchMetadata { epoch: 0, ..self }
     }
 }
 
 impl FetchRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> FetchRequest {
         self.keep_to(version);
         self
     }
 
-    /// The same in its place.
+    /// Like [`FetchRequest::for_version`], but changes the request in place.
     pub(super) fn keep_to(&mut self, version: i16) {
         if version < CARRIES_V2 {
             self.isolation = IsolationLevel::ReadUncommitted;
@@ -252,24 +252,24 @@ impl FetchRequest {
         }
     }
 
-    /// Whether it belongs to a session and reads on whatever that session reads, or more.
+    /// Returns whether this is an incremental fetch request that removes no partitions from its session.
     pub fn is_next_in_session(&self) -> bool {
         self.forgotten.is_empty() && self.session.is_some_and(|session| !session.is_full())
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48 + 48 * self.partitions.len() as u64 + 16 * self.forgotten.len() as u64
     }
 }
 
 impl FetchResponse {
-    /// An answer outside any session.
+    /// Creates a response that belongs to no fetch session.
     pub fn of(partitions: Vec<FetchedPartition>) -> FetchResponse {
         FetchResponse { error: None, session: FetchMetadata::NO_SESSION, partitions, cut_off: 0 }
     }
 
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> FetchResponse {
         for partition in &mut self.partitions {
             if version < 5 {
@@ -287,7 +287,7 @@ impl FetchResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let records = |fetched: &FetchedPartition| fetched.records.iter().map(RecordBatch::size).sum::<u64>();
         24 + self.cut_off + self.partitions.iter().map(|fetched| 48 + records(fetched)).sum::<u64>()

@@ -1,9 +1,9 @@
-//! FetchSnapshot (API key 59, KIP-630): somebody whose log ends before the leader's begins asks for a snapshot of the metadata log,
-//! piece by piece.
+//! FetchSnapshot (API key 59, KIP-630): a replica whose log ends before the leader's log start offset fetches a
+//! snapshot of the metadata log, in chunks.
 //!
-//! | field              | since        | why                                                                  |
+//! | field              | since        | purpose                                                              |
 //! |--------------------|--------------|----------------------------------------------------------------------|
-//! | directory          | 1 (KIP-853)  | the disk of who asks: another one is another voter                   |
+//! | directory          | 1 (KIP-853)  | the sender's directory id, which is part of a voter's key             |
 //!
 //! Left out: the cluster id, endpoints.
 
@@ -14,45 +14,45 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 use bytes::Bytes;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 8, 0), 0), (Release::new(3, 9, 0), 1)];
 
 /// A FetchSnapshot request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchSnapshotRequest {
-    /// Who asks.
+    /// The replica that fetches the snapshot.
     pub replica: BrokerId,
-    /// Its disk.
+    /// The directory id of the fetching replica.
     pub directory: Option<DirectoryId>,
-    /// The snapshot that the leader has named.
+    /// The snapshot id from the leader's fetch response.
     pub snapshot: OffsetAndEpoch,
-    /// From which byte on.
+    /// The byte position in the snapshot to read from.
     pub position: u64,
-    /// The most bytes that are wanted.
+    /// The maximum number of bytes to return.
     pub max_bytes: u32,
-    /// The leader's epoch, as far as is known.
+    /// The current leader epoch, as the sender knows it.
     pub epoch: LeaderEpoch,
 }
 
 /// A FetchSnapshot response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchSnapshotResponse {
-    /// Why there is no piece.
+    /// The error, if no chunk is returned.
     pub error: Option<KafkaError>,
-    /// Who leads the quorum.
+    /// The quorum leader and its epoch.
     pub current_leader: CurrentLeader,
-    /// The snapshot.
+    /// The id of the snapshot.
     pub snapshot: OffsetAndEpoch,
-    /// How long it is.
+    /// The total size of the snapshot in bytes.
     pub size: u64,
-    /// Where the piece begins.
+    /// The byte position of this chunk in the snapshot.
     pub position: u64,
-    /// The piece.
+    /// The bytes of this chunk.
     pub bytes: Bytes,
 }
 
 impl FetchSnapshotRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> FetchSnapshotRequest {
         if version < 1 {
             self.directory = None;
@@ -60,14 +60,14 @@ impl FetchSnapshotRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         80
     }
 }
 
 impl FetchSnapshotResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         64 + self.bytes.len() as u64
     }

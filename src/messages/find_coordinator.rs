@@ -1,17 +1,18 @@
-//! FindCoordinator (API key 10, GroupCoordinator up to 0.10.2): which broker coordinates this group, or this transactional id?
+//! FindCoordinator (API key 10, GroupCoordinator up to 0.10.2): finds the coordinator of a group or a transactional id.
 //!
-//! Any broker can be asked. It is the leader of the partition of `__consumer_offsets`, or of `__transaction_state`, that the name
-//! belongs to; a broker that finds no such topic has it made, and answers COORDINATOR_NOT_AVAILABLE until it has a leader.
+//! Any broker can handle the request. The coordinator is the leader of the partition of `__consumer_offsets` or
+//! `__transaction_state` that the key maps to. If the topic does not exist, the broker triggers its creation, and
+//! returns COORDINATOR_NOT_AVAILABLE until the partition has a leader.
 //!
-//! Version 1 (KIP-98) says whose coordinator: a group's or a transaction's. Left out: version 4 (KIP-699), which asks for several
-//! at once.
+//! Version 1 (KIP-98) adds the key type: group or transaction. Left out: several keys in one request (version 4,
+//! KIP-699).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, NodeId};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -22,12 +23,12 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(3, 9, 0), 6),
 ];
 
-/// Whose coordinator is looked for.
+/// The type of coordinator to find.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum CoordinatorType {
-    /// That of a consumer group.
+    /// The coordinator of a consumer group.
     Group,
-    /// That of a transactional id.
+    /// The coordinator of a transactional id.
     Transaction,
 }
 
@@ -36,36 +37,36 @@ pub enum CoordinatorType {
 pub struct FindCoordinatorRequest {
     /// `group.id`, or `transactional.id`.
     pub key: Arc<str>,
-    /// Which of the two.
+    /// Whether the key is a group id or a transactional id.
     pub key_type: CoordinatorType,
 }
 
 /// A FindCoordinator response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FindCoordinatorResponse {
-    /// The coordinator, and where it is.
+    /// The coordinator's broker id and address, or an error.
     pub coordinator: Result<(BrokerId, NodeId), KafkaError>,
 }
 
 impl FindCoordinatorRequest {
-    /// Looks for the coordinator of a group.
+    /// Creates a request for the coordinator of a group.
     pub fn of_group(group: &Arc<str>) -> FindCoordinatorRequest {
         FindCoordinatorRequest { key: group.clone(), key_type: CoordinatorType::Group }
     }
 
-    /// Looks for the coordinator of a transactional id.
+    /// Creates a request for the coordinator of a transactional id.
     pub fn of_transactional_id(id: &Arc<str>) -> FindCoordinatorRequest {
         FindCoordinatorRequest { key: id.clone(), key_type: CoordinatorType::Transaction }
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + self.key.len() as u64
     }
 }
 
 impl FindCoordinatorResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         40
     }

@@ -1,8 +1,8 @@
-//! Structs of Kafka's schemas in bytes, in *flexible* versions (KIP-482): what the metadata log holds.
+//! Serialization of Kafka's schema structs in *flexible* versions (KIP-482), as used in the metadata log.
 //!
-//! `flexible!` makes a struct, its defaults and its bytes from the lines of a schema. A line is a field:
+//! `flexible!` generates a struct, its defaults and its serialization from a schema. Each line declares one field:
 //!
-//! | a line ends with   | Kafka's schema says                                                              |
+//! | a line ends with   | in Kafka's JSON schema                                                            |
 //! |--------------------|----------------------------------------------------------------------------------|
 //! | nothing            | `"versions": "0+"`                                                               |
 //! | `[2..]`            | `"versions": "2+"`                                                               |
@@ -17,15 +17,15 @@ use crate::time::Timestamp;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// What can stand in a field.
+/// A type that can be serialized as a field of a flexible struct.
 pub(crate) trait Field: Sized {
-    /// Appends it as `version` of the whole message has it.
+    /// Serializes the value for this version of the enclosing message.
     fn write(&self, writer: &mut Writer, version: i16);
 
-    /// Reads it as `version` of the whole message has it.
+    /// Deserializes a value from this version of the enclosing message.
     fn read(reader: &mut Reader, version: i16) -> Result<Self, Malformed>;
 
-    /// The least version of the message that carries all of it.
+    /// Returns the lowest message version that can represent the whole value.
     fn least_version(&self) -> i16 {
         0
     }
@@ -141,22 +141,22 @@ impl<T: Field> Field for Option<Vec<T>> {
     }
 }
 
-/// Where a field stands, by its schema.
+/// The versions and the tag of a field, as its schema declares them.
 #[derive(Copy, Clone)]
 pub(crate) struct Place {
-    /// The first version that has it.
+    /// The first version that has the field.
     pub since: i16,
-    /// Its tag, if it stands behind the others.
+    /// The field's tag, if it is a tagged field, which is written after the regular fields.
     pub tag: Option<u32>,
 }
 
 impl Place {
-    /// Whether it stands among the fields that each struct of this version has.
+    /// Returns whether the field is a regular (untagged) field in this version.
     pub fn is_in_line(self, version: i16) -> bool {
         self.tag.is_none() && self.since <= version
     }
 
-    /// Whether a struct of this version has it under this tag.
+    /// Returns whether the field is a tagged field with this tag in this version.
     pub fn is_tagged(self, tag: u32, version: i16) -> bool {
         self.tag == Some(tag) && self.since <= version
     }
@@ -192,7 +192,7 @@ impl<'a> StructWriter<'a> {
     }
 }
 
-/// Reads a value that must fill these bytes.
+/// Reads a value that must consume all remaining bytes of the reader.
 pub(crate) fn read_whole<T: Field>(mut reader: Reader, version: i16) -> Result<T, Malformed> {
     let value = T::read(&mut reader, version)?;
     if reader.remaining() == 0 { Ok(value) } else { Err(Malformed) }

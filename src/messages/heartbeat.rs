@@ -1,12 +1,12 @@
-//! Heartbeat (API key 12): a member is alive, and asks whether its generation still stands.
+//! Heartbeat (API key 12): a group member reports that it is alive, and learns whether its generation is still current.
 //!
-//! REBALANCE_IN_PROGRESS tells it to join anew. Version 3 (KIP-345) has `instance`.
+//! REBALANCE_IN_PROGRESS means that the member must rejoin. Version 3 (KIP-345) adds `instance`.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -22,21 +22,21 @@ pub struct HeartbeatRequest {
     pub group: Arc<str>,
     /// The generation that the member is in.
     pub generation: i32,
-    /// The member.
+    /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 3 on).
+    /// `group.instance.id` (from version 3 on).
     pub instance: Option<Arc<str>>,
 }
 
 /// A Heartbeat response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct HeartbeatResponse {
-    /// Refused.
+    /// The error, if the heartbeat was rejected or the member must rejoin.
     pub error: Option<KafkaError>,
 }
 
 impl HeartbeatRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> HeartbeatRequest {
         if version < 3 {
             self.instance = None;
@@ -44,14 +44,14 @@ impl HeartbeatRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         (24 + self.group.len() + self.member.len()) as u64
     }
 }
 
 impl HeartbeatResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         14
     }

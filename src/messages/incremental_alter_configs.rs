@@ -1,4 +1,5 @@
-//! IncrementalAlterConfigs (API key 44): an operator changes settings of a topic, or of brokers that run. Any broker takes it, and hands it on to the active controller.
+//! IncrementalAlterConfigs (API key 44): an operator changes the configuration of a topic or of running brokers. Any
+//! broker accepts the request and forwards it to the active controller.
 //!
 //! Left out: several topics or brokers at once, appending to lists.
 
@@ -7,43 +8,43 @@ use crate::era::Release;
 use crate::ids::{BrokerId, Topic};
 use std::collections::BTreeMap;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 3, 0), 0), (Release::new(2, 4, 0), 1)];
 
-/// Whose settings (`ConfigResource`).
+/// The resource whose configuration is changed (`ConfigResource`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ConfigResource {
-    /// Those of a topic.
+    /// The configuration of a topic.
     Topic(Topic),
-    /// Those of a broker; of all of the cluster, if none is named.
+    /// The configuration of one broker, or the cluster-wide default if the broker is `None`.
     Broker(Option<BrokerId>),
 }
 
-/// A IncrementalAlterConfigs request.
+/// An IncrementalAlterConfigs request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IncrementalAlterConfigsRequest {
-    /// Whose.
+    /// The topic or broker to reconfigure.
     pub resource: ConfigResource,
-    /// What changes; `None` removes a setting.
+    /// The new value of each setting. `None` deletes the setting.
     pub settings: BTreeMap<String, Option<String>>,
 }
 
-/// A IncrementalAlterConfigs response.
+/// An IncrementalAlterConfigs response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct IncrementalAlterConfigsResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl IncrementalAlterConfigsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48 + 32 * self.settings.len() as u64
     }
 }
 
 impl IncrementalAlterConfigsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

@@ -1,14 +1,15 @@
-//! InitProducerId (API key 22): a producer asks for an id that nobody has had (KIP-98).
+//! InitProducerId (API key 22, KIP-98): a producer requests a producer id and an epoch.
 //!
-//! One that is only idempotent asks any broker. One with a `transactional.id` asks its coordinator, who gives the same id in a
-//! newer epoch to whoever comes with that name: all before it are fenced.
+//! A producer that is only idempotent sends the request to any broker, and gets an unused id. A producer with a
+//! `transactional.id` sends it to its coordinator, which returns the same producer id with a higher epoch. That fences
+//! all earlier producers with this transactional id.
 //!
-//! | field             | since        | why                                                                   |
-//! |-------------------|--------------|-----------------------------------------------------------------------|
-//! | transactional_id  | 0            | the name that outlives a process; none for a producer that has none   |
-//! | timeout           | 0            | how long a transaction may last                                       |
-//! | producer          | 3 (KIP-360)  | what the producer has: it wants to go on in a newer epoch             |
-//! | answer.producer   | 0            | what every batch carries                                              |
+//! | field             | since       | purpose                                                               |
+//! |-------------------|-------------|-----------------------------------------------------------------------|
+//! | transactional_id  | 0           | identifies a producer across restarts; null without transactions      |
+//! | timeout           | 0           | how long a transaction may last                                       |
+//! | producer          | 3 (KIP-360) | the producer's current id and epoch, to request an epoch bump         |
+//! | response.producer | 0           | the producer id and epoch that every batch carries                    |
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -16,7 +17,7 @@ use crate::ids::ProducerIdAndEpoch;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -26,7 +27,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(3, 8, 0), 5),
 ];
 
-/// The first version that tells which id the producer has.
+/// The first version of InitProducerId that carries the producer's current id and epoch.
 pub const CARRIES_PRODUCER: i16 = 3;
 
 /// An InitProducerId request.
@@ -36,19 +37,19 @@ pub struct InitProducerIdRequest {
     pub transactional_id: Option<Arc<str>>,
     /// `transaction.timeout.ms`.
     pub timeout: Micros,
-    /// What the producer has, if it has anything (version 3 on).
+    /// The producer's current id and epoch, if it has them (from version 3 on).
     pub producer: Option<ProducerIdAndEpoch>,
 }
 
 /// An InitProducerId response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct InitProducerIdResponse {
-    /// Producer id and epoch, or why not.
+    /// The producer id and epoch, or an error.
     pub producer: Result<ProducerIdAndEpoch, KafkaError>,
 }
 
 impl InitProducerIdRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> InitProducerIdRequest {
         if version < CARRIES_PRODUCER {
             self.producer = None;
@@ -56,14 +57,14 @@ impl InitProducerIdRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.transactional_id.as_ref().map_or(0, |id| id.len() as u64)
     }
 }
 
 impl InitProducerIdResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24
     }

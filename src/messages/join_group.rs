@@ -1,20 +1,21 @@
-//! JoinGroup (API key 11): a member wants to be in the next generation of its group.
+//! JoinGroup (API key 11): a member joins the next generation of its group.
 //!
-//! The coordinator answers when all members have asked, or their time is up: to one member, the leader, with everybody's
-//! subscriptions, so that it may deal out the partitions; to the others with none. What a subscription says is in bytes
-//! that the coordinator does not read.
+//! The coordinator responds when all members have joined, or at the rebalance timeout. Only the leader's response has
+//! the subscriptions of all members, so that it can assign the partitions. A subscription is opaque bytes in this
+//! request.
 //!
-//! | field              | since        | why                                                                      |
-//! |--------------------|--------------|--------------------------------------------------------------------------|
-//! | rebalance_timeout  | 1 (KIP-62)   | how long a member may work between two polls                             |
-//! | instance           | 5 (KIP-345)  | a static member: it keeps its place over a restart                       |
-//! | reason             | 8 (KIP-800)  | for the coordinator's log                                                |
-//! | answer.protocol_type | 7 (KIP-559) | checked against what the member knows                                   |
-//! | answer.skip_assignment | 9 (KIP-814) | a static leader is back: the assignment is to stay                    |
+//! | field                    | since       | purpose                                                        |
+//! |--------------------------|-------------|----------------------------------------------------------------|
+//! | rebalance_timeout        | 1 (KIP-62)  | how long a member may process records between two polls        |
+//! | instance                 | 5 (KIP-345) | a static member keeps its membership across a restart          |
+//! | reason                   | 8 (KIP-800) | the reason for joining, for the coordinator's log              |
+//! | response.protocol_type   | 7 (KIP-559) | the member checks it against its own protocol type             |
+//! | response.skip_assignment | 9 (KIP-814) | a rejoining static leader must keep the current assignment     |
 //!
-//! From version 4 on (KIP-394) a new member is first given its id, by MEMBER_ID_REQUIRED, and joins again with it.
-//! `client` stands in the header of every request in Kafka; here only a coordinator reads it, to make up member ids.
-//! Left out: version 0, which has no rebalance time-out.
+//! From version 4 on (KIP-394) a new member first receives its id with MEMBER_ID_REQUIRED, and joins again with that
+//! id. In Kafka `client` is in the header of every request. Here only the coordinator uses it, to generate member ids.
+//!
+//! Left out: version 0, which has no rebalance timeout.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -22,7 +23,7 @@ use crate::time::Micros;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),
@@ -34,14 +35,14 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(3, 2, 0), 9),
 ];
 
-/// The first version whose sender understands MEMBER_ID_REQUIRED (KIP-394).
+/// The first version of JoinGroup whose sender understands MEMBER_ID_REQUIRED (KIP-394).
 pub const ID_FIRST: i16 = 4;
-/// The first version with `skip_assignment` (KIP-814).
+/// The first version of JoinGroup with `skip_assignment` (KIP-814).
 pub const SKIPS_ASSIGNMENT: i16 = 9;
-/// The first version with `protocol_type` in the answer, where the protocol may also be null (KIP-559).
+/// The first version whose response has `protocol_type`, and may have a null protocol (KIP-559).
 const NAMES_PROTOCOL_TYPE: i16 = 7;
 
-/// "No generation": of an answer that is an error, and of who commits without being a member.
+/// The generation id in an error response, and in an offset commit from a consumer that is not a group member.
 pub const NO_GENERATION: i32 = -1;
 
 /// A JoinGroup request.
@@ -55,53 +56,53 @@ pub struct JoinGroupRequest {
     pub session_timeout: Micros,
     /// `max.poll.interval.ms`.
     pub rebalance_timeout: Micros,
-    /// The member's id; empty for one that has none yet.
+    /// The member id, or an empty string for a new member.
     pub member: Arc<str>,
     /// `group.instance.id`.
     pub instance: Option<Arc<str>>,
-    /// `consumer`.
+    /// The protocol type, which is `consumer` for consumers.
     pub protocol_type: Arc<str>,
-    /// The assignors it knows, the one it likes best first, each with its subscription.
+    /// The assignors that the member supports, in order of preference, each with its subscription.
     pub protocols: Vec<(Arc<str>, Bytes)>,
-    /// Why it joins (version 8 on).
+    /// The reason for joining (from version 8 on).
     pub reason: Option<Arc<str>>,
 }
 
 /// A JoinGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinGroupResponse {
-    /// Refused.
+    /// The error, if the join was rejected.
     pub error: Option<KafkaError>,
-    /// The generation that begins.
+    /// The id of the new generation.
     pub generation: i32,
-    /// `consumer` (version 7 on).
+    /// The group's protocol type, such as `consumer` (from version 7 on).
     pub protocol_type: Option<Arc<str>>,
-    /// The assignor that all know.
+    /// The selected assignor, which all members support.
     pub protocol: Option<Arc<str>>,
-    /// Who leads: the member that deals out the partitions.
+    /// The member id of the group leader, which assigns the partitions.
     pub leader: Arc<str>,
-    /// The leader is to keep the assignment that is (version 9 on).
+    /// Whether the leader must keep the current assignment (from version 9 on).
     pub skip_assignment: bool,
     /// The member's id.
     pub member: Arc<str>,
-    /// Everybody, for the leader only.
+    /// All members with their subscriptions. Empty except in the leader's response.
     pub members: Vec<JoinedMember>,
 }
 
-/// A member, as the leader is told of it.
+/// A group member in the leader's JoinGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinedMember {
-    /// Its id.
+    /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 5 on).
+    /// `group.instance.id` (from version 5 on).
     pub instance: Option<Arc<str>>,
-    /// Its subscription.
+    /// The member's serialized subscription.
     pub subscription: Bytes,
 }
 
 impl JoinGroupRequest {
-    /// Drops what `version` does not carry. A static member that must speak an older version ends in Kafka with an
-    /// UnsupportedVersionException; here it is an ordinary member then.
+    /// Drops the fields that `version` does not have. In Kafka a static member that must use a version below 5 fails
+    /// with UnsupportedVersionException. Here it becomes a dynamic member.
     pub fn for_version(mut self, version: i16) -> JoinGroupRequest {
         if version < 5 {
             self.instance = None;
@@ -112,7 +113,7 @@ impl JoinGroupRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let protocols = self.protocols.iter().map(|(name, bytes)| 6 + name.len() + bytes.len());
         (48 + self.group.len() + self.member.len() + protocols.sum::<usize>()) as u64
@@ -120,7 +121,7 @@ impl JoinGroupRequest {
 }
 
 impl JoinGroupResponse {
-    /// A refusal.
+    /// Creates an error response.
     pub fn refused(member: Arc<str>, error: KafkaError) -> JoinGroupResponse {
         JoinGroupResponse {
             error: Some(error),
@@ -134,7 +135,7 @@ impl JoinGroupResponse {
         }
     }
 
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> JoinGroupResponse {
         if version < 5 {
             self.members.iter_mut().for_each(|member| member.instance = None);
@@ -149,7 +150,7 @@ impl JoinGroupResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let members = self.members.iter().map(|member| 8 + member.member.len() + member.subscription.len());
         (32 + self.leader.len() + self.member.len() + members.sum::<usize>()) as u64

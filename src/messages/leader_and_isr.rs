@@ -1,15 +1,16 @@
-//! LeaderAndIsr (API key 4): the controller tells a broker which partitions it now leads or follows.
+//! LeaderAndIsr (API key 4): the controller sends a broker the leader and ISR of partitions that it leads or follows.
 //!
-//! | field                  | since          | why                                                            |
+//! | field                  | since          | purpose                                                        |
 //! |------------------------|----------------|----------------------------------------------------------------|
-//! | controller_epoch       | 0              | a deposed controller is refused                                |
-//! | leader_epoch           | 0              | an older decision is refused                                   |
+//! | controller_epoch       | 0              | rejects a request from a stale controller                       |
+//! | leader_epoch           | 0              | rejects a stale leadership decision                             |
 //! | is_new                 | 1 (KIP-112)    | the replica may be created in any log directory                |
-//! | broker_epoch           | 2 (KIP-380)    | a message for an earlier life of the broker is refused         |
+//! | broker_epoch           | 2 (KIP-380)    | rejects a request for an earlier broker incarnation             |
 //! | adding, removing       | 3 (KIP-455)    | reassignment in progress                                       |
 //! | topic_ids              | 5 (KIP-516)    | the log of a deleted topic is not used for a new one           |
 //!
-//! Left out: leader recovery state (KIP-704, version 6), the type (full or incremental), the KRaft controller's use of it.
+//! Left out: the leader recovery state (KIP-704, version 6), the request type (full or incremental), and the use of
+//! this request by a KRaft controller.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -17,7 +18,7 @@ use crate::ids::{
     BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
 };
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new(1, 0, 0), 1),
@@ -31,30 +32,30 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A LeaderAndIsr request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct LeaderAndIsrRequest {
-    /// The sender.
+    /// The controller that sends the request.
     pub controller: BrokerId,
-    /// The sender's epoch.
+    /// The controller epoch of the sender.
     pub controller_epoch: ControllerEpoch,
-    /// The life of the receiver that is meant.
+    /// The broker epoch of the incarnation that the request is meant for.
     pub broker_epoch: Option<BrokerEpoch>,
-    /// What the partitions look like now.
+    /// The current leader, ISR and replicas of each partition.
     pub partitions: Vec<LeaderAndIsrPartition>,
-    /// The ids of their topics (version 5 on).
+    /// The ids of the partitions' topics (from version 5 on).
     pub topic_ids: Vec<(Topic, TopicId)>,
-    /// The live leaders named above and where they are.
+    /// The live leaders of these partitions, with their addresses.
     pub live_leaders: Vec<(BrokerId, NodeId)>,
 }
 
 /// One partition's leadership, as the controller decided it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaderAndIsrPartition {
-    /// Which partition.
+    /// The partition that this state belongs to.
     pub partition: TopicPartition,
     /// The controller epoch of the last change.
     pub controller_epoch: ControllerEpoch,
     /// The leader, or [`BrokerId::NONE`].
     pub leader: BrokerId,
-    /// Its epoch.
+    /// The leader epoch.
     pub leader_epoch: LeaderEpoch,
     /// In-sync replicas, in Kafka's order.
     pub isr: Vec<BrokerId>,
@@ -62,11 +63,11 @@ pub struct LeaderAndIsrPartition {
     pub zk_version: ZkVersion,
     /// Assigned replicas, preferred leader first.
     pub replicas: Vec<BrokerId>,
-    /// Replicas being added by a reassignment (version 3 on).
+    /// Replicas being added by a reassignment (from version 3 on).
     pub adding: Vec<BrokerId>,
-    /// Replicas being removed by a reassignment (version 3 on).
+    /// Replicas being removed by a reassignment (from version 3 on).
     pub removing: Vec<BrokerId>,
-    /// Whether the replica is new on this broker (version 1 on).
+    /// Whether the replica is new on this broker (from version 1 on).
     pub is_new: bool,
 }
 
@@ -75,12 +76,12 @@ pub struct LeaderAndIsrPartition {
 pub struct LeaderAndIsrResponse {
     /// STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH for the whole request.
     pub error: Option<KafkaError>,
-    /// Partition by partition.
+    /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl LeaderAndIsrRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> LeaderAndIsrRequest {
         if version < 2 {
             self.broker_epoch = None;
@@ -100,7 +101,7 @@ impl LeaderAndIsrRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let partition = |partition: &LeaderAndIsrPartition| {
             40 + 4 * (partition.isr.len() + partition.replicas.len()) as u64
@@ -110,7 +111,7 @@ impl LeaderAndIsrRequest {
 }
 
 impl LeaderAndIsrResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 24 * self.partitions.len() as u64
     }

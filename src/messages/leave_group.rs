@@ -1,14 +1,14 @@
-//! LeaveGroup (API key 13): a member goes, and its partitions are free at once.
+//! LeaveGroup (API key 13): a member leaves its group, so that its partitions can be reassigned at once.
 //!
 //! A consumer leaves when it is closed, when it unsubscribes, and when it has not polled for `max.poll.interval.ms`.
-//! Static members do not. From version 3 on (KIP-345) several can be taken out at once, by an operator too; before, the
-//! answer is one error. Version 5 (KIP-800) says why.
+//! Static members do not leave. From version 3 on (KIP-345) one request can remove several members, and an operator can
+//! send it. In earlier versions the response has a single error. Version 5 (KIP-800) adds the reason for leaving.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -17,54 +17,58 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(3, 2, 0), 5),
 ];
 
-/// The first version that names several members.
-const SEVERAL: i16 = 3;
+/// The first version of LeaveGroup that can list several members.
+const CARRIES_MEMBER_LIST: i16 = 3;
 
 /// A LeaveGroup request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveGroupRequest {
     /// `group.id`.
     pub group: Arc<str>,
-    /// Who leaves.
+    /// The members that leave.
     pub members: Vec<LeavingMember>,
 }
 
 /// A member that leaves.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeavingMember {
-    /// Its id; empty for a static member that an operator takes out.
+    /// The member id. It is empty for a static member that an operator removes.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 3 on).
+    /// `group.instance.id` (from version 3 on).
     pub instance: Option<Arc<str>>,
-    /// Why (version 5 on).
+    /// The reason for leaving (from version 5 on).
     pub reason: Option<Arc<str>>,
 }
 
 /// A LeaveGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveGroupResponse {
-    /// Refused as a whole; up to version 2 also what became of the one member.
+    /// The top-level error. Up to version 2 it also carries the error of the single member.
     pub error: Option<KafkaError>,
-    /// Member by member (version 3 on).
+    /// The result for each member (from version 3 on).
     pub members: Vec<LeftMember>,
 }
 
-/// What became of one member that leaves.
+/// The result for one member in a LeaveGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeftMember {
-    /// Its id, as it was asked for.
+    /// The member id from the request.
     pub member: Arc<str>,
     /// `group.instance.id`.
     pub instance: Option<Arc<str>>,
-    /// Refused.
+    /// The error, if the member could not be removed.
     pub error: Option<KafkaError>,
 }
 
 impl LeaveGroupRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> LeaveGroupRequest {
-        if version < SEVERAL {
-            assert_eq!(self.members.len(), 1, "older versions have one member");
+        if version < CARRIES_MEMBER_LIST {
+            assert_eq!(
+                self.members.len(),
+                1,
+                "a LeaveGroup request below version 3 must have exactly one member"
+            );
             self.members[0].instance = None;
         }
         if version < 5 {
@@ -73,7 +77,7 @@ impl LeaveGroupRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let members = self.members.iter().map(|member| 6 + member.member.len());
         (20 + self.group.len() + members.sum::<usize>()) as u64
@@ -81,17 +85,17 @@ impl LeaveGroupRequest {
 }
 
 impl LeaveGroupResponse {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> LeaveGroupResponse {
-        if version < SEVERAL {
-            let of_the_one = self.members.first().and_then(|member| member.error);
-            self.error = self.error.or(of_the_one);
+        if version < CARRIES_MEMBER_LIST {
+            let member_error = self.members.first().and_then(|member| member.error);
+            self.error = self.error.or(member_error);
             self.members.clear();
         }
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         14 + self.members.iter().map(|member| 8 + member.member.len() as u64).sum::<u64>()
     }

@@ -1,15 +1,16 @@
-//! ListOffsets (API key 2): where does a partition begin, end, or reach a timestamp?
+//! ListOffsets (API key 2): finds the earliest offset of a partition, its latest offset, or the offset for a timestamp.
 //!
-//! A consumer asks the leader when it has no position (`auto.offset.reset`). A follower asks its leader (`replica` set)
-//! after OFFSET_OUT_OF_RANGE; a follower is told the log end offset, a consumer the high watermark.
+//! A consumer sends the request to the leader when it has no position (`auto.offset.reset`). A follower sends it (with
+//! `replica` set) after OFFSET_OUT_OF_RANGE. As the latest offset, a follower gets the log end offset and a consumer
+//! gets the high watermark.
 //!
-//! | field                  | since        | why                                                             |
-//! |------------------------|--------------|-----------------------------------------------------------------|
-//! | isolation_level        | 2 (KIP-98)   | the end is the last stable offset for who reads committed       |
-//! | current_leader_epoch   | 4 (KIP-320)  | fences asker and asked                                          |
-//! | answer.leader_epoch    | 4 (KIP-320)  | the epoch of the offset found                                   |
+//! | field                 | since       | purpose                                                         |
+//! |-----------------------|-------------|-----------------------------------------------------------------|
+//! | isolation_level       | 2 (KIP-98)  | with read_committed the latest offset is the last stable offset |
+//! | current_leader_epoch  | 4 (KIP-320) | fences a request if the two sides disagree on the leader epoch  |
+//! | response.leader_epoch | 4 (KIP-320) | the leader epoch of the returned offset                         |
 //!
-//! Version 5 may answer OFFSET_NOT_AVAILABLE (KIP-207). Left out: versions 6 and up.
+//! Version 5 may return OFFSET_NOT_AVAILABLE (KIP-207). Left out: the additions of versions 6 and up.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -17,7 +18,7 @@ use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 use crate::messages::fetch::IsolationLevel;
 use crate::time::Timestamp;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 1),
     (Release::new_0(11, 0, 0), 2),
@@ -32,48 +33,48 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 2, 0), 11),
 ];
 
-/// What is looked for.
+/// The offset that a ListOffsets request looks up.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OffsetQuery {
-    /// -2: the log start offset.
+    /// The log start offset (timestamp -2).
     Earliest,
-    /// -1: the end.
+    /// The latest offset that the sender may read up to (timestamp -1).
     Latest,
-    /// The first offset whose timestamp is at or after this.
+    /// The first offset whose timestamp is at or after this timestamp.
     AtOrAfter(Timestamp),
 }
 
 /// A ListOffsets request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ListOffsetsRequest {
-    /// What a consumer wants of transactions (version 2 on).
+    /// The consumer's isolation level (from version 2 on).
     pub isolation: IsolationLevel,
-    /// The follower that asks, or [`BrokerId::NONE`] for a consumer.
+    /// The follower that sends the request, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
-    /// Partition, query, and the leader epoch the asker believes in.
+    /// Each partition with its query, and the current leader epoch as the sender knows it.
     pub partitions: Vec<(TopicPartition, OffsetQuery, Option<LeaderEpoch>)>,
 }
 
 /// A ListOffsets response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ListOffsetsResponse {
-    /// Partition by partition.
+    /// The offset or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<ListedOffset, KafkaError>)>,
 }
 
-/// An offset that was found.
+/// An offset in a ListOffsets response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ListedOffset {
-    /// The offset, or [`Offset::NONE`] if no record is that new.
+    /// The offset, or [`Offset::NONE`] if all records are older than the requested timestamp.
     pub offset: Offset,
-    /// Its timestamp, or -1.
+    /// The timestamp of the record at the offset, or -1.
     pub timestamp: Timestamp,
-    /// Its leader epoch (version 4 on).
+    /// The leader epoch of the offset (from version 4 on).
     pub leader_epoch: Option<LeaderEpoch>,
 }
 
 impl ListOffsetsRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> ListOffsetsRequest {
         if version < 2 {
             self.isolation = IsolationLevel::ReadUncommitted;
@@ -84,14 +85,14 @@ impl ListOffsetsRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }
 
 impl ListOffsetsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 40 * self.partitions.len() as u64
     }

@@ -1,48 +1,48 @@
-//! ListPartitionReassignments (API key 46): an operator asks which partitions move (KIP-455). Any broker takes it, and hands it on to
-//! the active controller.
+//! ListPartitionReassignments (API key 46, KIP-455): an operator lists the ongoing reassignments. Any broker accepts
+//! the request and forwards it to the active controller.
 //!
-//! Left out: asking about some partitions only.
+//! Left out: restricting the request to some partitions.
 
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, TopicPartition};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(2, 4, 0), 0)];
 
 /// A ListPartitionReassignments request.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct ListPartitionReassignmentsRequest {}
 
-/// A partition that moves.
+/// The reassignment in progress for one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OngoingReassignment {
-    /// Which.
+    /// The partition that is being reassigned.
     pub partition: TopicPartition,
-    /// All its replicas, old and new.
+    /// All replicas of the partition, old and new.
     pub replicas: Vec<BrokerId>,
-    /// Those that come.
+    /// The replicas that are being added.
     pub adding: Vec<BrokerId>,
-    /// Those that go.
+    /// The replicas that are being removed.
     pub removing: Vec<BrokerId>,
 }
 
 /// A ListPartitionReassignments response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListPartitionReassignmentsResponse {
-    /// The partitions that move, or why nobody can say.
+    /// The ongoing reassignments, or an error.
     pub outcome: Result<Vec<OngoingReassignment>, OperatorError>,
 }
 
 impl ListPartitionReassignmentsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32
     }
 }
 
 impl ListPartitionReassignmentsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48 + 64 * self.outcome.as_ref().map_or(0, |moving| moving.len() as u64)
     }

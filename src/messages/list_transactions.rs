@@ -1,4 +1,5 @@
-//! ListTransactions (API key 66): which transactional ids does a broker coordinate (KIP-664)? An operator asks every broker.
+//! ListTransactions (API key 66, KIP-664): lists the transactional ids that a broker coordinates. An admin client sends
+//! it to every broker.
 //!
 //! Left out: the filters by state, producer id, duration and pattern.
 
@@ -7,7 +8,7 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(3, 0, 0), 0), (Release::new(3, 8, 0), 1), (Release::new(4, 1, 0), 2)];
 
@@ -15,33 +16,33 @@ pub const VERSIONS: &[(Release, i16)] =
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListTransactionsRequest;
 
-/// A transactional id in the list.
+/// A transactional id in a ListTransactions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TransactionListing {
-    /// Its name.
+    /// The transactional id.
     pub transactional_id: Arc<str>,
-    /// By which id partitions know its producer.
+    /// The current producer id of the transactional id.
     pub producer_id: i64,
-    /// How far it is.
+    /// The state of the transaction.
     pub state: TransactionState,
 }
 
 /// A ListTransactions response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ListTransactionsResponse {
-    /// The ids, unless the broker is loading some.
+    /// The transactional ids, or an error if the coordinator is still loading a partition.
     pub transactions: Result<Vec<TransactionListing>, KafkaError>,
 }
 
 impl ListTransactionsRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16
     }
 }
 
 impl ListTransactionsResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 40 * self.transactions.as_ref().map_or(0, Vec::len) as u64
     }

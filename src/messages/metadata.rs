@@ -1,10 +1,10 @@
-//! Metadata (API key 3): a client asks any broker who leads what and where brokers are.
+//! Metadata (API key 3): a client requests partition leaders and broker addresses from any broker.
 //!
-//! | field                       | since        | why                                                        |
-//! |-----------------------------|--------------|------------------------------------------------------------|
-//! | answer.offline_replicas     | 5 (KIP-112)  | replicas whose broker or disk is down                      |
-//! | answer.leader_epoch         | 7 (KIP-320)  | lets a client tell old metadata from new                   |
-//! | answer.topic_id             | 10 (KIP-516) | lets it tell a topic from one of the same name before it   |
+//! | field                     | since        | purpose                                                       |
+//! |---------------------------|--------------|---------------------------------------------------------------|
+//! | response.offline_replicas | 5 (KIP-112)  | replicas whose broker or disk is down                         |
+//! | response.leader_epoch     | 7 (KIP-320)  | lets a client detect stale metadata                           |
+//! | response.topic_id         | 10 (KIP-516) | distinguishes a topic from an earlier one of the same name    |
 //!
 //! Left out: cluster id, authorized operations, automatic topic creation by this request.
 
@@ -13,7 +13,7 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 4),
@@ -30,44 +30,44 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A metadata request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MetadataRequest {
-    /// Which topics; `None` is all.
+    /// The requested topics. `None` means all topics.
     pub topics: Option<Vec<Topic>>,
 }
 
 /// A metadata response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MetadataResponse {
-    /// The live brokers and where they are.
+    /// The live brokers, with their addresses.
     pub brokers: Vec<(BrokerId, NodeId)>,
-    /// The racks of those that have one.
+    /// The rack of each broker that has one.
     pub racks: Vec<(BrokerId, Arc<str>)>,
     /// The controller, if known.
     pub controller: Option<BrokerId>,
-    /// Topic by topic.
+    /// The metadata of each topic.
     pub topics: Vec<TopicMetadata>,
 }
 
-/// One topic.
+/// The metadata of one topic.
 #[derive(Clone, PartialEq, Debug)]
 pub struct TopicMetadata {
-    /// Its name.
+    /// The topic name.
     pub topic: Topic,
-    /// Its id, if it is known (version 10 on).
+    /// The topic id, if it is known (from version 10 on).
     pub topic_id: Option<TopicId>,
-    /// Its partitions, or why there are none.
+    /// The metadata of the topic's partitions, or the topic's error.
     pub partitions: Result<Vec<PartitionMetadata>, KafkaError>,
 }
 
-/// One partition.
+/// The metadata of one partition.
 #[derive(Clone, PartialEq, Debug)]
 pub struct PartitionMetadata {
-    /// Its number.
+    /// The partition number.
     pub partition: i32,
-    /// If there is no live leader (rule `leaderless-error`).
+    /// The error, if the partition has no live leader (rule `leaderless-error`).
     pub error: Option<KafkaError>,
     /// The leader, if there is one.
     pub leader: Option<BrokerId>,
-    /// The leader's epoch (version 7 on).
+    /// The leader's epoch (from version 7 on).
     pub leader_epoch: Option<LeaderEpoch>,
     /// Assigned replicas.
     pub replicas: Vec<BrokerId>,
@@ -76,14 +76,14 @@ pub struct PartitionMetadata {
 }
 
 impl MetadataRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + self.topics.iter().flatten().map(|topic| 2 + topic.name().len() as u64).sum::<u64>()
     }
 }
 
 impl MetadataResponse {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> MetadataResponse {
         if version < 7 {
             for topic in &mut self.topics {
@@ -96,7 +96,7 @@ impl MetadataResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let partition =
             |partition: &PartitionMetadata| 24 + 4 * (partition.replicas.len() + partition.isr.len()) as u64;

@@ -1,8 +1,8 @@
-//! The messages of the protocol, one file per API, in the order of their API keys.
+//! The messages of the Kafka protocol, with one file for each API.
 //!
-//! Inside, a message has every field that any version has; a field that some versions lack is an `Option` and `None`
-//! there. Nobody but these files looks at a version number: a sender picks one with [`ApiKey::version`] and calls the
-//! message's `for_version`, which drops what that version does not carry.
+//! A message type has every field of every version. A field that some versions lack is an `Option`, and is `None` in
+//! those versions. These files define what each version contains: a sender picks a version with [`ApiKey::version`] and
+//! calls the message's `for_version`, which drops the fields that the version does not have.
 
 /// Declares that every version of a request carries all of its fields.
 macro_rules! same_in_all_versions {
@@ -100,12 +100,12 @@ pub(crate) enum Route {
     RaftAdmin,
 }
 
-/// The response of an API that a controller handles. The controller can refuse such a request as a whole.
+/// The response of an API that a controller handles. The controller can reject such a request as a whole.
 pub(crate) trait ControllerResponse {
-    /// The response that refuses the request (`getErrorResponse`). Only admin responses carry the message.
+    /// Creates the error response for a whole request (`getErrorResponse`). Only admin responses carry the message.
     fn refused(error: KafkaError, message: &str) -> Self;
 
-    /// The error with which the request was refused as a whole.
+    /// Returns the top-level error, if the whole request was rejected.
     fn top_level_error(&self) -> Option<KafkaError>;
 }
 
@@ -125,7 +125,7 @@ macro_rules! for_controller {
 /// Declares the APIs. A row has the module, the name, the request and response types, the API key and the [`Route`].
 macro_rules! apis {
     ($($(#[$doc:meta])* $module:ident: $name:ident($request:ident, $response:ident) = $key:literal, $route:ident;)*) => {
-        /// Which API a message belongs to.
+        /// The API that a message belongs to.
         #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         pub enum ApiKey { $($(#[$doc])* $name,)* }
 
@@ -142,15 +142,15 @@ macro_rules! apis {
         }
 
         impl ApiKey {
-            /// All of them.
+            /// All APIs.
             pub const ALL: &'static [ApiKey] = &[$(ApiKey::$name,)*];
 
-            /// The newest name.
+            /// Returns the name of the API in the newest release.
             pub fn name(self) -> &'static str {
                 match self { $(ApiKey::$name => stringify!($name),)* }
             }
 
-            /// Kafka's number; ZooKeeper's own protocol has none and is -1.
+            /// Returns Kafka's numeric API key, or -1 for the ZooKeeper protocol.
             pub fn key(self) -> i16 {
                 match self { $(ApiKey::$name => $key,)* }
             }
@@ -174,10 +174,10 @@ macro_rules! apis {
                 response.unwrap_or_else(|| panic!("a controller does not handle {self:?}"))
             }
 
-            /// The newest version that a release speaks, or `None` if it does not know the API.
+            /// Returns the newest version that a release supports, or `None` if it does not know the API.
             #[inline]
             pub fn newest_version(self, release: Release) -> Option<i16> {
-                if self.is_of_zookeeper() && !release.has_zookeeper() {
+                if self.is_zookeeper_only() && !release.has_zookeeper() {
                     return None;
                 }
                 let versions = match self { $(ApiKey::$name => $module::VERSIONS,)* };
@@ -186,24 +186,24 @@ macro_rules! apis {
         }
 
         impl Request {
-            /// The API.
+            /// Returns the API of the request.
             pub fn api(&self) -> ApiKey {
                 match self { $(Request::$name(_) => ApiKey::$name,)* }
             }
 
-            /// Without what this version does not carry.
+            /// Drops the fields that `version` does not have.
             fn for_version(self, version: i16) -> Request {
                 match self { $(Request::$name(request) => request.for_version(version).into(),)* }
             }
 
-            /// About how many bytes this is on the wire: what bandwidth is charged for.
+            /// Returns the approximate size of the request on the wire, in bytes. Bandwidth limits apply to this size.
             pub fn wire_size(&self) -> u64 {
                 match self { $(Request::$name(request) => request.wire_size(),)* }
             }
         }
 
         impl Response {
-            /// The API, or `None` for no response.
+            /// Returns the API of the response, or `None` for [`Response::None`].
             pub fn api(&self) -> Option<ApiKey> {
                 match self {
                     Response::None => None,
@@ -220,7 +220,7 @@ macro_rules! apis {
                 error.or_else(|| self.refusal().map(|refusal| refusal.error))
             }
 
-            /// About how many bytes this is on the wire.
+            /// Returns the approximate size of the response on the wire, in bytes.
             pub fn wire_size(&self) -> u64 {
                 match self {
                     Response::None => 0,
@@ -245,129 +245,130 @@ macro_rules! apis {
 }
 
 apis! {
-    /// Append records.
+    /// A producer appends records to partitions.
     produce: Produce(ProduceRequest, ProduceResponse) = 0, Broker;
-    /// Read records: followers and consumers.
+    /// A follower or a consumer reads records.
     fetch: Fetch(FetchRequest, FetchResponse) = 1, Broker;
-    /// Where does a partition begin, end, or reach a timestamp?
+    /// Finds the earliest or latest offset of a partition, or the offset for a timestamp.
     list_offsets: ListOffsets(ListOffsetsRequest, ListOffsetsResponse) = 2, Broker;
-    /// Who leads what, and where are they?
+    /// A client requests partition leaders and broker addresses.
     metadata: Metadata(MetadataRequest, MetadataResponse) = 3, Broker;
-    /// The controller tells a broker which partitions it leads and follows.
+    /// The controller sends a broker the state of the partitions that it leads and follows.
     leader_and_isr: LeaderAndIsr(LeaderAndIsrRequest, LeaderAndIsrResponse) = 4, Broker;
-    /// The controller tells a broker to stop, perhaps delete, a replica.
+    /// The controller requests a broker to stop a replica, and possibly to delete it.
     stop_replica: StopReplica(StopReplicaRequest, StopReplicaResponse) = 5, Broker;
-    /// The controller tells a broker what all partitions look like.
+    /// The controller updates a broker's metadata cache.
     update_metadata: UpdateMetadata(UpdateMetadataRequest, UpdateMetadataResponse) = 6, Broker;
-    /// A broker asks the controller to move its leaders away.
+    /// A stopping broker requests the controller to move its leaderships to other brokers.
     controlled_shutdown: ControlledShutdown(ControlledShutdownRequest, ControlledShutdownResponse) = 7, Broker;
-    /// Up to where a group has read.
+    /// A consumer commits offsets for its group.
     offset_commit: OffsetCommit(OffsetCommitRequest, OffsetCommitResponse) = 8, Broker;
-    /// Up to where has a group committed?
+    /// A consumer fetches the committed offsets of its group.
     offset_fetch: OffsetFetch(OffsetFetchRequest, OffsetFetchResponse) = 9, Broker;
-    /// Which broker coordinates a group? First called GroupCoordinator.
+    /// Finds the coordinator of a group or a transactional id. Originally called GroupCoordinator.
     find_coordinator: FindCoordinator(FindCoordinatorRequest, FindCoordinatorResponse) = 10, Broker;
-    /// A member wants to be in the next generation of its group.
+    /// A member joins the next generation of its group.
     join_group: JoinGroup(JoinGroupRequest, JoinGroupResponse) = 11, Broker;
-    /// A member is alive, and asks whether its generation still stands.
+    /// A group member reports that it is alive, and learns whether its generation is still current.
     heartbeat: Heartbeat(HeartbeatRequest, HeartbeatResponse) = 12, Broker;
-    /// A member goes.
+    /// A member leaves its group.
     leave_group: LeaveGroup(LeaveGroupRequest, LeaveGroupResponse) = 13, Broker;
-    /// A member asks what it was assigned; the leader hands in what everybody gets.
+    /// A group member requests its assignment. The leader's request contains the assignment of every member.
     sync_group: SyncGroup(SyncGroupRequest, SyncGroupResponse) = 14, Broker;
-    /// Make a topic.
+    /// Creates a topic.
     create_topics: CreateTopics(CreateTopicsRequest, CreateTopicsResponse) = 19, ControllerAdmin;
-    /// Delete a topic.
+    /// Deletes a topic.
     delete_topics: DeleteTopics(DeleteTopicsRequest, DeleteTopicsResponse) = 20, ControllerAdmin;
-    /// Delete what is below an offset.
+    /// Deletes the records of a partition below an offset.
     delete_records: DeleteRecords(DeleteRecordsRequest, DeleteRecordsResponse) = 21, Broker;
-    /// A producer asks for an id.
+    /// A producer requests a producer id and an epoch.
     init_producer_id: InitProducerId(InitProducerIdRequest, InitProducerIdResponse) = 22, Broker;
-    /// Where did an epoch end, in your log?
+    /// Finds the end offset of a leader epoch in the leader's log.
     offsets_for_leader_epoch: OffsetsForLeaderEpoch(OffsetsForLeaderEpochRequest, OffsetsForLeaderEpochResponse) = 23, Broker;
-    /// Partitions belong to a transaction.
+    /// Adds partitions to a transaction.
     add_partitions_to_txn: AddPartitionsToTxn(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse) = 24, Broker;
-    /// A transaction will commit offsets of a group.
+    /// Adds a group's partition of `__consumer_offsets` to a transaction.
     add_offsets_to_txn: AddOffsetsToTxn(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse) = 25, Broker;
-    /// A transaction is committed or aborted.
+    /// A producer commits or aborts its transaction.
     end_txn: EndTxn(EndTxnRequest, EndTxnResponse) = 26, Broker;
-    /// The end of a transaction is written into its partitions.
+    /// The transaction coordinator has commit or abort markers written to partitions.
     write_txn_markers: WriteTxnMarkers(WriteTxnMarkersRequest, WriteTxnMarkersResponse) = 27, Broker;
-    /// Up to where a group has read, as a part of a transaction.
+    /// A producer commits a group's offsets as part of its transaction.
     txn_offset_commit: TxnOffsetCommit(TxnOffsetCommitRequest, TxnOffsetCommitResponse) = 28, Broker;
-    /// More partitions for a topic.
+    /// Adds partitions to a topic.
     create_partitions: CreatePartitions(CreatePartitionsRequest, CreatePartitionsResponse) = 37, ControllerAdmin;
-    /// Have leaders elected; first called ElectPreferredLeaders.
+    /// Triggers leader elections. Originally called ElectPreferredLeaders.
     elect_leaders: ElectLeaders(ElectLeadersRequest, ElectLeadersResponse) = 43, ControllerAdmin;
-    /// Change settings.
+    /// Changes the configuration of a topic or of brokers.
     incremental_alter_configs: IncrementalAlterConfigs(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse) = 44, ControllerAdmin;
-    /// Move partitions to other brokers.
+    /// Reassigns partitions to other brokers.
     alter_partition_reassignments: AlterPartitionReassignments(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse) = 45, ControllerAdmin;
-    /// Which partitions move?
+    /// Lists the ongoing partition reassignments.
     list_partition_reassignments: ListPartitionReassignments(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse) = 46, ControllerAdmin;
-    /// A voter wants to lead the metadata quorum.
+    /// A candidate requests a vote to become the leader of the metadata quorum.
     vote: Vote(VoteRequest, VoteResponse) = 52, Raft;
-    /// The new leader of the metadata quorum makes itself known.
+    /// The new leader of the metadata quorum announces its election.
     begin_quorum_epoch: BeginQuorumEpoch(BeginQuorumEpochRequest, BeginQuorumEpochResponse) = 53, Raft;
-    /// The leader of the metadata quorum gives up.
+    /// The leader of the metadata quorum resigns.
     end_quorum_epoch: EndQuorumEpoch(EndQuorumEpochRequest, EndQuorumEpochResponse) = 54, Raft;
-    /// A leader asks the controller to change its ISR; first called AlterIsr.
+    /// A leader proposes an ISR change to the controller. Originally called AlterIsr.
     alter_partition: AlterPartition(AlterPartitionRequest, AlterPartitionResponse) = 56, Controller;
-    /// Another level of a feature.
+    /// Changes the level of a feature.
     update_features: UpdateFeatures(UpdateFeaturesRequest, UpdateFeaturesResponse) = 57, ControllerAdmin;
-    /// Whoever is far behind copies a snapshot of the metadata log.
+    /// A replica that is behind the leader's log start offset fetches a snapshot of the metadata log.
     fetch_snapshot: FetchSnapshot(FetchSnapshotRequest, FetchSnapshotResponse) = 59, Raft;
-    /// Who writes to a partition, and whose transaction is open there?
+    /// Lists the active producers of a partition and their open transactions.
     describe_producers: DescribeProducers(DescribeProducersRequest, DescribeProducersResponse) = 61, Broker;
     /// A broker registers with the controller quorum.
     broker_registration: BrokerRegistration(BrokerRegistrationRequest, BrokerRegistrationResponse) = 62, Controller;
-    /// A broker is alive, and says how far it has read the metadata log.
+    /// A broker reports that it is alive, and how far it has read the metadata log.
     broker_heartbeat: BrokerHeartbeat(BrokerHeartbeatRequest, BrokerHeartbeatResponse) = 63, Controller;
-    /// How far is the transaction of an id?
+    /// Describes the state of a transactional id.
     describe_transactions: DescribeTransactions(DescribeTransactionsRequest, DescribeTransactionsResponse) = 65, Broker;
-    /// Which transactional ids does a broker coordinate?
+    /// Lists the transactional ids that a broker coordinates.
     list_transactions: ListTransactions(ListTransactionsRequest, ListTransactionsResponse) = 66, Broker;
-    /// A broker asks for producer ids.
+    /// A broker requests a block of producer ids.
     allocate_producer_ids: AllocateProducerIds(AllocateProducerIdsRequest, AllocateProducerIdsResponse) = 67, Controller;
-    /// A controller tells the active one that it is there.
+    /// A controller registers with the active controller.
     controller_registration: ControllerRegistration(ControllerRegistrationRequest, ControllerRegistrationResponse) = 70, Controller;
-    /// A broker says in which log directory its replicas are.
+    /// A broker reports which log directory holds its replicas.
     assign_replicas_to_dirs: AssignReplicasToDirs(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse) = 73, Controller;
-    /// Another voter for the metadata quorum.
+    /// Adds a voter to the metadata quorum.
     add_raft_voter: AddRaftVoter(AddRaftVoterRequest, AddRaftVoterResponse) = 80, RaftAdmin;
-    /// One voter less.
+    /// Removes a voter from the metadata quorum.
     remove_raft_voter: RemoveRaftVoter(RemoveRaftVoterRequest, RemoveRaftVoterResponse) = 81, RaftAdmin;
     /// ZooKeeper's own protocol.
     zookeeper: ZooKeeper(ZooKeeperRequest, ZooKeeperResponse) = -1, Broker;
 }
 
 impl Request {
-    /// Drops what this version does not carry. Most requests are fetches, and they are the largest: they stay in their place.
+    /// Drops the fields that `version` does not have, in place. Fetch requests are the most frequent and the largest,
+    /// so they are changed without being moved.
     pub(crate) fn keep_to(&mut self, version: i16) {
         match self {
             Request::Fetch(fetch) => fetch.keep_to(version),
             other => {
-                let meanwhile = Request::ListTransactions(list_transactions::ListTransactionsRequest);
-                *other = std::mem::replace(other, meanwhile).for_version(version);
+                let placeholder = Request::ListTransactions(list_transactions::ListTransactionsRequest);
+                *other = std::mem::replace(other, placeholder).for_version(version);
             }
         }
     }
 }
 
 impl Response {
-    /// Why an operator's request was refused, if this says so.
+    /// Returns the error, if this response rejects an operator's request.
     pub fn refusal(&self) -> Option<&OperatorError> {
         match self {
-            Response::CreateTopics(answer) => answer.outcome.as_ref().err(),
-            Response::DeleteTopics(answer) => answer.outcome.as_ref().err(),
-            Response::CreatePartitions(answer) => answer.outcome.as_ref().err(),
-            Response::IncrementalAlterConfigs(answer) => answer.outcome.as_ref().err(),
-            Response::ElectLeaders(answer) => answer.outcome.as_ref().err(),
-            Response::UpdateFeatures(answer) => answer.outcome.as_ref().err(),
-            Response::AlterPartitionReassignments(answer) => answer.outcome.as_ref().err(),
-            Response::ListPartitionReassignments(answer) => answer.outcome.as_ref().err(),
-            Response::AddRaftVoter(answer) => answer.outcome.as_ref().err(),
-            Response::RemoveRaftVoter(answer) => answer.outcome.as_ref().err(),
+            Response::CreateTopics(response) => response.outcome.as_ref().err(),
+            Response::DeleteTopics(response) => response.outcome.as_ref().err(),
+            Response::CreatePartitions(response) => response.outcome.as_ref().err(),
+            Response::IncrementalAlterConfigs(response) => response.outcome.as_ref().err(),
+            Response::ElectLeaders(response) => response.outcome.as_ref().err(),
+            Response::UpdateFeatures(response) => response.outcome.as_ref().err(),
+            Response::AlterPartitionReassignments(response) => response.outcome.as_ref().err(),
+            Response::ListPartitionReassignments(response) => response.outcome.as_ref().err(),
+            Response::AddRaftVoter(response) => response.outcome.as_ref().err(),
+            Response::RemoveRaftVoter(response) => response.outcome.as_ref().err(),
             _ => None,
         }
     }
@@ -379,12 +380,12 @@ impl ApiKey {
         self.refused(KafkaError::NotController, "This server is not the controller.")
     }
 
-    /// The names that Kafka has given it since a release.
+    /// Returns the names of a renamed API, each with the first release that uses it. Empty for other APIs.
     fn names(self) -> &'static [(Release, &'static str)] {
         // Renamed by KIP-704.
         const ALTER_PARTITION: &[(Release, &str)] =
             &[(Release::FIRST, "AlterIsr"), (Release::new(3, 2, 0), "AlterPartition")];
-        // Asks for other coordinators too since KIP-98.
+        // Renamed by KIP-98, which added transaction coordinators.
         const FIND_COORDINATOR: &[(Release, &str)] =
             &[(Release::FIRST, "GroupCoordinator"), (Release::new_0(11, 0, 0), "FindCoordinator")];
         match self {
@@ -394,19 +395,20 @@ impl ApiKey {
         }
     }
 
-    /// The name in `era`: AlterPartition was called AlterIsr up to 3.1, FindCoordinator GroupCoordinator up to 0.10.2.
+    /// Returns the name of the API in `era`. AlterPartition was called AlterIsr up to 3.1, and FindCoordinator was
+    /// called GroupCoordinator up to 0.10.2.
     pub fn name_in(self, era: &Era) -> &'static str {
         era.release.look_up(self.names()).copied().unwrap_or(self.name())
     }
 
-    /// The API that is, or once was, called so.
+    /// Returns the API with this current or former name.
     pub fn called(name: &str) -> Option<ApiKey> {
         let is = |api: &ApiKey| api.name() == name || api.names().iter().any(|(_, old)| *old == name);
         ApiKey::ALL.iter().copied().find(is)
     }
 
-    /// Whether it went with ZooKeeper (4.0): what only a controller there tells its brokers, and is asked by them.
-    fn is_of_zookeeper(self) -> bool {
+    /// Returns whether the API is used only in ZooKeeper clusters, and so was removed in 4.0.
+    fn is_zookeeper_only(self) -> bool {
         matches!(
             self,
             ApiKey::LeaderAndIsr
@@ -417,8 +419,8 @@ impl ApiKey {
         )
     }
 
-    /// The oldest version that a release speaks, if it knows the API at all. From 4.0 on much of what only releases before 2.1
-    /// need is gone (KIP-896).
+    /// Returns the oldest version that a release supports, assuming that it knows the API. Release 4.0 removed many
+    /// versions that only releases before 2.1 need (KIP-896).
     #[inline]
     pub fn oldest_version(self, release: Release) -> i16 {
         const V4: Release = Release::new(4, 0, 0);
@@ -436,7 +438,7 @@ impl ApiKey {
         release.look_up(versions).copied().unwrap_or(0)
     }
 
-    /// The version two releases use between them, or `None` if they have none in common.
+    /// Returns the version that two releases use with each other, or `None` if they have no version in common.
     pub fn version(self, own: &Era, peer: &Era) -> Option<i16> {
         let newest = self.newest_version(own.release)?.min(self.newest_version(peer.release)?);
         let oldest = self.oldest_version(own.release).max(self.oldest_version(peer.release));

@@ -1,14 +1,14 @@
-//! OffsetCommit (API key 8): up to where a group has read.
+//! OffsetCommit (API key 8): a consumer commits its group's position in partitions.
 //!
-//! A member says its generation, so that one which has lost its partitions cannot move what is another's by now. Who is
-//! no member, but was told its partitions, says generation -1 and no id. Answered when the commit stands in
-//! `__consumer_offsets` on all in sync.
+//! A member sends its generation, so that after losing its partitions it cannot overwrite the new owner's offsets. A
+//! consumer with manually assigned partitions sends generation -1 and no member id. The response is sent when all
+//! in-sync replicas of `__consumer_offsets` have the commit.
 //!
-//! | field        | since                     | why                                                        |
+//! | field        | since                     | purpose                                                    |
 //! |--------------|---------------------------|------------------------------------------------------------|
-//! | retention    | 2 to 4 (ended by KIP-211) | how long the commit is kept; the broker's word if not said |
+//! | retention    | 2 to 4 (ended by KIP-211) | how long the commit is kept; else the broker's default     |
 //! | leader_epoch | 6 (KIP-320)               | the epoch of the last record read                          |
-//! | instance     | 7 (KIP-345)               |                                                            |
+//! | instance     | 7 (KIP-345)               | identifies a static member                                  |
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -16,7 +16,8 @@ use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// First release and newest version, ascending. Version 9 stands in 3.6 already, but is not offered.
+/// The newest version of this API that each release supports, by first release, in ascending order. Version 9 is
+/// defined in 3.6, but not advertised there.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 3),
@@ -35,38 +36,38 @@ pub struct OffsetCommitRequest {
     pub group: Arc<str>,
     /// The generation that the member is in, or -1.
     pub generation: i32,
-    /// The member, or nothing.
+    /// The member id, or an empty string for a consumer that is not a member.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 7 on).
+    /// `group.instance.id` (from version 7 on).
     pub instance: Option<Arc<str>>,
-    /// How long to keep it (up to version 4; Kafka's consumer never says).
+    /// How long to retain the offsets (up to version 4). Kafka's consumer never sets it.
     pub retention: Option<Micros>,
-    /// Partition by partition.
+    /// The offset to commit for each partition.
     pub partitions: Vec<OffsetCommitPartition>,
 }
 
-/// What is committed in one partition.
+/// The offset to commit for one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetCommitPartition {
-    /// Which.
+    /// The partition that the offset belongs to.
     pub partition: TopicPartition,
     /// The next offset to read.
     pub offset: Offset,
-    /// The epoch of the record before it (version 6 on).
+    /// The leader epoch of the last consumed record (from version 6 on).
     pub leader_epoch: Option<LeaderEpoch>,
-    /// What the application says of it.
+    /// The metadata string that the application commits with the offset.
     pub metadata: Arc<str>,
 }
 
 /// An OffsetCommit response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetCommitResponse {
-    /// Partition by partition.
+    /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl OffsetCommitRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> OffsetCommitRequest {
         if version >= 5 {
             self.retention = None;
@@ -80,7 +81,7 @@ impl OffsetCommitRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let partitions = self.partitions.iter().map(|partition| 28 + partition.metadata.len());
         (36 + self.group.len() + self.member.len() + partitions.sum::<usize>()) as u64
@@ -88,7 +89,7 @@ impl OffsetCommitRequest {
 }
 
 impl OffsetCommitResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }

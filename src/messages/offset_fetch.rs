@@ -1,21 +1,22 @@
-//! OffsetFetch (API key 9): up to where has a group committed?
+//! OffsetFetch (API key 9): a consumer fetches the committed offsets of its group.
 //!
-//! A member asks when it is given partitions. A partition that nobody committed is answered with offset -1.
+//! A member sends the request when it is assigned partitions. A partition without a committed offset has offset -1 in
+//! the response.
 //!
-//! | field          | since       | why                                                                    |
-//! |----------------|-------------|------------------------------------------------------------------------|
-//! | answer.error   | 2           | the whole is refused; before, each partition is                        |
-//! | leader_epoch   | 5 (KIP-320) | the epoch of the record before                                         |
-//! | require_stable | 7 (KIP-447) | wait for open transactions: UNSTABLE_OFFSET_COMMIT                     |
+//! | field          | since       | purpose                                                             |
+//! |----------------|-------------|---------------------------------------------------------------------|
+//! | response.error | 2           | a top-level error; earlier versions set it on each partition        |
+//! | leader_epoch   | 5 (KIP-320) | the leader epoch of the last consumed record                        |
+//! | require_stable | 7 (KIP-447) | wait for open transactions: UNSTABLE_OFFSET_COMMIT                  |
 //!
-//! Version 8 (KIP-709) asks for several groups at once; 9 (KIP-848) names the member. Left out: both.
+//! Left out: several groups in one request (version 8, KIP-709), and the member id (version 9, KIP-848).
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{LeaderEpoch, Offset, TopicPartition};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 3),
@@ -33,34 +34,35 @@ pub const VERSIONS: &[(Release, i16)] = &[
 pub struct OffsetFetchRequest {
     /// `group.id`.
     pub group: Arc<str>,
-    /// Which partitions; all that the group has committed if none.
+    /// The requested partitions. `None` means all partitions for which the group has committed an offset.
     pub partitions: Option<Vec<TopicPartition>>,
-    /// Whether an offset that an open transaction may move is to be refused (version 7 on).
+    /// Whether a partition with a pending commit, such as one in an open transaction, gets an error (from version 7
+    /// on).
     pub require_stable: bool,
 }
 
 /// An OffsetFetch response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetFetchResponse {
-    /// Refused as a whole.
+    /// The top-level error, if the whole request was rejected.
     pub error: Option<KafkaError>,
-    /// Partition by partition.
+    /// The committed offset or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<CommittedOffset, KafkaError>)>,
 }
 
-/// What is committed in one partition.
+/// The committed offset of one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CommittedOffset {
     /// The next offset to read, or [`Offset::NONE`].
     pub offset: Offset,
-    /// The epoch of the record before it (version 5 on).
+    /// The leader epoch of the last consumed record (from version 5 on).
     pub leader_epoch: Option<LeaderEpoch>,
-    /// What the application said of it.
+    /// The metadata string that the application committed with the offset.
     pub metadata: Arc<str>,
 }
 
 impl OffsetFetchRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> OffsetFetchRequest {
         if version < 7 {
             self.require_stable = false;
@@ -68,14 +70,14 @@ impl OffsetFetchRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         20 + self.group.len() as u64 + 16 * self.partitions.as_ref().map_or(0, Vec::len) as u64
     }
 }
 
 impl OffsetFetchResponse {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> OffsetFetchResponse {
         if version < 5 {
             for committed in self.partitions.iter_mut().filter_map(|(_, committed)| committed.as_mut().ok()) {
@@ -85,7 +87,7 @@ impl OffsetFetchResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 32 * self.partitions.len() as u64
     }

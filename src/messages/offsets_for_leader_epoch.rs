@@ -1,18 +1,19 @@
-//! OffsetsForLeaderEpoch (API key 23): "where did epoch e end, in your log?"
+//! OffsetsForLeaderEpoch (API key 23): finds the end offset of a leader epoch in the leader's log.
 //!
-//! A follower asks its leader before it truncates (KIP-101); a consumer asks after a leader change (KIP-320).
+//! A follower sends the request to its leader before it truncates (KIP-101). A consumer sends it after a leader change
+//! (KIP-320).
 //!
-//! | field                  | since           | why                                                        |
-//! |------------------------|-----------------|------------------------------------------------------------|
-//! | leader_epoch           | 0 (KIP-101)     | the epoch asked about                                      |
-//! | current_leader_epoch   | 2 (KIP-320)     | fences asker and asked if they disagree on who leads       |
-//! | answer.leader_epoch    | 1 (KIP-279)     | which epoch `end_offset` belongs to; the asker may lack it |
+//! | field                 | since       | purpose                                                         |
+//! |-----------------------|-------------|-----------------------------------------------------------------|
+//! | leader_epoch          | 0 (KIP-101) | the epoch whose end offset is requested                         |
+//! | current_leader_epoch  | 2 (KIP-320) | fences a request if the two sides disagree on the leader epoch  |
+//! | response.leader_epoch | 1 (KIP-279) | the epoch that `end_offset` belongs to; the sender may lack it  |
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, LeaderEpoch, Offset, TopicPartition};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -24,41 +25,41 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An OffsetsForLeaderEpoch request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct OffsetsForLeaderEpochRequest {
-    /// The follower that asks, or [`BrokerId::NONE`] for a consumer.
+    /// The follower that sends the request, or [`BrokerId::NONE`] for a consumer.
     pub replica: BrokerId,
-    /// The questions.
+    /// The epoch to look up in each partition.
     pub partitions: Vec<EpochQuestion>,
 }
 
-/// One question.
+/// One partition of an OffsetsForLeaderEpoch request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct EpochQuestion {
-    /// Which partition.
+    /// The partition whose log is queried.
     pub partition: TopicPartition,
-    /// The leader epoch the asker believes in.
+    /// The current leader epoch, as the sender knows it.
     pub current_leader_epoch: Option<LeaderEpoch>,
-    /// The epoch asked about.
+    /// The leader epoch whose end offset is requested.
     pub leader_epoch: LeaderEpoch,
 }
 
 /// An OffsetsForLeaderEpoch response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct OffsetsForLeaderEpochResponse {
-    /// Partition by partition.
+    /// The epoch end offset or the error of each partition.
     pub partitions: Vec<(TopicPartition, Result<EpochEndOffset, KafkaError>)>,
 }
 
-/// Where an epoch ended.
+/// The end offset of a leader epoch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct EpochEndOffset {
-    /// The largest epoch not above the one asked about (version 1 on); `Some(-1)` if there is none.
+    /// The leader's largest epoch that is not above the requested one (from version 1 on); `Some(-1)` if there is none.
     pub leader_epoch: Option<LeaderEpoch>,
-    /// Its end offset, or [`Offset::NONE`] if the leader cannot say.
+    /// The end offset of the epoch, or [`Offset::NONE`] if the leader does not know it.
     pub end_offset: Offset,
 }
 
 impl OffsetsForLeaderEpochRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|question| question.current_leader_epoch = None);
@@ -66,14 +67,14 @@ impl OffsetsForLeaderEpochRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }
 }
 
 impl OffsetsForLeaderEpochResponse {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> OffsetsForLeaderEpochResponse {
         if version < 1 {
             self.partitions.iter_mut().flat_map(|(_, answer)| answer).for_each(|end| end.leader_epoch = None);
@@ -81,7 +82,7 @@ impl OffsetsForLeaderEpochResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 32 * self.partitions.len() as u64
     }

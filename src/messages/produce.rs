@@ -1,16 +1,16 @@
 //! Produce (API key 0): a producer appends batches to partitions that the receiver leads.
 //!
-//! | field                      | since         | why                                                        |
-//! |----------------------------|---------------|------------------------------------------------------------|
-//! | acks                       | 0             | 0, 1, or -1 (all)                                          |
-//! | timeout                    | 0             | how long the broker may wait for the ISR                   |
-//! | transactional_id           | 3 (KIP-98)    | whose transaction the records belong to                    |
-//! | topic_ids                  | 13 (KIP-516)  | a deleted topic is not taken for a new one of its name     |
-//! | answer.log_append_time     | 2             | with `LogAppendTime`                                       |
-//! | answer.log_start_offset    | 5 (KIP-107)   | lets an idempotent producer tell deletion from loss        |
-//! | answer.current_leader      | 10 (KIP-951)  | saves a producer the question who leads now                |
+//! | field                     | since        | purpose                                                       |
+//! |---------------------------|--------------|---------------------------------------------------------------|
+//! | acks                      | 0            | 0, 1, or -1 (all)                                             |
+//! | timeout                   | 0            | how long the broker may wait for the ISR                      |
+//! | transactional_id          | 3 (KIP-98)   | identifies the transaction that the records belong to         |
+//! | topic_ids                 | 13 (KIP-516) | distinguishes a deleted topic from a new one of the same name |
+//! | response.log_append_time  | 2            | the batch's timestamp, with `LogAppendTime`                   |
+//! | response.log_start_offset | 5 (KIP-107)  | lets an idempotent producer distinguish deletion from loss    |
+//! | response.current_leader   | 10 (KIP-951) | saves a producer a Metadata request after a leader change     |
 //!
-//! The records of a partition come in message format v1 up to version 2, and in v2 from version 3 on.
+//! Records use message format v1 up to version 2 of the request, and format v2 from version 3 on.
 //!
 //! Left out: record errors of version 8 (KIP-467), throttle time (no quotas).
 
@@ -22,7 +22,7 @@ use crate::log::batch::RecordSet;
 use crate::time::{Micros, Timestamp};
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 2),
     (Release::new_0(11, 0, 0), 3),
@@ -37,68 +37,68 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 1, 0), 13),
 ];
 
-/// The first version that carries message format v2.
+/// The first version of Produce that carries message format v2.
 pub const CARRIES_V2: i16 = 3;
 
 /// The first version whose records may be compressed with zstd (KIP-110).
 pub const CARRIES_ZSTD: i16 = 7;
 
-/// `acks`: how many replicas must have a record before the producer is told.
+/// `acks`: which replicas must have a record before the producer gets its response.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Acks {
-    /// `0`: nobody, and no response.
+    /// `acks=0`: the producer waits for no replica, and gets no response.
     None,
-    /// `1`: the leader.
+    /// `acks=1`: the producer waits for the leader.
     Leader,
-    /// `all` or `-1`: every member of the ISR.
+    /// `acks=all` or `-1`: the producer waits for every member of the ISR.
     All,
 }
 
-/// The first version for which the leader adds its partition to the transaction (KIP-890).
+/// The first version of Produce for which the leader itself adds its partition to the transaction (KIP-890).
 pub const ADDS_PARTITIONS: i16 = 12;
 
-/// The first version that names topics by id (KIP-516).
+/// The first version of Produce that identifies topics by id (KIP-516).
 pub(crate) const HAS_TOPIC_IDS: i16 = 13;
 
 /// A produce request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProduceRequest {
-    /// `transactional.id`, while its producer is in a transaction.
+    /// `transactional.id`, if the producer is in a transaction.
     pub transactional_id: Option<Arc<str>>,
-    /// Required acknowledgement.
+    /// The acknowledgement that the producer requires.
     pub acks: Acks,
-    /// How long the broker may wait for it: the producer's `request.timeout.ms`.
+    /// How long the broker may wait for replication: the producer's `request.timeout.ms`.
     pub timeout: Micros,
-    /// One batch per partition (Kafka allows one each, too), or one message set.
+    /// One batch (the limit in Kafka too) or one message set for each partition.
     pub partitions: Vec<(TopicPartition, RecordSet)>,
-    /// The ids of their topics, as far as the producer knows them.
+    /// The ids of the partitions' topics, where the producer knows them.
     pub topic_ids: Vec<(Topic, TopicId)>,
 }
 
-/// A produce response, partition by partition in the order of the request.
+/// A produce response.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProduceResponse {
-    /// Outcomes.
+    /// The result for each partition, in request order.
     pub partitions: Vec<ProduceOutcome>,
 }
 
-/// What became of one batch.
+/// The result of producing one batch.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ProduceOutcome {
-    /// Which partition.
+    /// The partition that the batch was sent to.
     pub partition: TopicPartition,
-    /// The offset of its first record, or why not.
+    /// The offset of the batch's first record, or an error.
     pub result: Result<Offset, KafkaError>,
-    /// The append time, if the topic stamps it.
+    /// The append time, if the topic uses `LogAppendTime`.
     pub log_append_time: Option<Timestamp>,
-    /// Where the log starts (version 5 on).
+    /// The partition's log start offset (from version 5 on).
     pub log_start_offset: Option<Offset>,
-    /// Who leads, if this broker does not (version 10 on).
+    /// The current leader, if this broker is not the leader (from version 10 on).
     pub current_leader: Option<CurrentLeader>,
 }
 
 impl ProduceRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> ProduceRequest {
         if version < HAS_TOPIC_IDS {
             self.topic_ids.clear();
@@ -106,14 +106,14 @@ impl ProduceRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         40 + self.partitions.iter().map(|(_, records)| 32 + records.size()).sum::<u64>()
     }
 }
 
 impl ProduceResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         24 + 48 * self.partitions.len() as u64
     }

@@ -1,38 +1,38 @@
-//! RemoveRaftVoter (API key 81, KIP-853): an operator wants one voter less in the metadata quorum. Any broker takes it, and hands it on to
-//! the leader of the quorum.
+//! RemoveRaftVoter (API key 81, KIP-853): an operator removes a voter from the metadata quorum. Any broker accepts the
+//! request and forwards it to the quorum leader.
 
 use crate::command::OperatorError;
 use crate::era::Release;
 use crate::ids::{BrokerId, DirectoryId};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::new(3, 9, 0), 0)];
 
 /// A RemoveRaftVoter request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RemoveRaftVoterRequest {
-    /// The voter.
+    /// The node id of the voter to remove.
     pub voter: BrokerId,
-    /// Its disk.
+    /// The directory id of the voter to remove.
     pub directory: DirectoryId,
 }
 
 /// A RemoveRaftVoter response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RemoveRaftVoterResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl RemoveRaftVoterRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         56
     }
 }
 
 impl RemoveRaftVoterResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

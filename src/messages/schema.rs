@@ -1,15 +1,15 @@
-//! Kafka's primitive types in bytes, for the few messages that really stand somewhere in bytes: subscriptions and
-//! assignments inside a JoinGroup, what a coordinator writes into its log, and the metadata log.
+//! Serialization of Kafka's primitive types. It is used for the few messages that the simulator really serializes:
+//! subscriptions and assignments inside group requests, the records of coordinators, and the metadata log.
 //!
-//! Numbers are big-endian. A string has its length in two bytes before it, bytes in four, a list how many it has in
-//! four; -1 is null. In *flexible* versions (KIP-482) lengths are unsigned varints, one too high, 0 is null, and tagged
-//! fields end each struct.
+//! Numbers are big-endian. A string is prefixed with a two-byte length; bytes and arrays with a four-byte length. A
+//! length of -1 means null. In *flexible* versions (KIP-482) a length is an unsigned varint of the length plus one, 0
+//! means null, and each struct ends with tagged fields.
 
 use crate::log::varint;
 use bytes::{Buf, BufMut, Bytes};
 use std::sync::Arc;
 
-/// Writes fields one by one.
+/// Serializes fields one by one.
 #[derive(Debug, Default)]
 pub struct Writer {
     bytes: Vec<u8>,
@@ -18,41 +18,43 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Begins with the version, as what stands in records and in embedded messages does.
+    /// Creates a writer that starts with a version number, as records and embedded messages do.
     pub fn versioned(version: i16) -> Writer {
         let mut writer = Writer::default();
         writer.int16(version);
         writer
     }
 
-    /// Writes a flexible version. Each struct must end with [`Writer::tagged_fields`].
+    /// Creates a writer for a flexible version. Each struct must end with [`Writer::tagged_fields`].
     pub fn flexible() -> Writer {
         Writer { flexible: true, ..Writer::default() }
     }
 
-    /// INT8, or BOOLEAN.
+    /// Writes an INT8 or a BOOLEAN.
     pub fn int8(&mut self, value: i8) {
         self.bytes.put_i8(value);
     }
 
-    /// UINT16.
+    /// Writes a UINT16.
     pub fn uint16(&mut self, value: u16) {
         self.bytes.put_u16(value);
     }
 
-    /// UUID.
+    /// Writes a UUID.
     pub fn uuid(&mut self, value: u128) {
         self.bytes.put_u128(value);
     }
 
-    /// UNSIGNED_VARINT.
+    /// Writes an UNSIGNED_VARINT.
     pub fn unsigned_varint(&mut self, value: u32) {
         varint::write_unsigned(&mut self.bytes, u64::from(value));
     }
 
-    /// The end of a flexible struct: its tagged fields, each with its tag, in the order of their tags.
+    /// Ends a flexible struct with its tagged fields, which must be sorted by tag.
     pub fn tagged_fields(&mut self, fields: &[(u32, Bytes)]) {
-        let length = |length: usize| u32::try_from(length).expect("records are short");
+        let length = |length: usize| {
+            u32::try_from(length).expect("the count and the sizes of tagged fields fit in 32 bits")
+        };
         self.unsigned_varint(length(fields.len()));
         for (tag, value) in fields {
             self.unsigned_varint(*tag);
@@ -61,24 +63,24 @@ impl Writer {
         }
     }
 
-    /// INT16.
+    /// Writes an INT16.
     pub fn int16(&mut self, value: i16) {
         self.bytes.put_i16(value);
     }
 
-    /// INT32.
+    /// Writes an INT32.
     pub fn int32(&mut self, value: i32) {
         self.bytes.put_i32(value);
     }
 
-    /// INT64.
+    /// Writes an INT64.
     pub fn int64(&mut self, value: i64) {
         self.bytes.put_i64(value);
     }
 
-    /// STRING.
+    /// Writes a STRING.
     pub fn string(&mut self, value: &str) {
-        let length = i16::try_from(value.len()).expect("names are short");
+        let length = i16::try_from(value.len()).expect("a serialized string has at most 32767 bytes");
         match self.flexible {
             true => self.length(value.len()),
             false => self.bytes.put_i16(length),
@@ -86,7 +88,7 @@ impl Writer {
         self.bytes.put_slice(value.as_bytes());
     }
 
-    /// NULLABLE_STRING.
+    /// Writes a NULLABLE_STRING.
     pub fn nullable_string(&mut self, value: Option<&str>) {
         match value {
             Some(value) => self.string(value),
@@ -95,13 +97,13 @@ impl Writer {
         }
     }
 
-    /// BYTES.
+    /// Writes a BYTES field.
     pub fn bytes(&mut self, value: &[u8]) {
         self.length(value.len());
         self.bytes.put_slice(value);
     }
 
-    /// NULLABLE_BYTES.
+    /// Writes a NULLABLE_BYTES field.
     pub fn nullable_bytes(&mut self, value: Option<&Bytes>) {
         match value {
             Some(value) => self.bytes(value),
@@ -109,7 +111,7 @@ impl Writer {
         }
     }
 
-    /// BYTES or an ARRAY that is null; a STRING, too, in a flexible version.
+    /// Writes a null BYTES or ARRAY. In a flexible version this is also a null STRING.
     pub fn null(&mut self) {
         match self.flexible {
             true => self.unsigned_varint(0),
@@ -117,26 +119,26 @@ impl Writer {
         }
     }
 
-    /// How many an ARRAY has, before them.
+    /// Writes the number of elements of an ARRAY, which precedes the elements.
     pub fn length(&mut self, length: usize) {
-        let length = i32::try_from(length).expect("lists are short");
+        let length = i32::try_from(length).expect("the length of a serialized array fits in an INT32");
         match self.flexible {
             true => self.unsigned_varint(length as u32 + 1),
             false => self.bytes.put_i32(length),
         }
     }
 
-    /// All that was written.
+    /// Returns the serialized bytes.
     pub fn finish(self) -> Bytes {
         self.bytes.into()
     }
 }
 
-/// What is read ended too early or contradicts itself (`SchemaException`, `BufferUnderflowException`).
+/// The error for bytes that end too early or are inconsistent (`SchemaException`, `BufferUnderflowException`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Malformed;
 
-/// Reads fields one by one.
+/// Deserializes fields one by one.
 #[derive(Debug)]
 pub struct Reader {
     rest: Bytes,
@@ -155,37 +157,37 @@ impl Reader {
         Reader { rest: bytes.clone(), flexible: true }
     }
 
-    /// INT8.
+    /// Reads an INT8.
     pub fn int8(&mut self) -> Result<i8, Malformed> {
         self.rest.try_get_i8().map_err(|_| Malformed)
     }
 
-    /// UINT16.
+    /// Reads a UINT16.
     pub fn uint16(&mut self) -> Result<u16, Malformed> {
         self.rest.try_get_u16().map_err(|_| Malformed)
     }
 
-    /// UUID.
+    /// Reads a UUID.
     pub fn uuid(&mut self) -> Result<u128, Malformed> {
         self.rest.try_get_u128().map_err(|_| Malformed)
     }
 
-    /// INT16.
+    /// Reads an INT16.
     pub fn int16(&mut self) -> Result<i16, Malformed> {
         self.rest.try_get_i16().map_err(|_| Malformed)
     }
 
-    /// INT32.
+    /// Reads an INT32.
     pub fn int32(&mut self) -> Result<i32, Malformed> {
         self.rest.try_get_i32().map_err(|_| Malformed)
     }
 
-    /// INT64.
+    /// Reads an INT64.
     pub fn int64(&mut self) -> Result<i64, Malformed> {
         self.rest.try_get_i64().map_err(|_| Malformed)
     }
 
-    /// UNSIGNED_VARINT.
+    /// Reads an UNSIGNED_VARINT.
     pub fn unsigned_varint(&mut self) -> Result<u32, Malformed> {
         let mut rest = &self.rest[..];
         let value = varint::read_unsigned(&mut rest).ok_or(Malformed)?;
@@ -206,30 +208,30 @@ impl Reader {
         Ok(self.unsigned_varint()?.checked_sub(1).map(|length| length as usize))
     }
 
-    /// NULLABLE_STRING.
+    /// Reads a NULLABLE_STRING.
     pub fn nullable_string(&mut self) -> Result<Option<Arc<str>>, Malformed> {
         let length = if self.flexible { self.compact_length()? } else { usize::try_from(self.int16()?).ok() };
         let Some(bytes) = self.take(length)? else { return Ok(None) };
         std::str::from_utf8(&bytes).map(|text| Some(text.into())).map_err(|_| Malformed)
     }
 
-    /// STRING.
+    /// Reads a STRING.
     pub fn string(&mut self) -> Result<Arc<str>, Malformed> {
         self.nullable_string()?.ok_or(Malformed)
     }
 
-    /// NULLABLE_BYTES.
+    /// Reads a NULLABLE_BYTES field.
     pub fn nullable_bytes(&mut self) -> Result<Option<Bytes>, Malformed> {
         let length = if self.flexible { self.compact_length()? } else { usize::try_from(self.int32()?).ok() };
         self.take(length)
     }
 
-    /// BYTES.
+    /// Reads a BYTES field.
     pub fn bytes(&mut self) -> Result<Bytes, Malformed> {
         self.nullable_bytes()?.ok_or(Malformed)
     }
 
-    /// ARRAY: reads as many as there are.
+    /// Reads an ARRAY, and calls `read` for each element.
     pub fn list<T>(
         &mut self,
         read: impl FnMut(&mut Reader) -> Result<T, Malformed>,
@@ -237,7 +239,7 @@ impl Reader {
         self.nullable_list(read)?.ok_or(Malformed)
     }
 
-    /// A nullable ARRAY.
+    /// Reads a nullable ARRAY.
     pub fn nullable_list<T>(
         &mut self,
         mut read: impl FnMut(&mut Reader) -> Result<T, Malformed>,
@@ -245,13 +247,13 @@ impl Reader {
         let length = if self.flexible { self.compact_length()? } else { usize::try_from(self.int32()?).ok() };
         match length {
             None => Ok(None),
-            // No element is empty, so a length beyond the bytes is none.
+            // Every element has at least one byte, so an array cannot have more elements than bytes remain.
             Some(length) if length > self.rest.len() => Err(Malformed),
             Some(length) => (0..length).map(|_| read(self)).collect::<Result<_, _>>().map(Some),
         }
     }
 
-    /// The end of a struct: tagged fields are passed over.
+    /// Skips the tagged fields at the end of a struct, if the version is flexible.
     pub fn end_of_struct(&mut self) -> Result<(), Malformed> {
         if !self.flexible {
             return Ok(());
@@ -259,7 +261,7 @@ impl Reader {
         self.tagged_fields(|_, _| Ok(()))
     }
 
-    /// The end of a flexible struct: `read` gets the tag and the bytes of each tagged field.
+    /// Reads the tagged fields at the end of a flexible struct. `read` gets the tag and the bytes of each.
     pub fn tagged_fields(
         &mut self,
         mut read: impl FnMut(u32, Reader) -> Result<(), Malformed>,
@@ -273,7 +275,7 @@ impl Reader {
         Ok(())
     }
 
-    /// How many bytes are left.
+    /// Returns the number of unread bytes.
     pub fn remaining(&self) -> usize {
         self.rest.len()
     }
@@ -284,7 +286,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_written_is_read() {
+    fn primitive_types_round_trip() {
         let mut writer = Writer::versioned(3);
         writer.string("ü");
         writer.nullable_string(None);
@@ -320,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_that_lie_are_refused() {
+    fn invalid_lengths_are_rejected() {
         assert_eq!(Reader::new(&Bytes::from_static(&[0, 9, b'a'])).string(), Err(Malformed));
         assert_eq!(
             Reader::new(&Bytes::from_static(&[0x7f, 0xff, 0xff, 0xff])).list(Reader::int16),

@@ -1,15 +1,15 @@
-//! StopReplica (API key 5): the controller tells a broker to stop a replica, and perhaps to delete it.
+//! StopReplica (API key 5): the controller requests a broker to stop a replica, and possibly to delete it.
 //!
-//! | field              | since          | why                                                                |
+//! | field              | since          | purpose                                                            |
 //! |--------------------|----------------|--------------------------------------------------------------------|
-//! | broker_epoch       | 1 (KIP-380)    | a message for an earlier life of the broker is refused             |
-//! | leader_epoch       | 3 (KIP-570)    | a message older than the replica's current epoch is refused        |
+//! | broker_epoch       | 1 (KIP-380)    | rejects a request for an earlier broker incarnation                 |
+//! | leader_epoch       | 3 (KIP-570)    | rejects a request older than the replica's current epoch           |
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, TopicPartition};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new(2, 2, 0), 1),
@@ -21,24 +21,24 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// A StopReplica request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct StopReplicaRequest {
-    /// The sender.
+    /// The controller that sends the request.
     pub controller: BrokerId,
-    /// The sender's epoch.
+    /// The controller epoch of the sender.
     pub controller_epoch: ControllerEpoch,
-    /// The life of the receiver that is meant.
+    /// The broker epoch of the incarnation that the request is meant for.
     pub broker_epoch: Option<BrokerEpoch>,
-    /// Which replicas.
+    /// The replicas to stop.
     pub partitions: Vec<StopReplicaPartition>,
 }
 
 /// One replica to stop.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StopReplicaPartition {
-    /// Which partition.
+    /// The partition of the replica.
     pub partition: TopicPartition,
-    /// Whether its files go too.
+    /// Whether the replica's files are deleted too.
     pub delete: bool,
-    /// The epoch at which this was decided (version 3 on).
+    /// The leader epoch in which the controller decided to stop the replica (from version 3 on).
     pub leader_epoch: Option<LeaderEpoch>,
 }
 
@@ -47,12 +47,12 @@ pub struct StopReplicaPartition {
 pub struct StopReplicaResponse {
     /// STALE_CONTROLLER_EPOCH or STALE_BROKER_EPOCH for the whole request.
     pub error: Option<KafkaError>,
-    /// Partition by partition.
+    /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl StopReplicaRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> StopReplicaRequest {
         if version < 1 {
             self.broker_epoch = None;
@@ -63,14 +63,14 @@ impl StopReplicaRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + 24 * self.partitions.len() as u64
     }
 }
 
 impl StopReplicaResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 24 * self.partitions.len() as u64
     }

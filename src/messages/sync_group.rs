@@ -1,15 +1,18 @@
-//! SyncGroup (API key 14): a member asks what it was assigned; the leader hands in what everybody gets.
+//! SyncGroup (API key 14): a member requests its assignment. The leader's request contains the assignment of every
+//! member.
 //!
-//! The coordinator answers all when the leader's has come and stands in its log. Bytes are the members' own.
+//! The coordinator responds to all members when the leader's assignment is committed in its log. Assignments are opaque
+//! bytes in a format that the clients define.
 //!
-//! Version 3 (KIP-345) has `instance`; version 5 (KIP-559) the protocol that the member believes in, in both directions.
+//! Version 3 (KIP-345) adds `instance`. Version 5 (KIP-559) adds the protocol type and name to the request and the
+//! response.
 
 use crate::era::Release;
 use crate::error::KafkaError;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 0),
     (Release::new_0(11, 0, 0), 1),
@@ -24,35 +27,35 @@ pub const VERSIONS: &[(Release, i16)] = &[
 pub struct SyncGroupRequest {
     /// `group.id`.
     pub group: Arc<str>,
-    /// The generation that it was told of.
+    /// The generation id from the JoinGroup response.
     pub generation: i32,
-    /// The member.
+    /// The member id.
     pub member: Arc<str>,
-    /// `group.instance.id` (version 3 on).
+    /// `group.instance.id` (from version 3 on).
     pub instance: Option<Arc<str>>,
-    /// `consumer` (version 5 on).
+    /// The protocol type, such as `consumer` (from version 5 on).
     pub protocol_type: Option<Arc<str>>,
-    /// The assignor (version 5 on).
+    /// The name of the assignor (from version 5 on).
     pub protocol: Option<Arc<str>>,
-    /// What each member gets, from the leader only.
+    /// The assignment of each member. Empty except in the leader's request.
     pub assignments: Vec<(Arc<str>, Bytes)>,
 }
 
 /// A SyncGroup response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SyncGroupResponse {
-    /// Refused.
+    /// The error, if the request was rejected.
     pub error: Option<KafkaError>,
-    /// `consumer` (version 5 on).
+    /// The protocol type, such as `consumer` (from version 5 on).
     pub protocol_type: Option<Arc<str>>,
-    /// The assignor (version 5 on).
+    /// The name of the assignor (from version 5 on).
     pub protocol: Option<Arc<str>>,
-    /// What the member gets.
+    /// The member's serialized assignment.
     pub assignment: Bytes,
 }
 
 impl SyncGroupRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> SyncGroupRequest {
         if version < 3 {
             self.instance = None;
@@ -63,7 +66,7 @@ impl SyncGroupRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let assignments = self.assignments.iter().map(|(member, bytes)| 6 + member.len() + bytes.len());
         (32 + self.group.len() + self.member.len() + assignments.sum::<usize>()) as u64
@@ -71,7 +74,7 @@ impl SyncGroupRequest {
 }
 
 impl SyncGroupResponse {
-    /// A refusal.
+    /// Creates an error response.
     pub fn refused(error: KafkaError) -> SyncGroupResponse {
         SyncGroupResponse {
             error: Some(error),
@@ -81,7 +84,7 @@ impl SyncGroupResponse {
         }
     }
 
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> SyncGroupResponse {
         if version < 5 {
             (self.protocol_type, self.protocol) = (None, None);
@@ -89,7 +92,7 @@ impl SyncGroupResponse {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + self.assignment.len() as u64
     }

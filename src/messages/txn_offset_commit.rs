@@ -1,13 +1,13 @@
-//! TxnOffsetCommit (API key 28): a producer commits offsets of a consumer group as a part of its transaction. They count when that
-//! is committed.
+//! TxnOffsetCommit (API key 28): a producer commits offsets of a consumer group as part of its transaction. The offsets
+//! take effect when the transaction commits.
 //!
-//! | field                      | since        | why                                                               |
+//! | field                      | since        | purpose                                                           |
 //! |----------------------------|--------------|-------------------------------------------------------------------|
-//! | leader_epoch               | 2 (KIP-320)  | the epoch of the record before                                    |
-//! | generation, member         | 3 (KIP-447)  | fences who is no member any more                                  |
-//! | instance                   | 3 (KIP-447)  | likewise, for static members                                      |
+//! | leader_epoch               | 2 (KIP-320)  | the leader epoch of the last consumed record                       |
+//! | generation, member         | 3 (KIP-447)  | fences a consumer that has left the group                          |
+//! | instance                   | 3 (KIP-447)  | fences a replaced static member                                    |
 //!
-//! In version 5 (KIP-890) the coordinator of the group adds its partition to the transaction itself.
+//! In version 5 (KIP-890) the group coordinator itself adds its partition to the transaction.
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -15,7 +15,7 @@ use crate::ids::{ProducerIdAndEpoch, TopicPartition};
 use crate::messages::offset_commit::OffsetCommitPartition;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(11, 0, 0), 0),
     (Release::new(2, 0, 0), 1),
@@ -26,19 +26,19 @@ pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new(4, 4, 0), 6),
 ];
 
-/// The first version that says which member commits.
+/// The first version of TxnOffsetCommit that identifies the group member.
 pub const CARRIES_MEMBER: i16 = 3;
-/// The first version for which the coordinator of the group adds its partition to the transaction.
+/// The first version of TxnOffsetCommit for which the group coordinator adds its partition to the transaction.
 pub const ADDS_PARTITION: i16 = 5;
 
-/// Who commits, as the consumer itself has said it (`ConsumerGroupMetadata`).
+/// The group membership of the consumer whose offsets are committed (`ConsumerGroupMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConsumerGroupMetadata {
     /// `group.id`.
     pub group: Arc<str>,
-    /// The generation that it is in, or -1.
+    /// The consumer's generation id, or -1.
     pub generation: i32,
-    /// The member, or nothing.
+    /// The member id, or an empty string if no member is given.
     pub member: Arc<str>,
     /// `group.instance.id`.
     pub instance: Option<Arc<str>>,
@@ -49,30 +49,30 @@ pub struct ConsumerGroupMetadata {
 pub struct TxnOffsetCommitRequest {
     /// `transactional.id`.
     pub transactional_id: Arc<str>,
-    /// Whose transaction.
+    /// The producer id and epoch of the transaction.
     pub producer: ProducerIdAndEpoch,
-    /// Whose offsets.
+    /// The group and the member that the offsets belong to.
     pub group: ConsumerGroupMetadata,
-    /// Partition by partition.
+    /// The offset to commit for each partition.
     pub partitions: Vec<OffsetCommitPartition>,
 }
 
 /// A TxnOffsetCommit response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TxnOffsetCommitResponse {
-    /// Partition by partition.
+    /// The error of each partition, if any.
     pub partitions: Vec<(TopicPartition, Option<KafkaError>)>,
 }
 
 impl ConsumerGroupMetadata {
-    /// Of an application that names only the group: it is not checked who commits.
+    /// Creates metadata with only a group id. The coordinator then does not check group membership.
     pub fn of(group: &Arc<str>) -> ConsumerGroupMetadata {
         ConsumerGroupMetadata { group: group.clone(), generation: -1, member: "".into(), instance: None }
     }
 }
 
 impl TxnOffsetCommitRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> TxnOffsetCommitRequest {
         if version < 2 {
             self.partitions.iter_mut().for_each(|partition| partition.leader_epoch = None);
@@ -83,7 +83,7 @@ impl TxnOffsetCommitRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let partitions = self.partitions.iter().map(|partition| 28 + partition.metadata.len());
         (48 + self.transactional_id.len() + self.group.group.len() + partitions.sum::<usize>()) as u64
@@ -91,7 +91,7 @@ impl TxnOffsetCommitRequest {
 }
 
 impl TxnOffsetCommitResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         16 + 16 * self.partitions.len() as u64
     }

@@ -1,54 +1,54 @@
-//! UpdateFeatures (API key 57, KIP-584): an operator wants another level of a feature. Any broker takes it, and hands it on to the
-//! active controller.
+//! UpdateFeatures (API key 57, KIP-584): an operator changes the level of a feature. Any broker accepts the request and
+//! forwards it to the active controller.
 //!
-//! Left out: several features at once, and only asking whether it could be.
+//! Left out: several features in one request, and validating an update without applying it.
 
 use crate::command::OperatorError;
 use crate::era::Release;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(2, 7, 0), 0), (Release::new(3, 3, 0), 1), (Release::new(4, 0, 0), 2)];
 
-/// Which way a level may go (`FeatureUpdate.UpgradeType`).
+/// The direction in which a feature level may change (`FeatureUpdate.UpgradeType`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum UpgradeType {
-    /// Only up.
+    /// The level may only increase.
     Upgrade,
-    /// Down, if nothing is lost.
+    /// The level may decrease if no metadata is lost.
     SafeDowngrade,
-    /// Down, whatever is lost.
+    /// The level may decrease even if metadata is lost.
     UnsafeDowngrade,
 }
 
 /// An UpdateFeatures request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UpdateFeaturesRequest {
-    /// The feature.
+    /// The name of the feature.
     pub feature: Arc<str>,
-    /// Its level; 0 is "off".
+    /// The requested feature level. 0 disables the feature.
     pub level: i16,
-    /// Which way it may go.
+    /// Whether the update may be a downgrade.
     pub upgrade_type: UpgradeType,
 }
 
 /// An UpdateFeatures response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UpdateFeaturesResponse {
-    /// Whether it is done, or why not.
+    /// Success, or the error with which the request was rejected.
     pub outcome: Result<(), OperatorError>,
 }
 
 impl UpdateFeaturesRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         32 + self.feature.len() as u64
     }
 }
 
 impl UpdateFeaturesResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         48
     }

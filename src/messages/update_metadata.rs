@@ -1,12 +1,12 @@
-//! UpdateMetadata (API key 6): the controller tells a broker what all partitions look like and which brokers live.
+//! UpdateMetadata (API key 6): the controller sends a broker the state of partitions and the list of live brokers.
 //!
-//! What a broker answers to Metadata comes from here, and a follower refuses a leader that it does not name.
+//! A broker builds its Metadata responses from this data, and does not follow a leader that is not listed as live.
 //!
-//! | field              | since          | why                                                                |
+//! | field              | since          | purpose                                                            |
 //! |--------------------|----------------|--------------------------------------------------------------------|
 //! | offline_replicas   | 4 (KIP-112)    | replicas whose disk or broker is down                              |
-//! | broker_epoch       | 5 (KIP-380)    | a message for an earlier life of the broker is refused             |
-//! | topic_ids          | 7 (KIP-516)    | tell a topic from one of the same name before it                   |
+//! | broker_epoch       | 5 (KIP-380)    | rejects a request for an earlier broker incarnation                 |
+//! | topic_ids          | 7 (KIP-516)    | distinguishes a topic from an earlier one of the same name          |
 
 use crate::era::Release;
 use crate::error::KafkaError;
@@ -14,7 +14,7 @@ use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, Topic, TopicId}
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use std::sync::Arc;
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] = &[
     (Release::new_0(10, 2, 0), 3),
     (Release::new(1, 0, 0), 4),
@@ -27,19 +27,19 @@ pub const VERSIONS: &[(Release, i16)] = &[
 /// An UpdateMetadata request.
 #[derive(Clone, PartialEq, Debug)]
 pub struct UpdateMetadataRequest {
-    /// The sender.
+    /// The controller that sends the request.
     pub controller: BrokerId,
-    /// The sender's epoch.
+    /// The controller epoch of the sender.
     pub controller_epoch: ControllerEpoch,
-    /// The life of the receiver that is meant.
+    /// The broker epoch of the incarnation that the request is meant for.
     pub broker_epoch: Option<BrokerEpoch>,
-    /// Partitions that changed. A leader of -2 (`LeaderDuringDelete`) says that the topic is being deleted.
+    /// The partitions that changed. A leader of -2 (`LeaderDuringDelete`) means that the topic is being deleted.
     pub partitions: Vec<LeaderAndIsrPartition>,
-    /// The ids of their topics, where there are any.
+    /// The ids of the partitions' topics, for the topics that have one.
     pub topic_ids: Vec<(Topic, TopicId)>,
-    /// All live brokers and where they are.
+    /// All live brokers, with their addresses.
     pub live_brokers: Vec<(BrokerId, NodeId)>,
-    /// The racks of those that have one.
+    /// The rack of each broker that has one.
     pub racks: Vec<(BrokerId, Arc<str>)>,
 }
 
@@ -51,7 +51,7 @@ pub struct UpdateMetadataResponse {
 }
 
 impl UpdateMetadataRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> UpdateMetadataRequest {
         if version < 5 {
             self.broker_epoch = None;
@@ -62,7 +62,7 @@ impl UpdateMetadataRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         let partition = |partition: &LeaderAndIsrPartition| {
             40 + 4 * (partition.isr.len() + partition.replicas.len()) as u64
@@ -72,7 +72,7 @@ impl UpdateMetadataRequest {
 }
 
 impl UpdateMetadataResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         8
     }

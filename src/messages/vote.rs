@@ -1,10 +1,10 @@
-//! Vote (API key 52, KIP-595): a voter of the metadata quorum wants to lead it.
+//! Vote (API key 52, KIP-595): a candidate requests a vote to become the leader of the metadata quorum.
 //!
-//! | field              | since        | why                                                                  |
-//! |--------------------|--------------|----------------------------------------------------------------------|
-//! | voter              | 1 (KIP-853)  | the disk whose vote is wanted: a new one has none to give            |
-//! | candidate_directory | 1 (KIP-853) | the candidate's disk                                                 |
-//! | pre_vote           | 2 (KIP-996)  | "would you vote for me?": nothing is stored, no epoch begins         |
+//! | field               | since       | purpose                                                              |
+//! |---------------------|-------------|----------------------------------------------------------------------|
+//! | voter               | 1 (KIP-853) | the voter's directory id: a replica with a new disk cannot vote      |
+//! | candidate_directory | 1 (KIP-853) | the candidate's directory id                                         |
+//! | pre_vote            | 2 (KIP-996) | a non-binding vote: nothing is stored, and no epoch starts           |
 //!
 //! Left out: the cluster id, endpoints.
 
@@ -13,42 +13,42 @@ use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch};
 
-/// First release and newest version, ascending.
+/// The newest version of this API that each release supports, by first release, in ascending order.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::new(2, 7, 0), 0), (Release::new(3, 9, 0), 1), (Release::new(4, 0, 0), 2)];
 
 /// A Vote request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteRequest {
-    /// Who wants to lead.
+    /// The candidate that requests the vote.
     pub candidate: BrokerId,
-    /// In which epoch; of a pre-vote the one that it is in.
+    /// The epoch of the election. In a pre-vote it is the candidate's current epoch.
     pub epoch: LeaderEpoch,
-    /// Where its log ends.
+    /// The candidate's log end offset and last epoch.
     pub log_end: OffsetAndEpoch,
-    /// The disk of whoever is asked.
+    /// The directory id of the voter that the request is meant for.
     pub voter: Option<DirectoryId>,
-    /// The disk of the candidate.
+    /// The directory id of the candidate.
     pub candidate_directory: Option<DirectoryId>,
-    /// Whether it only asks.
+    /// Whether the request is a pre-vote, which does not bind the voter.
     pub pre_vote: Option<bool>,
 }
 
 /// A Vote response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct VoteResponse {
-    /// Why there is no answer.
+    /// The error, if the request was rejected.
     pub error: Option<KafkaError>,
-    /// The leader that the voter knows.
+    /// The leader that the voter knows, if any.
     pub leader: Option<BrokerId>,
-    /// Its epoch.
+    /// The voter's current epoch.
     pub epoch: LeaderEpoch,
-    /// Whether the candidate has its vote.
+    /// Whether the voter granted its vote.
     pub granted: bool,
 }
 
 impl VoteRequest {
-    /// Drops what `version` does not carry.
+    /// Drops the fields that `version` does not have.
     pub fn for_version(mut self, version: i16) -> VoteRequest {
         if version < 1 {
             (self.voter, self.candidate_directory) = (None, None);
@@ -59,14 +59,14 @@ impl VoteRequest {
         self
     }
 
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         72
     }
 }
 
 impl VoteResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         56
     }

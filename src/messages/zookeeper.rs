@@ -1,13 +1,15 @@
 //! ZooKeeper's protocol, as far as Kafka uses it: sessions, znodes with versions, one-shot watches, multi writes.
 //!
-//! Every request of a session travels on one connection and is answered in order. A watch event is pushed on the same
-//! connection *before* the answer of any read that sees the change: ZooKeeper's own guarantee, on which the controller
-//! relies. Requests may be pipelined.
+//! All requests of a session use one connection, and get their responses in order. A watch event is pushed on that
+//! connection *before* the response to any read that sees the change. ZooKeeper guarantees this order, and the
+//! controller relies on it. Requests may be pipelined.
 //!
-//! Every answer carries the zxid of the last transaction carried out before it. A client that has to reconnect names
-//! the last one it saw with the watches it still wants ([`ZooKeeperRequest::SetWatches`]), so that none is missed.
+//! Every response carries the zxid of the last transaction applied before it. A client that reconnects sends the last
+//! zxid that it saw, with the watches that it still needs ([`ZooKeeperRequest::SetWatches`]), so that it misses no
+//! event.
 //!
-//! Left out: ACLs, authentication, quotas, observers and the ensemble itself (one linearizable node stands for it).
+//! Left out: ACLs, authentication, quotas, observers and the ensemble itself, which is modelled as one linearizable
+//! node.
 
 use crate::common::znode::ZnodeData;
 use crate::era::Release;
@@ -15,99 +17,100 @@ use crate::ids::ZkVersion;
 use crate::time::Micros;
 use std::sync::Arc;
 
-/// Its own protocol has one version here.
+/// The ZooKeeper protocol has a single version in the simulator.
 pub const VERSIONS: &[(Release, i16)] = &[(Release::FIRST, 0)];
 
-/// A session's id. Assigned in order, never reused.
+/// The id of a ZooKeeper session. Ids are assigned in order and never reused.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct SessionId(pub i64);
 
-/// A path such as `/brokers/ids/1`.
+/// A znode path, such as `/brokers/ids/1`.
 pub type Path = Arc<str>;
 
-/// What a client asks.
+/// A request from a client to ZooKeeper.
 #[derive(Clone, PartialEq, Debug)]
 pub enum ZooKeeperRequest {
-    /// Begin a session (`session: None`), or move one that lives to this connection.
+    /// Opens a session (`session: None`), or moves a live session to this connection.
     Connect {
-        /// The session to go on with.
+        /// The session to resume, or `None` for a new session.
         session: Option<SessionId>,
-        /// How long the session outlives silence.
+        /// The requested session timeout.
         timeout: Micros,
     },
-    /// "I am alive."
+    /// A heartbeat that keeps the session alive.
     Ping,
-    /// After a reconnect: watch these again. Those whose znode changed after `zxid` fire at once.
+    /// Restores watches after a reconnect. A watch whose znode changed after `zxid` fires at once.
     SetWatches {
-        /// The last transaction the client knows of.
+        /// The zxid of the last transaction that the client has seen.
         zxid: i64,
-        /// What it watches.
+        /// The watches to restore.
         watches: Box<WatchedPaths>,
     },
-    /// One operation.
+    /// A single operation on a znode.
     Op(Op),
-    /// All or nothing.
+    /// Several operations that are applied atomically: all or none.
     Multi(Vec<Op>),
-    /// End the session now: its ephemeral nodes go.
+    /// Closes the session, which deletes its ephemeral znodes.
     Close,
 }
 
-/// One operation on the tree.
+/// One operation on the znode tree.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Op {
     /// Create a znode. With `sequential` the server appends a ten-digit counter to the path.
     Create {
-        /// Where.
+        /// The path of the znode to create.
         path: Path,
-        /// With what.
+        /// The data of the new znode.
         data: ZnodeData,
-        /// Whether it goes with the session.
+        /// Whether the znode is deleted when the session ends.
         ephemeral: bool,
-        /// Whether the server numbers it.
+        /// Whether the server appends a sequence number to the path.
         sequential: bool,
     },
     /// Delete a znode that has no children, if it has this version (`None`: any).
     Delete {
-        /// Which.
+        /// The path of the znode to delete.
         path: Path,
-        /// Expected version.
+        /// The expected znode version.
         version: Option<ZkVersion>,
     },
-    /// Replace the data, if it has this version (`None`: any).
+    /// Replace the data of a znode, if the znode has this version (`None`: any).
     SetData {
-        /// Which.
+        /// The path of the znode to write.
         path: Path,
-        /// The new data.
+        /// The new data of the znode.
         data: ZnodeData,
-        /// Expected version.
+        /// The expected znode version.
         version: Option<ZkVersion>,
     },
     /// In a multi: fail unless the znode has this version.
     Check {
-        /// Which.
+        /// The path of the znode to check.
         path: Path,
-        /// Expected version.
+        /// The expected znode version.
         version: ZkVersion,
     },
-    /// Read the data; with `watch`, hear of the next change or deletion.
+    /// Read the data of a znode. With `watch`, get notified of its next change or its deletion.
     GetData {
-        /// Which.
+        /// The path of the znode to read.
         path: Path,
-        /// Whether to watch.
+        /// Whether to set a watch on the znode.
         watch: bool,
     },
-    /// Does it exist? With `watch`, hear of the next creation, change or deletion.
+    /// Check whether a znode exists. With `watch`, get notified of its next creation, change or deletion.
     Exists {
-        /// Which.
+        /// The path of the znode to check.
         path: Path,
-        /// Whether to watch.
+        /// Whether to set a watch on the znode.
         watch: bool,
     },
-    /// The names of the children, sorted; with `watch`, hear of the next change of the list or deletion.
+    /// List the children of a znode, sorted. With `watch`, get notified of the next change of the list, or of the
+    /// znode's deletion.
     GetChildren {
-        /// Which.
+        /// The path of the parent znode.
         path: Path,
-        /// Whether to watch.
+        /// Whether to set a watch on the list of children.
         watch: bool,
     },
 }
@@ -115,86 +118,86 @@ pub enum Op {
 /// The watches of a session, by kind, each list sorted.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WatchedPaths {
-    /// Existing znodes, for a change or their deletion.
+    /// Existing znodes that are watched for a data change or deletion.
     pub data: Vec<Path>,
-    /// Znodes that did not exist, for their creation.
+    /// Missing znodes that are watched for their creation.
     pub exists: Vec<Path>,
-    /// Parents, for a change of the list of their children or their deletion.
+    /// Znodes that are watched for a change in their list of children, or for deletion.
     pub children: Vec<Path>,
 }
 
-/// A response: the answer, and how far ZooKeeper was.
+/// A ZooKeeper response, with the server's last zxid.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ZooKeeperResponse {
-    /// The last transaction carried out before this answer.
+    /// The zxid of the last transaction applied before this response.
     pub zxid: i64,
-    /// The answer.
+    /// The body of the response.
     pub answer: ZooKeeperAnswer,
 }
 
-/// What ZooKeeper answers.
+/// The body of a ZooKeeper response.
 #[derive(Clone, PartialEq, Debug)]
 pub enum ZooKeeperAnswer {
-    /// The session lives.
+    /// The session is established.
     Connected {
-        /// Its id: a new one if none was named.
+        /// The session id. It is new if the request named no session.
         session: SessionId,
-        /// The time-out granted.
+        /// The negotiated session timeout.
         timeout: Micros,
     },
-    /// The session named is gone: begin anew.
+    /// The requested session has expired: the client must open a new one.
     SessionExpired,
-    /// Answer to a ping.
+    /// The response to a ping.
     Pong,
-    /// The watches stand again, or have fired.
+    /// The watches are restored, or have fired.
     WatchesSet,
-    /// Answer to one operation.
+    /// The response to a single operation.
     Op(Result<OpResult, ZkError>),
-    /// Answer to a multi: all results, or the index of the operation that failed and why.
+    /// The response to a multi: all results, or the index and the error of the operation that failed.
     Multi(Result<Vec<OpResult>, (usize, ZkError)>),
-    /// The session has ended.
+    /// The session is closed.
     Closed,
 }
 
-/// The result of an operation.
+/// The result of a successful ZooKeeper operation.
 #[derive(Clone, PartialEq, Debug)]
 pub enum OpResult {
-    /// The path created (with its number, if sequential) and the zxid of the creation.
+    /// The znode was created.
     Created {
-        /// Where.
+        /// The path of the new znode, including its sequence number if it is sequential.
         path: Path,
-        /// The transaction that created it: a broker's epoch (KIP-380).
+        /// The zxid of the creation. For a broker's registration it is the broker epoch (KIP-380).
         zxid: i64,
     },
-    /// Deleted.
+    /// The znode was deleted.
     Deleted,
-    /// Written; the new stat.
+    /// The data was written. The value is the znode's new stat.
     Set(Stat),
-    /// A check that held.
+    /// The version check succeeded.
     Checked,
-    /// Data read.
+    /// The data and the stat of the znode that was read.
     Data(ZnodeData, Stat),
-    /// Whether it exists, and its stat.
+    /// The stat of the znode, or `None` if it does not exist.
     Exists(Option<Stat>),
-    /// Names of the children, sorted.
+    /// The names of the znode's children, sorted.
     Children(Vec<String>),
 }
 
-/// What ZooKeeper knows of a znode.
+/// The metadata of a znode.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Stat {
-    /// The transaction that created it.
+    /// The zxid of the transaction that created the znode.
     pub czxid: i64,
-    /// The transaction that changed it last.
+    /// The zxid of the transaction that last changed the znode.
     pub mzxid: i64,
-    /// How often its data was replaced.
+    /// The number of changes to the znode's data.
     pub version: ZkVersion,
-    /// The session it goes with, if it is ephemeral.
+    /// The session that owns the znode, if it is ephemeral.
     pub ephemeral_owner: Option<SessionId>,
 }
 
 impl Op {
-    /// The znode it is about.
+    /// Returns the path of the znode that the operation applies to.
     pub fn path(&self) -> &Path {
         match self {
             Op::Create { path, .. }
@@ -208,25 +211,25 @@ impl Op {
     }
 }
 
-/// Why an operation failed.
+/// The error of a failed ZooKeeper operation.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ZkError {
     /// The znode, or its parent, does not exist.
     NoNode,
     /// The znode exists already.
     NodeExists,
-    /// Another version than expected.
+    /// The znode's version differs from the expected version.
     BadVersion,
-    /// It has children.
+    /// The znode cannot be deleted because it has children.
     NotEmpty,
-    /// The session is gone.
+    /// The session has expired.
     SessionExpired,
-    /// In a multi: another operation of it failed.
+    /// Another operation of the same multi failed.
     RuntimeInconsistency,
 }
 
 impl ZkError {
-    /// What ZooKeeper calls it (`KeeperException.Code`).
+    /// Returns ZooKeeper's name for the error (`KeeperException.Code`).
     pub fn name(self) -> &'static str {
         match self {
             ZkError::NoNode => "NoNode",
@@ -239,16 +242,16 @@ impl ZkError {
     }
 }
 
-/// A watch that fired, once.
+/// The notification that a one-shot watch has fired.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct WatchEvent {
-    /// Which znode.
+    /// The path of the watched znode.
     pub path: Path,
-    /// What happened to it.
+    /// The kind of change to the znode.
     pub kind: WatchKind,
 }
 
-/// What a watch reports.
+/// The kind of change that a ZooKeeper watch reports.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum WatchKind {
     /// `NodeCreated`.
@@ -262,7 +265,7 @@ pub enum WatchKind {
 }
 
 impl ZooKeeperRequest {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         match self {
             ZooKeeperRequest::Multi(ops) => 32 + 128 * ops.len() as u64,
@@ -275,7 +278,7 @@ impl ZooKeeperRequest {
 }
 
 impl ZooKeeperResponse {
-    /// About how many bytes.
+    /// Returns the approximate size of the message on the wire, in bytes.
     pub fn wire_size(&self) -> u64 {
         match &self.answer {
             ZooKeeperAnswer::Multi(Ok(results)) => 32 + 64 * results.len() as u64,

@@ -144,7 +144,9 @@ impl QuorumNote {
             }
             (MetadataRecord::Topic(it), _) => QuorumNote::TopicCreated { topic: it.name },
             (_, Change::TopicRemoved(topic, _)) => QuorumNote::TopicDeleted { topic: *topic },
-            (MetadataRecord::PartitionChange(it), Change::Partition(partition)) if only_places(it) => {
+            (MetadataRecord::PartitionChange(it), Change::Partition(partition))
+                if changes_only_directories(it) =>
+            {
                 QuorumNote::ReplicasPlaced { partition: *partition }
             }
             (_, Change::Partition(partition)) => {
@@ -158,7 +160,7 @@ impl QuorumNote {
 }
 
 /// Returns whether a partition change sets only the log directories of the replicas.
-fn only_places(change: &PartitionChangeRecord) -> bool {
+fn changes_only_directories(change: &PartitionChangeRecord) -> bool {
     let PartitionChangeRecord { partition_id, topic_id, directories, .. } = change.clone();
     let only = PartitionChangeRecord { partition_id, topic_id, directories, ..Default::default() };
     change.directories.is_some() && *change == only

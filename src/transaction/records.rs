@@ -42,7 +42,7 @@ pub struct TransactionLogValue {
     pub start: Timestamp,
     /// The previous producer id (from version 1 on).
     pub previous_producer_id: Option<i64>,
-    /// The producer id that the next transaction will have (version 1 on).
+    /// The producer id that the next transaction will have (from version 1 on).
     pub next_producer_id: Option<i64>,
     /// The `transaction.version` that the producer uses (from version 1 on).
     pub client_version: i16,
