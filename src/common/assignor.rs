@@ -1,4 +1,5 @@
-//! The partition assignors that a consumer can be configured with. Their algorithms are in [`crate::consumer::assignor`].
+//! The partition assignors that a consumer can be configured with. Their algorithms are in
+//! [`crate::consumer::assignor`].
 
 use crate::ids::TopicPartition;
 use std::collections::BTreeMap;

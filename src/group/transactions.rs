@@ -50,8 +50,8 @@ impl GroupCoordinator {
         self.commit_txn_offsets(asker, request, Vec::new(), refused, env);
     }
 
-    /// Handles TxnOffsetCommit. `refused` has the partitions that were removed from the request because they do not exist;
-    /// `unverified` is the error with which the verification of the transaction has failed.
+    /// Handles TxnOffsetCommit. `refused` has the partitions that were removed from the request because they do not
+    /// exist; `unverified` is the error with which the verification of the transaction has failed.
     pub(crate) fn commit_txn_offsets(
         &mut self,
         asker: Asker,

@@ -1,9 +1,9 @@
 //! AddPartitionsToTxn (API key 24): adds partitions to a transaction, so that they receive its commit or abort marker.
 //!
-//! | sender             | versions            | purpose                                                                 |
-//! |--------------------|---------------------|-------------------------------------------------------------------------|
-//! | a producer         | 0 to 3              | adds a partition before its first write to it in a transaction          |
-//! | a partition leader | from 4 on (KIP-890) | verifies a partition (`verify_only`); from release 4.0 on it may add it |
+//! | sender             | versions            | purpose                                                           |
+//! |--------------------|---------------------|-------------------------------------------------------------------|
+//! | a producer         | 0 to 3              | adds a partition before its first write in a transaction          |
+//! | a partition leader | from 4 on (KIP-890) | verifies a partition (`verify_only`); from 4.0 on it may add it   |
 //!
 //! Left out: several transactions in one request. Kafka's leaders batch them; here each has its own request.
 

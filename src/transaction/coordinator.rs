@@ -1,7 +1,7 @@
 //! The transaction coordinator of one broker: its cache of transactional ids, its appends to the transaction log, and
 //! the handling of their results (`TransactionStateManager.appendTransactionToLog`).
 //!
-//! | result of the append                                                | error for the client      |
+//! | result of the append                                               | error for the client      |
 //! |--------------------------------------------------------------------|---------------------------|
 //! | too few replicas, timed out, unknown partition                     | COORDINATOR_NOT_AVAILABLE |
 //! | not leader, storage error; or the coordinator epoch has changed    | NOT_COORDINATOR           |

@@ -4,11 +4,11 @@
 //! A broker owns a block of 1000 ids that the control plane has reserved for it. When the block is used up, a request
 //! waits for the next block, or fails after `request.timeout.ms` (rule `missing-producer-ids`).
 //!
-//! EndTxn, and an abort by the coordinator, do not wait: they fail with COORDINATOR_LOAD_IN_PROGRESS while the broker requests a
-//! block, and succeed when they are retried (`RPCProducerIdManager.generateProducerId`).
+//! EndTxn, and an abort by the coordinator, do not wait: they fail with COORDINATOR_LOAD_IN_PROGRESS while the broker
+//! requests a block, and succeed when they are retried (`RPCProducerIdManager.generateProducerId`).
 //!
-//! Left out: up to 2.8 a broker claims its first block when it starts, and from 3.0 on it requests the next block when 90 percent of
-//! the current one are used. Here a broker requests a block when it needs an id and has none.
+//! Left out: up to 2.8 a broker claims its first block when it starts, and from 3.0 on it requests the next block when
+//! 90 percent of the current one are used. Here a broker requests a block when it needs an id and has none.
 
 use crate::error::KafkaError;
 use crate::messages::init_producer_id::InitProducerIdResponse;

@@ -96,8 +96,8 @@ impl TransactionCoordinator {
         }
     }
 
-    /// Handles InitProducerId for a known transactional id. Returns false, and does nothing, if the epochs are exhausted and there
-    /// is no `new_id`.
+    /// Handles InitProducerId for a known transactional id. Returns false, and does nothing, if the epochs are
+    /// exhausted and there is no `new_id`.
     fn init(
         &mut self,
         asker: Asker,
