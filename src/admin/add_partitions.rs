@@ -1,13 +1,14 @@
-//! More partitions for a topic (`kafka-topics.sh --alter --partitions`: `TopicCommand`, `AdminUtils.addPartitions`).
+//! Adds partitions to a topic (`kafka-topics.sh --alter --partitions`: `TopicCommand`, `AdminUtils.addPartitions`).
 //!
-//! 1. Read the topic and which brokers are alive. There can only be more partitions than before, never fewer.
-//! 2. A given assignment of the new ones is looked at: as many replicas as partition 0 has, none twice, every broker
-//!    alive. Otherwise they are placed: the ring is entered at the preferred leader of partition 0, as if all
-//!    partitions had been placed at once.
-//! 3. Write `/brokers/topics/<topic>`; the controller is watching.
+//! 1. Read the topic and the live brokers. The partition count can only increase.
+//! 2. Validate an explicit assignment of the new partitions: the same replication factor as partition 0, no duplicate
+//!    replicas, and only live brokers. Without one, place the replicas starting at the preferred leader of partition 0,
+//!    as if all partitions had been created together.
+//! 3. Write `/brokers/topics/<topic>`, which the controller watches.
 //!
-//! From 3.0 on the real tool asks a broker (`ZkAdminManager.createPartitions`). Here the tool makes that broker's additional checks
-//! itself: the topic is not being deleted or reassigned, and an assignment names live brokers and has a list for each new partition.
+//! From 3.0 on Kafka's tool sends a request to a broker (`ZkAdminManager.createPartitions`). Here the tool makes that
+//! broker's additional checks itself: the topic is not being deleted or reassigned, and an assignment names live
+//! brokers and has a list for each new partition.
 //!
 //! Left out: `--disable-rack-aware`.
 
@@ -28,13 +29,13 @@ use crate::zookeeper::znode::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// From 1.0 on refusals have error codes of their own (KIP-195).
+/// From 1.0 on, the errors of adding partitions have specific error codes (KIP-195).
 const OWN_ERRORS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
 
 /// From 3.0 on the tool has no `--zookeeper` option (KIP-604).
 const ASKS_A_BROKER: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 0, 0), true)];
 
-/// Partitions in the making.
+/// The state of a running command that adds partitions to a topic.
 #[derive(Clone, Debug)]
 pub(super) struct AddPartitions {
     topic: Topic,
@@ -54,7 +55,7 @@ enum Stage {
 }
 
 impl AddPartitions {
-    /// `count` partitions in all; `given`: the replicas of those that are new.
+    /// Creates the command. `count` is the new total, and `given` optionally lists the new partitions' replicas.
     pub fn new(topic: Topic, count: i32, given: Option<Vec<Vec<BrokerId>>>) -> AddPartitions {
         AddPartitions { topic, count, given, existing: Arc::default(), stage: Stage::Begin }
     }
@@ -73,7 +74,7 @@ impl AddPartitions {
                 if asks_a_broker(era) {
                     self.check_topic(found(results.collect()))?;
                 }
-                self.look_at_count(era)?;
+                self.validate_count(era)?;
                 self.stage = Stage::BrokerIds;
                 Ok(Next::Ask(vec![children_of(BROKER_IDS.into())]))
             }
@@ -110,14 +111,14 @@ impl AddPartitions {
             return refuse(KafkaError::InvalidTopic, "The topic is queued for deletion.");
         }
         if self.existing.values().any(|held| !held.adding.is_empty() || !held.removing.is_empty()) {
-            // Kafka answers REASSIGNMENT_IN_PROGRESS, a code that `KafkaError` does not have.
+            // Kafka returns REASSIGNMENT_IN_PROGRESS, a code that `KafkaError` does not have.
             let message = format!("A partition reassignment is in progress for the topic '{}'.", self.topic);
             return refuse(KafkaError::InvalidRequest, message);
         }
         Ok(())
     }
 
-    fn look_at_count(&self, era: &Era) -> Result<(), OperatorError> {
+    fn validate_count(&self, era: &Era) -> Result<(), OperatorError> {
         let (topic, known, wanted) = (self.topic, self.existing.len(), self.count);
         if known == 0 {
             return Err(failed(format!("Topic '{topic}' does not exist as expected")));
@@ -153,7 +154,7 @@ impl AddPartitions {
                     check_request(lists, self.count - known, &alive)?;
                 }
                 let new = (known..self.count).zip(lists.iter().cloned()).collect();
-                look_at(&new, first.replicas.len(), &alive, era)?;
+                validate_new_replicas(&new, first.replicas.len(), &alive, era)?;
                 new
             }
             None => {
@@ -190,9 +191,9 @@ fn check_request(
     refuse(KafkaError::InvalidReplicaAssignment, message)
 }
 
-/// Refuses an assignment of new partitions that cannot be (`validateReplicaAssignment`; up to 0.11
+/// Rejects an invalid assignment of new partitions (`validateReplicaAssignment`; up to 0.11
 /// `getManualReplicaAssignment`).
-fn look_at(
+fn validate_new_replicas(
     lists: &BTreeMap<i32, Vec<BrokerId>>,
     factor: usize,
     alive: &BTreeSet<BrokerId>,

@@ -1,8 +1,8 @@
-//! What operators ask of the coordinators of transactions (`kafka-transactions.sh list` and `describe`, KIP-664).
+//! The tools that query transaction coordinators (`kafka-transactions.sh list` and `describe`, KIP-664).
 //!
-//! 1. Ask any broker which brokers there are, or which of them coordinates the id.
-//! 2. Ask those, one after the other.
-//! 3. After an error that passes, or a lost connection, begin again, until the time of the tool is over.
+//! 1. Ask any broker for the list of brokers, or for the coordinator of the transactional id.
+//! 2. Query those brokers one after the other.
+//! 3. After a retriable error or a lost connection, start again, until the tool times out.
 
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
@@ -22,29 +22,29 @@ use std::sync::Arc;
 /// `retry.backoff.ms` of the tool.
 const BACKOFF: Micros = Micros::from_millis(100);
 
-/// A tool that speaks to coordinators.
+/// The state of a running tool that queries transaction coordinators.
 #[derive(Clone, Default, Debug)]
 pub(super) struct AtCoordinators {
-    /// The id to describe; none if all are to be listed.
+    /// The transactional id to describe, or `None` to list all transactions.
     id: Option<Arc<str>>,
     gives_up_at: Option<Time>,
-    /// Who has yet to answer; nobody while they are not known.
+    /// The brokers that have yet to respond. Empty until they are known.
     left: Vec<NodeId>,
     call: Option<CallId>,
     has_failed: bool,
     not_before: Time,
     listed: Vec<TransactionListing>,
-    /// What it prints in the end.
+    /// The output of the tool, once it has finished.
     pub printed: Option<Delivery>,
 }
 
 impl AtCoordinators {
-    /// Describes this id, or lists all.
+    /// Creates a tool that describes the transactional id `id`, or lists all transactions if `id` is `None`.
     pub fn new(id: Option<Arc<str>>) -> AtCoordinators {
         AtCoordinators { id, ..AtCoordinators::default() }
     }
 
-    /// Does what can be done now.
+    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -56,7 +56,7 @@ impl AtCoordinators {
         if gives_up_at <= env.now {
             return Progress::Done(refuse(
                 KafkaError::RequestTimedOut,
-                "No coordinator has answered in time.",
+                "Timed out waiting for a transaction coordinator.",
             ));
         }
         if std::mem::take(&mut self.has_failed) {
@@ -83,7 +83,7 @@ impl AtCoordinators {
         let Some(version) = client.version(node, request.api()) else {
             return Progress::Done(refuse(
                 KafkaError::UnsupportedVersion,
-                "It takes brokers from 3.0 on (KIP-664).",
+                "kafka-transactions.sh needs brokers of 3.0 or later (KIP-664).",
             ));
         };
         self.call = Some(client.send(node, version, request, true, env));
@@ -101,10 +101,10 @@ impl AtCoordinators {
         }
     }
 
-    /// An answer; perhaps to what was given up before.
+    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         self.call.take_if(|asked| *asked == call)?;
-        match self.take_answer(response) {
+        match self.apply_response(response) {
             Ok(()) => self.printed.is_some().then_some(Ok(())),
             Err(error) if error.is_retriable() => {
                 self.has_failed = true;
@@ -114,7 +114,7 @@ impl AtCoordinators {
         }
     }
 
-    fn take_answer(&mut self, response: Response) -> Result<(), KafkaError> {
+    fn apply_response(&mut self, response: Response) -> Result<(), KafkaError> {
         match response {
             Response::Metadata(answer) if answer.brokers.is_empty() => self.has_failed = true,
             Response::Metadata(answer) => self.left = answer.brokers.iter().map(|(_, node)| *node).collect(),
@@ -135,7 +135,7 @@ impl AtCoordinators {
         Ok(())
     }
 
-    /// A request was lost with its connection.
+    /// Handles a request that was lost with its connection, by starting again after the back-off.
     pub fn on_lost(&mut self, call: CallId) {
         self.has_failed |= self.call.take_if(|asked| *asked == call).is_some();
     }

@@ -1,17 +1,20 @@
-//! What operators ask of the leader of a partition.
+//! The tools that send requests to the leader of a partition.
 //!
-//! | tool                                             | since           | asks                                                         |
-//! |--------------------------------------------------|-----------------|--------------------------------------------------------------|
-//! | deleting records (`kafka-delete-records.sh`)     | 0.11 (KIP-107)  | to delete what is below an offset                            |
-//! | `kafka-transactions.sh describe-producers`       | 3.0 (KIP-664)   | who writes there, and whose transactions are open            |
-//! | ending a transaction that hangs                  | 3.0 (KIP-664)   | whose transactions are open; then to write a marker for the  |
-//! | (`kafka-transactions.sh abort`)                  |                 | oldest, as its coordinator would                             |
+//! | tool | since | request |
+//! |---|---|---|
+//! | `kafka-delete-records.sh` | 0.11 (KIP-107) | DeleteRecords, for the records below an offset |
+//! | `kafka-transactions.sh describe-producers` | 3.0 (KIP-664) | DescribeProducers |
+//! | `kafka-transactions.sh abort` | 3.0 (KIP-664) | DescribeProducers, then WriteTxnMarkers |
 //!
-//! 1. Ask any broker who leads the partition. What it does not know is refused here; so is a partition without a leader.
-//! 2. Ask the leader, and wait for its answer as long as the tool's time-out allows.
+//! `abort` ends a hanging transaction: it writes an abort marker for the oldest open transaction, as the coordinator
+//! would.
 //!
-//! A request whose connection is lost is sent again; the leader has perhaps carried it out, which does no harm.
-//! Left out: several partitions at once.
+//! 1. Ask any broker for the partition's leader. The tool fails if the partition is unknown or has no leader.
+//! 2. Send the request to the leader, and wait for the response until the tool times out.
+//!
+//! A request whose connection is lost is sent again. The leader may already have processed it, which is harmless.
+//!
+//! Left out: commands for several partitions at once.
 
 use crate::client::{NetworkClient, Readiness};
 use crate::command::{Delivery, OperatorError, refuse};
@@ -26,41 +29,41 @@ use crate::messages::{ApiKey, Request, Response};
 use crate::node::Env;
 use crate::time::{Micros, Time};
 
-/// For how long the tool tries, and how long one request may take: `request.timeout.ms` of the Scala client, then of the
-/// Java client (2.0), then with `default.api.timeout.ms` beside it (2.5, KIP-533).
+/// The total timeout of a tool and its request timeout, by release: `request.timeout.ms` of the Scala client, then of
+/// the Java client (2.0), then `default.api.timeout.ms` together with `request.timeout.ms` (2.5, KIP-533).
 const TIMEOUTS: &[(Release, (Micros, Micros))] = &[
     (Release::FIRST, (Micros::from_millis(5_000), Micros::from_millis(5_000))),
     (Release::new(2, 0, 0), (Micros::from_millis(120_000), Micros::from_millis(120_000))),
     (Release::new(2, 5, 0), (Micros::from_millis(60_000), Micros::from_millis(30_000))),
 ];
 
-/// For how long the tools of an era try, and how long one of their requests may take.
+/// Returns the total timeout and the request timeout of the admin tools of a release.
 pub(super) fn timeouts(era: &Era) -> (Micros, Micros) {
-    *era.release.look_up(TIMEOUTS).expect("the first entry is for all")
+    *era.release.look_up(TIMEOUTS).expect("the table has an entry for the first release")
 }
 
-/// What a leader is asked for.
+/// The operation that a tool requests from the partition leader.
 #[derive(Clone, Debug)]
 enum Work {
-    /// Its records below an offset are to go.
+    /// Delete the records below this offset.
     DeleteRecords(Offset),
-    /// Who writes there.
+    /// Describe the partition's producers.
     Describe,
-    /// Whose transactions are open.
+    /// Find the open transactions, in order to abort the oldest.
     FindOpen,
-    /// The oldest of them is to end.
+    /// Write this abort marker for the oldest open transaction.
     Abort(TxnMarker),
 }
 
-/// A tool that speaks to the leader of a partition.
+/// The state of a running tool that sends requests to a partition leader.
 #[derive(Clone, Debug)]
 pub(super) struct AtLeader {
     partition: TopicPartition,
     work: Work,
-    /// When the tool gives up; known once it has begun.
+    /// The time at which the tool times out. Set when the tool starts.
     gives_up_at: Option<Time>,
     stage: Stage,
-    /// What it prints in the end.
+    /// The output of the tool, once it has finished.
     pub printed: Option<Delivery>,
 }
 
@@ -72,11 +75,11 @@ enum Stage {
     Asked(CallId, NodeId),
 }
 
-/// How it stands with the tool.
+/// Whether a tool is still running or has finished.
 pub(super) enum Progress {
-    /// It waits for an event, or until this time.
+    /// The tool is waiting for a network event, or until this time.
     Waits(Time),
-    /// It is done, or refused.
+    /// The tool has finished with this result.
     Done(Result<(), OperatorError>),
 }
 
@@ -93,14 +96,14 @@ impl Work {
         }
     }
 
-    /// The tool, and the release that it comes with.
+    /// Returns the first release that has this tool, and the error message for older releases.
     fn since(&self) -> (Release, &'static str) {
         match self {
             Work::DeleteRecords(_) => {
-                (Release::new_0(11, 0, 0), "kafka-delete-records.sh comes with 0.11 (KIP-107)")
+                (Release::new_0(11, 0, 0), "kafka-delete-records.sh needs Kafka 0.11 or later (KIP-107)")
             }
             Work::Describe | Work::FindOpen | Work::Abort(_) => {
-                (Release::new(3, 0, 0), "kafka-transactions.sh comes with 3.0 (KIP-664)")
+                (Release::new(3, 0, 0), "kafka-transactions.sh needs Kafka 3.0 or later (KIP-664)")
             }
         }
     }
@@ -117,7 +120,7 @@ impl AtLeader {
         AtLeader::new(partition, Work::Describe)
     }
 
-    /// Ends the oldest transaction that is open.
+    /// Creates a tool that aborts the oldest open transaction of a partition.
     pub fn abort_transaction(partition: TopicPartition) -> AtLeader {
         AtLeader::new(partition, Work::FindOpen)
     }
@@ -126,7 +129,7 @@ impl AtLeader {
         AtLeader { partition, work, gives_up_at: None, stage: Stage::FindBroker, printed: None }
     }
 
-    /// Does what can be done now.
+    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -146,7 +149,8 @@ impl AtLeader {
         let retry_at = match self.stage {
             Stage::FindBroker => match least_loaded(client, brokers, env) {
                 Ok(node) => {
-                    let version = client.version(node, ApiKey::Metadata).expect("every release knows it");
+                    let version =
+                        client.version(node, ApiKey::Metadata).expect("every release supports Metadata");
                     let request = MetadataRequest { topics: Some(vec![self.partition.topic]) };
                     let call = client.send(node, version, request.into(), true, env);
                     self.stage = Stage::Metadata(call);
@@ -173,7 +177,7 @@ impl AtLeader {
         Progress::Waits(retry_at.min(gives_up_at))
     }
 
-    /// An answer; perhaps to what was given up before.
+    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         match (self.stage, response) {
             (Stage::Metadata(asked), Response::Metadata(answer)) if asked == call => {
@@ -185,7 +189,7 @@ impl AtLeader {
                     Err(error) => Some(Err(self.refusal(error))),
                 }
             }
-            (Stage::Asked(asked, leader), response) if asked == call => match self.take_answer(response) {
+            (Stage::Asked(asked, leader), response) if asked == call => match self.apply_response(response) {
                 Ok(true) => Some(Ok(())),
                 Ok(false) => {
                     self.stage = Stage::FindLeader(leader);
@@ -197,7 +201,7 @@ impl AtLeader {
         }
     }
 
-    /// A request was lost with its connection.
+    /// Handles a request that was lost with its connection, so that it is sent again.
     pub fn on_lost(&mut self, call: CallId) {
         match self.stage {
             Stage::Metadata(asked) if asked == call => self.stage = Stage::FindBroker,
@@ -206,8 +210,8 @@ impl AtLeader {
         }
     }
 
-    /// The leader has answered. Whether that is all; if not, it is asked for something else.
-    fn take_answer(&mut self, response: Response) -> Result<bool, KafkaError> {
+    /// Handles the leader's response. Returns true if the tool has finished, or false if another request follows.
+    fn apply_response(&mut self, response: Response) -> Result<bool, KafkaError> {
         let partition = self.partition;
         match response {
             Response::DeleteRecords(answer) => {
@@ -264,7 +268,7 @@ impl AtLeader {
     }
 }
 
-/// A broker that can be asked now, or when to look again.
+/// Returns a broker that is ready for a request, or else the time to try again.
 pub(super) fn least_loaded(
     client: &mut NetworkClient,
     brokers: &[NodeId],
@@ -282,7 +286,7 @@ pub(super) fn least_loaded(
     Err(retry_at)
 }
 
-/// What the exception of an error says by itself (`Errors`): a broker's own words are not sent.
+/// Returns the default message of an error's exception (`Errors`). These responses carry no message from the broker.
 fn default_message(error: KafkaError) -> &'static str {
     match error {
         KafkaError::OffsetOutOfRange => {
@@ -295,7 +299,7 @@ fn default_message(error: KafkaError) -> &'static str {
         KafkaError::NotLeaderOrFollower => "This server is not the leader for that topic-partition.",
         KafkaError::RequestTimedOut => "The request timed out.",
         KafkaError::UnsupportedVersion => "The version of API is not supported.",
-        KafkaError::TransactionalIdNotFound => "No transaction is open there.",
+        KafkaError::TransactionalIdNotFound => "The partition has no open transaction.",
         KafkaError::PolicyViolation => "Request parameters do not satisfy the configured policy.",
         other => other.newest_name(),
     }

@@ -1,10 +1,11 @@
-//! Tools that ask brokers for what only the controller can do (`AdminClient`).
+//! The tools that request controller operations through a broker (`AdminClient`).
 //!
-//! Without ZooKeeper any broker takes the request and hands it on. With ZooKeeper a tool asks any broker who the controller is, and
-//! then the controller itself; if that has changed, it looks again. Settings of one broker are that broker's own affair.
+//! With KRaft, any broker accepts the request and forwards it. With ZooKeeper, the tool asks any broker for the
+//! controller and sends the request there. If the controller has moved, the tool looks it up again. A change to one
+//! broker's settings is sent to that broker.
 //!
-//! A request whose connection is lost is sent again, to another broker: what was carried out the first time is refused then, or
-//! changes nothing.
+//! A request whose connection is lost is sent again, to another broker. If the first attempt was applied, the retry is
+//! rejected or has no effect.
 
 use super::at_leader::{Progress, least_loaded, timeouts};
 use crate::client::{NetworkClient, Readiness};
@@ -30,41 +31,41 @@ use crate::time::{Micros, Time};
 /// `retry.backoff.ms` of an admin client.
 const RETRY_BACKOFF: Micros = Micros::from_millis(100);
 
-/// Who is asked.
+/// The destination of an admin request.
 #[derive(Copy, Clone, Debug)]
-enum Whom {
+enum Destination {
     /// Any broker.
     Any,
-    /// This one.
+    /// This specific broker.
     Node(NodeId),
-    /// The controller, wherever that is.
+    /// The current controller, which the tool must look up first.
     Controller,
 }
 
-/// A request to be made.
+/// The state of an admin request for the controller, including its retries.
 #[derive(Clone, Debug)]
 pub(super) struct ControllerRequest {
     request: Request,
-    whom: Whom,
-    /// Where the controller is, as far as the tool was told.
+    destination: Destination,
+    /// The controller according to the last Metadata response.
     controller: Option<NodeId>,
     call: Option<CallId>,
-    /// It was told to look elsewhere: that takes a while.
+    /// Whether the tool must back off before it looks up the controller again.
     waits: bool,
     not_before: Time,
-    /// When the tool gives up; known once it has begun.
+    /// The time at which the tool times out. Set when the tool starts.
     gives_up_at: Option<Time>,
-    /// What it was told, if it has asked which partitions move.
+    /// The ongoing reassignments, if the request was ListPartitionReassignments.
     pub moving: Option<Vec<OngoingReassignment>>,
 }
 
 impl ControllerRequest {
-    /// What an operator wants of the controller.
+    /// Builds the request for an operator's command.
     ///
     /// # Errors
-    /// If that is nothing that such a cluster has, or that the tools of the release can ask for.
+    /// If the command needs ZooKeeper and the cluster has none, or if the release has no API for the command.
     pub fn new(command: Command, has_zookeeper: bool, era: &Era) -> Result<ControllerRequest, OperatorError> {
-        let mut whom = if has_zookeeper { Whom::Controller } else { Whom::Any };
+        let mut destination = if has_zookeeper { Destination::Controller } else { Destination::Any };
         let request: Request = match command {
             Command::CreateTopic { topic, placement, settings } => {
                 CreateTopicsRequest { topic, placement, settings }.into()
@@ -78,7 +79,7 @@ impl ControllerRequest {
             }
             Command::AlterBrokerConfig { broker, settings } => {
                 if let Some((_, node)) = broker {
-                    whom = Whom::Node(node);
+                    destination = Destination::Node(node);
                 }
                 let resource = ConfigResource::Broker(broker.map(|(id, _)| id));
                 IncrementalAlterConfigsRequest { resource, settings }.into()
@@ -107,15 +108,16 @@ impl ControllerRequest {
                 let message = "this cluster has no ZooKeeper";
                 return refuse(KafkaError::InvalidRequest, message);
             }
-            other => unreachable!("not for an operator: {other:?}"),
+            other => unreachable!("the operator received a command that it does not support: {other:?}"),
         };
         if !request.api().newest_version(era.release).is_some_and(|version| can_carry(version, &request)) {
-            let message = format!("Kafka {era} has no {} for this", request.api().name());
+            let message =
+                format!("Kafka {era} has no {} version that supports this command", request.api().name());
             return refuse(KafkaError::UnsupportedVersion, message);
         }
         Ok(ControllerRequest {
             request,
-            whom,
+            destination,
             controller: None,
             call: None,
             waits: false,
@@ -125,7 +127,7 @@ impl ControllerRequest {
         })
     }
 
-    /// Does what can be done now.
+    /// Sends the tool's next request if possible. Returns whether the tool is waiting or has finished.
     pub fn proceed(
         &mut self,
         client: &mut NetworkClient,
@@ -147,9 +149,9 @@ impl ControllerRequest {
         if self.not_before > env.now {
             return Progress::Waits(self.not_before.min(gives_up_at));
         }
-        let one = match (self.whom, self.controller) {
-            (Whom::Node(node), _) | (Whom::Controller, Some(node)) => Some(node),
-            (Whom::Any, _) | (Whom::Controller, None) => None,
+        let one = match (self.destination, self.controller) {
+            (Destination::Node(node), _) | (Destination::Controller, Some(node)) => Some(node),
+            (Destination::Any, _) | (Destination::Controller, None) => None,
         };
         let ready = match one {
             None => least_loaded(client, brokers, env),
@@ -157,7 +159,7 @@ impl ControllerRequest {
                 Readiness::Ready => Ok(node),
                 Readiness::Waiting => Err(Time::NEVER),
                 Readiness::NotBefore(at) => {
-                    // It may be another one by then.
+                    // The controller may have moved by the time the reconnect back-off ends.
                     self.controller = None;
                     Err(at)
                 }
@@ -165,8 +167,8 @@ impl ControllerRequest {
         };
         match ready {
             Ok(node) => {
-                let request = match (self.whom, one) {
-                    (Whom::Controller, None) => MetadataRequest { topics: Some(Vec::new()) }.into(),
+                let request = match (self.destination, one) {
+                    (Destination::Controller, None) => MetadataRequest { topics: Some(Vec::new()) }.into(),
                     _ => self.request.clone(),
                 };
                 let version = client.version(node, request.api());
@@ -181,7 +183,7 @@ impl ControllerRequest {
         }
     }
 
-    /// An answer; perhaps to what was given up before.
+    /// Handles a response, and ignores a stale one. Returns the tool's result if it has finished.
     pub fn on_response(&mut self, call: CallId, response: Response) -> Option<Result<(), OperatorError>> {
         self.call.take_if(|asked| *asked == call)?;
         let outcome = response.refusal().cloned().map_or(Ok(()), Err);
@@ -196,14 +198,14 @@ impl ControllerRequest {
             _ => {}
         }
         let moved = |refusal: &OperatorError| refusal.error == KafkaError::NotController;
-        if matches!(self.whom, Whom::Controller) && outcome.as_ref().is_err_and(moved) {
+        if matches!(self.destination, Destination::Controller) && outcome.as_ref().is_err_and(moved) {
             (self.controller, self.waits) = (None, true);
             return None;
         }
         Some(outcome)
     }
 
-    /// A request was lost with its connection.
+    /// Handles a request that was lost with its connection, so that it is sent again.
     pub fn on_lost(&mut self, call: CallId) {
         if self.call.take_if(|asked| *asked == call).is_some() {
             self.controller = None;
@@ -211,12 +213,12 @@ impl ControllerRequest {
     }
 }
 
-/// Whether this version of its API can carry a request. Version 0 of ElectLeaders has only preferred elections (KIP-460).
+/// Whether an API version can express `request`. ElectLeaders version 0 has only preferred elections (KIP-460).
 fn can_carry(version: i16, request: &Request) -> bool {
     version > 0 || !matches!(request, Request::ElectLeaders(elect) if elect.unclean)
 }
 
-/// Whether a tool speaks to brokers, in a cluster with ZooKeeper, too.
+/// Whether a command is sent to brokers even in a cluster with ZooKeeper.
 pub(super) fn is_for_brokers(command: &Command) -> bool {
     matches!(
         command,

@@ -1,12 +1,15 @@
-//! Creating a topic (`kafka-topics.sh --create`: `TopicCommand`, `AdminUtils`, `AdminZkClient`).
+//! Creates a topic (`kafka-topics.sh --create`: `TopicCommand`, `AdminUtils`, `AdminZkClient`).
 //!
-//! 1. Look at the settings; without a given assignment, read which brokers are alive and place the replicas.
-//! 2. Look at the name; read whether the topic exists, and for a name with `.` or `_` what it might collide with.
-//! 3. Look at the assignment: as many replicas everywhere, none twice, no gap in the numbers (the last from 2.3 on).
-//! 4. Write `/config/topics/<topic>`, then create `/brokers/topics/<topic>`. The two are no transaction.
+//! 1. Validate the settings. Without an explicit assignment, read the live brokers and place the replicas.
+//! 2. Validate the name, and check that the topic does not exist. For a name with `.` or `_`, check for collisions.
+//! 3. Validate the assignment: the same replication factor for all partitions, no duplicate replicas, and from 2.3 on
+//!    no gaps in the partition numbers.
+//! 4. Write `/config/topics/<topic>`, then create `/brokers/topics/<topic>`. The two writes are not atomic.
 //!
-//! No release of this ladder asks whether the brokers of a given assignment exist: it may name brokers to come.
-//! Left out: `--if-not-exists`, `--disable-rack-aware`; from 3.0 on the tool asks a broker, which does the same.
+//! No modelled release checks that the brokers of an explicit assignment exist, so it may name future brokers.
+//!
+//! Left out: `--if-not-exists` and `--disable-rack-aware`. From 3.0 on Kafka's tool sends a request to a broker, which
+//! takes the same steps.
 
 use super::placement::{BrokerMetadata, Start, assign_replicas};
 use super::tool::{
@@ -27,13 +30,13 @@ use crate::zookeeper::znode::{
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A topic in the making.
+/// The state of a running command that creates a topic.
 #[derive(Clone, Debug)]
 pub(crate) struct CreateTopic {
     topic: Topic,
     placement: Placement,
     settings: BTreeMap<String, String>,
-    /// Known from the start, or once the brokers are.
+    /// The replica assignment: the explicit one, or the computed one once the live brokers are known.
     assignment: BTreeMap<i32, Vec<BrokerId>>,
     stage: Stage,
 }
@@ -65,13 +68,13 @@ impl CreateTopic {
                     }
                     Placement::Assigned(given) => {
                         if given.values().any(|held| held.replicas.is_empty()) {
-                            // The tool stumbles over the empty list where it reads numbers.
+                            // Kafka's tool fails when it parses the empty list as a number.
                             let message = "For input string: \"\"";
                             return refuse(KafkaError::InvalidReplicaAssignment, message);
                         }
                         let lists = given.iter().map(|(number, held)| (*number, held.replicas.clone()));
                         self.assignment = lists.collect();
-                        self.look_for_topic(era)
+                        self.check_topic_exists(era)
                     }
                 }
             }
@@ -85,7 +88,7 @@ impl CreateTopic {
                 Ok(Next::Ask(reads))
             }
             Stage::Brokers(ids) => {
-                // A broker that went between list and read is not there.
+                // Skip a broker whose znode has disappeared since the brokers were listed.
                 let read = std::mem::take(ids).into_iter().zip(outcome);
                 let brokers = read.filter_map(|(id, result)| match result {
                     Ok(OpResult::Data(ZnodeData::Broker { rack, .. }, _)) => {
@@ -145,7 +148,7 @@ impl CreateTopic {
 
     fn place(&mut self, brokers: Vec<BrokerMetadata>, era: &Era, entropy: &mut dyn Entropy) -> Step {
         let Placement::Counted { partitions, replication_factor } = self.placement else {
-            unreachable!("brokers are asked for only to place replicas")
+            unreachable!("the tool reads the live brokers only if it has to place replicas")
         };
         let with_rack = brokers.iter().filter(|broker| broker.rack.is_some()).count();
         if with_rack > 0 && with_rack < brokers.len() {
@@ -157,10 +160,10 @@ impl CreateTopic {
         let start = Start::Drawn(entropy);
         self.assignment =
             assign_replicas(&brokers, partitions, i32::from(replication_factor), -1, start, era)?;
-        self.look_for_topic(era)
+        self.check_topic_exists(era)
     }
 
-    fn look_for_topic(&mut self, era: &Era) -> Step {
+    fn check_topic_exists(&mut self, era: &Era) -> Step {
         topic_name::validate_new(self.topic.name(), era)?;
         self.stage = Stage::Exists;
         Ok(Next::Ask(vec![exists(topic_path(self.topic))]))
@@ -179,9 +182,9 @@ impl CreateTopic {
     }
 }
 
-/// Refuses an assignment that cannot be.
+/// Rejects an invalid replica assignment for a new topic.
 fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> Result<(), OperatorError> {
-    /// Partition numbers are looked at from 2.3.0 on (KAFKA-7864).
+    /// Partition numbers must be consecutive from 2.3.0 on (KAFKA-7864).
     const CONSECUTIVE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 3, 0), true)];
     let refused = |message: &str| refuse(KafkaError::InvalidReplicaAssignment, message);
 
@@ -197,7 +200,7 @@ fn validate_assignment(assignment: &BTreeMap<i32, Vec<BrokerId>>, era: &Era) -> 
         return refused(&format!("Duplicate replica assignment found: Map({})", listed(lists, ", ")));
     }
     if era.release.look_up(CONSECUTIVE) == Some(&true) {
-        // By their sum, as Kafka does.
+        // Like Kafka, check only the sum of the partition numbers.
         let count = assignment.len() as i64;
         let sum: i64 =
             assignment.keys().filter(|number| **number >= 0).map(|number| i64::from(*number)).sum();

@@ -1,12 +1,14 @@
-//! Deleting a topic (`kafka-topics.sh --delete`: `TopicCommand`).
+//! Deletes a topic (`kafka-topics.sh --delete`: `TopicCommand`).
 //!
-//! 1. Read which topics there are; the topic must be one of them, and none of Kafka's own.
-//! 2. Create `/admin/delete_topics/<topic>`. It stands until the controller is done with it: the tool does not wait. A topic
-//!    that is marked already is marked.
+//! 1. List the topics. The topic must exist, and must not be an internal topic.
+//! 2. Create `/admin/delete_topics/<topic>`, which exists until the controller has handled it. The tool does not wait
+//!    for that. It also succeeds if the topic is already marked for deletion.
 //!
-//! Whether anything happens then is the controller's to decide: nothing with `delete.topic.enable=false`, which was the
-//! default up to 0.11. Left out: `--if-exists`, lists of topics; from 3.0 on the tool asks a broker, which refuses itself
-//! where deletion is off, and waits until it is done.
+//! The controller decides whether the topic is deleted. It is not with `delete.topic.enable=false`, the default up to
+//! 0.11.
+//!
+//! Left out: `--if-exists`, and lists of topics. From 3.0 on Kafka's tool sends a request to a broker, which rejects it
+//! if deletion is disabled, and waits for the deletion.
 
 use super::tool::{Next, Step, children_of, create, failed, names, only, unexpected};
 use crate::common::is_internal;
@@ -16,7 +18,7 @@ use crate::messages::zookeeper::ZkError;
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{DELETE_TOPICS, TOPICS, ZnodeData};
 
-/// A deletion to be asked for.
+/// The state of a running command that deletes a topic.
 #[derive(Clone, Debug)]
 pub(super) struct DeleteTopic {
     topic: Topic,
@@ -62,7 +64,7 @@ impl DeleteTopic {
     }
 }
 
-/// An `IllegalArgumentException`, in the words of the release.
+/// Returns the release's `IllegalArgumentException` message for a topic that does not exist.
 fn unknown(topic: &str, era: &Era) -> String {
     type Words = fn(&str) -> String;
     const WORDS: &[(Release, Words)] = &[
@@ -70,5 +72,5 @@ fn unknown(topic: &str, era: &Era) -> String {
         (Release::new(2, 2, 0), |_| "Topics in [] does not exist".to_owned()),
         (Release::new(2, 4, 0), |topic| format!("Topic '{topic}' does not exist as expected")),
     ];
-    era.release.look_up(WORDS).expect("the first entry is for all")(topic)
+    era.release.look_up(WORDS).expect("the table has an entry for the first release")(topic)
 }

@@ -1,10 +1,12 @@
-//! Electing preferred leaders (`kafka-preferred-replica-election.sh`: `PreferredReplicaLeaderElectionCommand`).
+//! Starts a preferred leader election (`kafka-preferred-replica-election.sh`: `PreferredReplicaLeaderElectionCommand`).
 //!
-//! 1. Without a list: read which partitions there are.
-//! 2. Read the topics; partitions that they do not have are left out.
-//! 3. Create `/admin/preferred_replica_election`. It stands until the controller is done with it, and only one can.
+//! 1. If no partitions are given, list all partitions.
+//! 2. Read the topics, and skip the partitions that do not exist.
+//! 3. Create `/admin/preferred_replica_election`. It exists until the controller has handled it, so only one election
+//!    runs at a time.
 //!
-//! The tool says which partitions it left out, after having started the rest; here that is its error.
+//! Kafka's tool prints the skipped partitions after it has started the election for the others. Here they are reported
+//! as the command's error.
 
 use super::tool::{
     Next, Step, assignment, children_of, create, data_of, failed, listed, names, only, shown, unexpected,
@@ -18,7 +20,7 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{PREFERRED_REPLICA_ELECTION, TOPICS, ZnodeData, partitions_path, topic_path};
 use std::collections::BTreeSet;
 
-/// A preferred replica election to be started.
+/// The state of a running command that starts a preferred leader election.
 #[derive(Clone, Debug)]
 pub(super) struct ElectPreferredLeaders {
     partitions: BTreeSet<TopicPartition>,
@@ -46,7 +48,7 @@ impl ElectPreferredLeaders {
                 self.stage = Stage::AllTopics;
                 Ok(Next::Ask(vec![children_of(TOPICS.into())]))
             }
-            Stage::Begin => Ok(self.look_for_topics()),
+            Stage::Begin => Ok(self.read_topics()),
             Stage::AllTopics => {
                 let topics: Vec<Topic> = names(only(outcome)).iter().map(|name| Topic::new(name)).collect();
                 let lists = topics.iter().map(|topic| children_of(partitions_path(*topic))).collect();
@@ -58,7 +60,7 @@ impl ElectPreferredLeaders {
                     let numbers = names(result).into_iter().filter_map(|name| name.parse().ok());
                     self.partitions.extend(numbers.map(|partition| TopicPartition { topic, partition }));
                 }
-                Ok(self.look_for_topics())
+                Ok(self.read_topics())
             }
             Stage::Existing(topics) => {
                 let mut existing = BTreeSet::new();
@@ -113,7 +115,7 @@ impl ElectPreferredLeaders {
         }
     }
 
-    fn look_for_topics(&mut self) -> Next {
+    fn read_topics(&mut self) -> Next {
         let topics: BTreeSet<Topic> = self.partitions.iter().map(|partition| partition.topic).collect();
         let reads = topics.iter().map(|topic| data_of(topic_path(*topic))).collect();
         self.stage = Stage::Existing(topics.into_iter().collect());

@@ -1,15 +1,15 @@
-//! An operator's tools (`kafka-topics.sh` and its kin, `zkCli`), as one node that talks to ZooKeeper, and to brokers where
-//! a tool never did anything else.
+//! An operator's admin tools (`kafka-topics.sh` and related scripts, `zkCli`), as one node that connects to ZooKeeper
+//! and to brokers.
 //!
-//! Each command is a tool that asks ZooKeeper, looks at the answers and asks on until it is done or refuses; what it is
-//! told in the end is one [`Delivery::Done`]. Commands wait for each other. Real tools begin a session each; this
-//! operator keeps one, and what waits for it while ZooKeeper cannot be reached waits on.
+//! Each command runs a tool that sends requests step by step until it succeeds or fails, and reports its result as one
+//! [`Delivery::Done`]. Commands run one at a time. Each real tool opens its own ZooKeeper session. This operator keeps
+//! a single session, and its commands keep waiting while ZooKeeper is unreachable.
 //!
-//! In a cluster without ZooKeeper all tools ask a broker (`controller_request`). With ZooKeeper those do that never did anything else:
-//! unclean elections, and moves that are listed and given up.
+//! In a cluster without ZooKeeper, all tools send requests to brokers (`controller_request`). With ZooKeeper, only the
+//! tools that never had a ZooKeeper mode do, such as unclean elections and listing or cancelling reassignments.
 //!
-//! Left out: other tools that came to speak to brokers (`--bootstrap-server`) while there was a ZooKeeper. What they make a broker do
-//! to it is what these do themselves.
+//! Left out: the `--bootstrap-server` mode that other tools gained in ZooKeeper clusters. In that mode a broker makes
+//! the same ZooKeeper changes that these tools make directly.
 
 mod add_partitions;
 mod at_coordinators;
@@ -48,30 +48,30 @@ use std::collections::{BTreeSet, VecDeque};
 use tool::{Next, Step, failed, only, unexpected};
 use topic_config::AlterTopicConfig;
 
-/// The session time-out of the tools.
+/// The ZooKeeper session timeout of the admin tools.
 const SESSION_TIMEOUT: Micros = Micros::from_millis(30_000);
-/// Whose calls are whose: the network's own are 0.
+/// The `CallId` part of the ZooKeeper session's requests. The network client uses part 0.
 const SESSION: u8 = 1;
 
-/// An operator at a terminal.
+/// The node that runs an operator's admin commands, one at a time.
 #[derive(Clone, Debug)]
 pub struct Operator {
     era: Era,
-    /// Whether there is a ZooKeeper; if not, all tools speak to brokers.
+    /// Whether the cluster has ZooKeeper. If not, all tools send their requests to brokers.
     has_zookeeper: bool,
     session: Session,
-    /// For tools that speak to brokers.
+    /// The network client for tools that send requests to brokers.
     client: NetworkClient,
     brokers: Vec<NodeId>,
     waiting: VecDeque<Command>,
     running: Running,
-    /// The partitions for which an unclean election was wanted, whatever came of it.
+    /// The partitions for which the operator has requested an unclean election, whether or not it succeeded.
     unclean: BTreeSet<TopicPartition>,
-    /// When a tool that speaks to brokers wants to look again.
+    /// The next wake-up time of the running tool, if that tool sends requests to brokers.
     wake_at: Time,
 }
 
-/// What runs at the terminal.
+/// The tool that the operator is currently running.
 #[derive(Clone, Debug)]
 enum Running {
     Nothing,
@@ -81,7 +81,7 @@ enum Running {
     OfBrokers(BrokerTool),
 }
 
-/// A tool that speaks to brokers.
+/// A tool that sends requests to brokers.
 #[derive(Clone, Debug)]
 enum BrokerTool {
     AtLeader(AtLeader),
@@ -120,7 +120,7 @@ impl BrokerTool {
         }
     }
 
-    /// What it prints before it ends.
+    /// Takes the output of the finished tool, if it has any.
     fn printed(&mut self) -> Option<Delivery> {
         match self {
             BrokerTool::AtLeader(tool) => tool.printed.take(),
@@ -130,7 +130,7 @@ impl BrokerTool {
     }
 }
 
-/// A tool at work.
+/// A running tool that works directly on ZooKeeper.
 #[derive(Clone, Debug)]
 enum Tool {
     CreateTopic(CreateTopic),
@@ -162,11 +162,11 @@ impl Tool {
                 Tool::ReassignPartitions(ReassignPartitions::new(targets))
             }
             Command::DeleteZnode(path) => Tool::DeleteZnode { path, asked: false },
-            other => unreachable!("not for an operator: {other:?}"),
+            other => unreachable!("the operator received a command that it does not support: {other:?}"),
         }
     }
 
-    /// Goes on with the answers to what was asked last; at first there are none.
+    /// Runs the tool's next step, given the results of its previous ZooKeeper operations (empty at the start).
     fn proceed(&mut self, outcome: Outcome, era: &Era, entropy: &mut dyn Entropy) -> Step {
         if outcome.contains(&Err(ZkError::SessionExpired)) {
             return Err(failed("Session expired either before or while waiting for connection"));
@@ -179,7 +179,7 @@ impl Tool {
             Tool::ElectPreferredLeaders(tool) => tool.proceed(outcome, era),
             Tool::ReassignPartitions(tool) => tool.proceed(outcome, era),
             Tool::DeleteZnode { path, asked: false } => {
-                // What ZooKeeper's client does not even send (`PathUtils`, `DeleteCommand`).
+                // ZooKeeper's client rejects such a path without sending a request (`PathUtils`, `DeleteCommand`).
                 if !path.starts_with('/') {
                     return Err(failed("Path must start with / character"));
                 }
@@ -198,13 +198,12 @@ impl Tool {
 }
 
 impl Operator {
-    /// The last ping of its session was elsewhere in its period.
+    /// Shifts the periodic ping of the operator's ZooKeeper session by `phase`.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.session.shift_phases(now, phase);
     }
 
-    /// An operator whose tools are of this era.
-    /// `brokers`: those that tools are told of (`--bootstrap-server`).
+    /// Creates an operator with the tools of release `era`. `brokers` is their `--bootstrap-server` list.
     pub fn new(era: Era, brokers: Vec<NodeId>) -> Operator {
         let (_, request_timeout) = at_leader::timeouts(&era);
         // The defaults of `AdminClientConfig`.
@@ -236,7 +235,7 @@ impl Operator {
         Operator { has_zookeeper: false, ..Operator::new(era, brokers) }
     }
 
-    /// Whether this operator has ever wanted anybody alive to lead a partition, whatever may be lost.
+    /// Whether the operator has ever requested an unclean election for a partition, and so accepted data loss.
     pub fn has_allowed_loss(&self, partition: TopicPartition) -> bool {
         self.unclean.contains(&partition)
     }
@@ -246,9 +245,12 @@ impl Operator {
             let SessionEvent::Answer { ticket, outcome, .. } = event else { continue };
             let Running::OfZooKeeper(asked, tool) = std::mem::replace(&mut self.running, Running::Nothing)
             else {
-                unreachable!("only a tool at work asks")
+                unreachable!("the operator received a ZooKeeper response while no ZooKeeper tool was running")
             };
-            assert_eq!(asked, ticket, "a tool asks one thing at a time");
+            assert_eq!(
+                asked, ticket,
+                "a ZooKeeper response must belong to the running tool's only pending request"
+            );
             self.run(tool, outcome, env);
         }
         self.begin_next(env);
@@ -273,13 +275,13 @@ impl Operator {
                 Some(Command::DeleteRecords { partition, before }) => {
                     let tool = AtLeader::delete_records(partition, before);
                     self.running = Running::OfBrokers(BrokerTool::AtLeader(tool));
-                    self.go_on_with_brokers(env);
+                    self.run_broker_tool(env);
                 }
                 Some(command) if !self.has_zookeeper || is_for_brokers(&command) => {
                     match ControllerRequest::new(command, self.has_zookeeper, &self.era) {
                         Ok(tool) => {
                             self.running = Running::OfBrokers(BrokerTool::OfController(Box::new(tool)));
-                            self.go_on_with_brokers(env);
+                            self.run_broker_tool(env);
                         }
                         Err(refusal) => self.end(Err(refusal), env),
                     }
@@ -291,10 +293,10 @@ impl Operator {
 
     fn begin(&mut self, tool: BrokerTool, env: &mut Env<'_>) {
         self.running = Running::OfBrokers(tool);
-        self.go_on_with_brokers(env);
+        self.run_broker_tool(env);
     }
 
-    /// What came of a connection to a broker, or time, may let a tool go on.
+    /// Handles an event on a broker connection or a wake-up, and lets the running tool continue.
     fn on_network(&mut self, input: Input, env: &mut Env<'_>) {
         let answer = self.client.handle(input, env);
         self.client.poll(env);
@@ -308,10 +310,10 @@ impl Operator {
                 return self.end(told, env);
             }
         }
-        self.go_on_with_brokers(env);
+        self.run_broker_tool(env);
     }
 
-    fn go_on_with_brokers(&mut self, env: &mut Env<'_>) {
+    fn run_broker_tool(&mut self, env: &mut Env<'_>) {
         self.wake_at = Time::NEVER;
         if let Running::OfBrokers(tool) = &mut self.running {
             match tool.proceed(&mut self.client, &self.brokers, &self.era, env) {
@@ -370,13 +372,13 @@ impl Node for Operator {
                 self.waiting.push_back(command);
                 Vec::new()
             }
-            other => unreachable!("not for an operator: {other:?}"),
+            other => unreachable!("the operator received an input that it does not support: {other:?}"),
         };
         self.on_session(events, env);
     }
 
     fn deadline(&self) -> Option<Time> {
-        // While a tool speaks to brokers, its requests may take too long; nothing else is under way.
+        // Broker requests can time out only while a tool that uses brokers is running.
         let network = match self.running {
             Running::OfBrokers(_) => self.wake_at.min(self.client.deadline(Time::ZERO)),
             _ => Time::NEVER,

@@ -1,9 +1,9 @@
-//! Where the replicas of new partitions are placed (`AdminUtils.assignReplicasToBrokers`).
+//! Places the replicas of new partitions on brokers (`AdminUtils.assignReplicasToBrokers`).
 //!
-//! 1. The brokers stand in a ring: as given, or, if they have racks, a rack's next broker after another rack's.
-//! 2. The first replica of partition `p` is the broker `start + p` steps round the ring.
-//! 3. The others follow at a distance that grows by one each time the partitions have gone round the ring.
-//! 4. With racks, a broker is passed over while its rack has a replica and some rack has none.
+//! 1. The brokers form a ring: in the given order or, if they have racks, alternating between racks.
+//! 2. The first replica of partition `p` is the broker at index `start + p` of the ring.
+//! 3. The other replicas follow after a shift, which grows by one each time the partitions wrap around the ring.
+//! 4. With racks, a broker is skipped if its rack already has a replica and another rack has none.
 
 use crate::command::OperatorError;
 use crate::era::{Era, Release};
@@ -16,17 +16,17 @@ use std::sync::Arc;
 /// A broker on which replicas can be placed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BrokerMetadata {
-    /// Its id.
+    /// The broker id.
     pub id: BrokerId,
     /// `broker.rack`.
     pub rack: Option<Arc<str>>,
 }
 
-/// Where the ring is entered.
+/// The start index and the initial replica shift for replica placement.
 pub enum Start<'a> {
-    /// Here, and with this distance to the second replica.
+    /// Use this value as both the start index and the shift.
     Fixed(usize),
-    /// Drawn: first the place, then the distance.
+    /// Choose both at random: first the start index, then the shift.
     Drawn(&'a mut dyn Entropy),
 }
 
@@ -39,7 +39,7 @@ impl Start<'_> {
     }
 }
 
-/// From 1.0 on the messages begin with a capital and end with a full stop.
+/// From 1.0 on, Kafka's placement error messages start with a capital letter and end with a full stop.
 const SENTENCES: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
 
 fn refusal(era: &Era, error: KafkaError, first: char, rest: String) -> OperatorError {
@@ -53,8 +53,8 @@ fn refusal(era: &Era, error: KafkaError, first: char, rest: String) -> OperatorE
 /// `first_partition`.
 ///
 /// # Errors
-/// Those of Kafka, in its words of the era: no partition, no replica, more replicas than brokers, racks on some brokers
-/// only.
+/// Returns Kafka's error, with the release's message, if there are no partitions, no replicas, more replicas than
+/// brokers, or racks on only some brokers.
 pub fn assign_replicas(
     brokers: &[BrokerMetadata],
     partitions: i32,
@@ -85,7 +85,7 @@ pub fn assign_replicas(
 
     let ring = if with_rack == 0 { brokers.to_vec() } else { alternating_racks(brokers) };
     let racks: BTreeSet<&Arc<str>> = ring.iter().filter_map(|broker| broker.rack.as_ref()).collect();
-    // Without racks, nothing but the distance decides: as if all stood in one.
+    // Without racks, all brokers count as one rack, so only the shift decides.
     let rack_count = racks.len().max(1);
     let entered = start.next(ring.len());
     let mut distance = start.next(ring.len());
@@ -102,7 +102,7 @@ pub fn assign_replicas(
     Ok(placed)
 }
 
-/// The replicas of one partition, the first of which is the broker at `first`.
+/// Returns the replicas of one partition, starting with the broker at index `first` of the ring.
 fn chain(
     ring: &[BrokerMetadata],
     first: usize,
@@ -114,7 +114,7 @@ fn chain(
     let mut racks = BTreeSet::from([&ring[first].rack]);
     let mut step = 0;
     while chosen.len() < replicas {
-        // Never the first broker itself: the distance round the rest of the ring is at least 1.
+        // The offset from the first replica is between 1 and `ring.len() - 1`, so that broker is never chosen again.
         let broker = &ring[(first + 1 + (distance + step) % (ring.len() - 1)) % ring.len()];
         step += 1;
         let rack_is_due = !racks.contains(&broker.rack) || racks.len() == rack_count;
@@ -126,7 +126,7 @@ fn chain(
     chosen
 }
 
-/// One broker of each rack in turn, racks by name, the brokers of a rack by id.
+/// Orders brokers by taking one from each rack in turn, with racks sorted by name and their brokers by id.
 fn alternating_racks(brokers: &[BrokerMetadata]) -> Vec<BrokerMetadata> {
     let mut by_rack: BTreeMap<&Option<Arc<str>>, Vec<&BrokerMetadata>> = BTreeMap::new();
     for broker in brokers {
@@ -158,7 +158,7 @@ mod tests {
     #[test]
     fn start_and_distance_are_drawn_in_this_order() {
         let four = brokers(&[(0, None), (1, None), (2, None), (3, None)]);
-        // Entropy counts: start 2, distance 3.
+        // The counting random source gives start index 2 and shift 3.
         let placed = assign_replicas(&four, 5, 2, -1, Start::Drawn(&mut Counting(2)), &era("2.8"))
             .expect("enough brokers");
         let lists: Vec<Vec<i32>> = placed.values().map(|list| list.iter().map(|id| id.0).collect()).collect();
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn words_are_those_of_the_release() {
+    fn error_messages_match_the_release() {
         let one = brokers(&[(0, None)]);
         let refused = |partitions, factor, release| {
             assign_replicas(&one, partitions, factor, 0, Start::Fixed(0), &era(release))

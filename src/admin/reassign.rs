@@ -1,10 +1,11 @@
-//! Moving partitions to other brokers (`kafka-reassign-partitions.sh --execute`: `ReassignPartitionsCommand`).
+//! Starts a partition reassignment (`kafka-reassign-partitions.sh --execute`: `ReassignPartitionsCommand`).
 //!
-//! 1. Look at the lists: not empty (from 0.11 on), no broker twice.
-//! 2. Read the topics: all partitions must exist. From 0.11 on so must all brokers, at this moment.
-//! 3. If `/admin/reassign_partitions` exists a reassignment is under way, and nothing is done; else create it.
+//! 1. Validate the replica lists: no duplicate brokers, and from 0.11 on no empty list.
+//! 2. Read the topics. All partitions must exist, and from 0.11 on all brokers must be registered.
+//! 3. Create `/admin/reassign_partitions`. If it exists, a reassignment is in progress and the command fails.
 //!
-//! Left out: throttles, log directories; cancelling and adding to one under way (KIP-455, through a broker).
+//! Left out: throttles, log directories, and cancelling or extending a running reassignment (KIP-455, which goes
+//! through a broker).
 
 use super::tool::{
     Next, Step, assignment, broker_ids, children_of, create, data_of, exists, failed, found, listed, names,
@@ -18,7 +19,7 @@ use crate::zookeeper::znode::{BROKER_IDS, REASSIGN_PARTITIONS, ZnodeData, topic_
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A reassignment to be started.
+/// The state of a running command that starts a partition reassignment.
 #[derive(Clone, Debug)]
 pub(super) struct ReassignPartitions {
     targets: Arc<BTreeMap<TopicPartition, Vec<BrokerId>>>,
@@ -34,7 +35,7 @@ enum Stage {
     Create,
 }
 
-/// From 0.11 on the tool refuses empty lists and brokers that are not there (KAFKA-5161).
+/// From 0.11 on the tool rejects empty replica lists and unregistered brokers (KAFKA-5161).
 const ASKS_FOR_BROKERS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
 impl ReassignPartitions {
@@ -71,7 +72,7 @@ impl ReassignPartitions {
                     self.stage = Stage::Brokers;
                     return Ok(Next::Ask(vec![children_of(BROKER_IDS.into())]));
                 }
-                Ok(self.look_for_another())
+                Ok(self.check_for_running_reassignment())
             }
             Stage::Brokers => {
                 let alive = broker_ids(names(only(outcome)));
@@ -81,7 +82,7 @@ impl ReassignPartitions {
                     let message = "The proposed assignment contains non-existent brokerIDs";
                     return Err(failed(format!("{message}: {}", listed(unknown, ","))));
                 }
-                Ok(self.look_for_another())
+                Ok(self.check_for_running_reassignment())
             }
             Stage::UnderWay => {
                 if found(outcome) {
@@ -93,7 +94,9 @@ impl ReassignPartitions {
                              override this and create a new partition assignment in addition to the existing one.",
                         ),
                     ];
-                    return Err(failed(*era.release.look_up(WORDS).expect("the first entry is for all")));
+                    return Err(failed(
+                        *era.release.look_up(WORDS).expect("the table has an entry for the first release"),
+                    ));
                 }
                 self.stage = Stage::Create;
                 let data = ZnodeData::ReassignPartitions(Arc::clone(&self.targets));
@@ -118,7 +121,9 @@ impl ReassignPartitions {
             (Release::new(2, 6, 0), "Partition reassignment list cannot be empty"),
         ];
         if self.targets.is_empty() {
-            return Err(failed(*era.release.look_up(EMPTY).expect("the first entry is for all")));
+            return Err(failed(
+                *era.release.look_up(EMPTY).expect("the table has an entry for the first release"),
+            ));
         }
         if refuses_empty_lists && self.targets.values().any(Vec::is_empty) {
             return Err(failed("Partition replica list cannot be empty"));
@@ -137,13 +142,13 @@ impl ReassignPartitions {
         Ok(())
     }
 
-    fn look_for_another(&mut self) -> Next {
+    fn check_for_running_reassignment(&mut self) -> Next {
         self.stage = Stage::UnderWay;
         Next::Ask(vec![exists(REASSIGN_PARTITIONS.into())])
     }
 }
 
-/// The brokers that stand more than once in a list.
+/// Returns the brokers that appear more than once in a replica list.
 fn duplicates(replicas: &[BrokerId]) -> BTreeSet<BrokerId> {
     let mut seen = BTreeSet::new();
     replicas.iter().copied().filter(|id| !seen.insert(*id)).collect()

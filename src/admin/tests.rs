@@ -1,4 +1,4 @@
-//! The operator against ZooKeeper.
+//! Tests of the operator's tools against ZooKeeper.
 
 use super::*;
 use crate::command::{OperatorError, Placement};
@@ -27,21 +27,21 @@ impl Tools {
         tools
     }
 
-    /// Creates a znode in the name of somebody else.
+    /// Creates a znode from a session other than the operator's.
     fn write(&mut self, path: &str, data: ZnodeData) {
         let op = Op::Create { path: path.into(), data, ephemeral: false, sequential: false };
         let answer = self.0.ask(1, ZooKeeperRequest::Op(op));
         assert!(matches!(answer, ZooKeeperAnswer::Op(Ok(_))), "{answer:?}");
     }
 
-    /// Gives a command: what the operator is told, once.
+    /// Runs a command and returns its result, which must be delivered exactly once.
     fn run(&mut self, command: Command) -> Result<(), OperatorError> {
         self.0.command(0, command);
         self.0.advance(Micros::ZERO);
         let told = std::mem::take(&mut self.0.deliveries);
         match &told[..] {
             [(0, Delivery::Done(result))] => result.clone(),
-            other => panic!("told once: {other:?}"),
+            other => panic!("expected exactly one result: {other:?}"),
         }
     }
 
@@ -87,7 +87,7 @@ const THREE: &[(i32, Option<&str>)] = &[(0, None), (1, None), (10, None)];
 #[test]
 fn a_topic_is_created_after_its_settings_were_written() {
     let mut tools = Tools::new("2.8", THREE);
-    // Entropy counts: start 0, distance 1.
+    // The counting random source gives start index 0 and shift 1.
     assert_eq!(tools.run(counted("orders", 2, 2)), Ok(()));
     assert_eq!(
         tools.show("/brokers/topics/orders").as_deref(),
@@ -105,7 +105,7 @@ fn a_topic_is_created_after_its_settings_were_written() {
 }
 
 #[test]
-fn topics_that_cannot_be_are_refused_with_kafkas_errors() {
+fn invalid_topics_are_rejected_with_kafkas_errors() {
     use KafkaError::*;
     let mut tools = Tools::new("2.8", THREE);
     assert_eq!(tools.run(counted("a.b", 1, 1)), Ok(()));
@@ -174,7 +174,7 @@ fn partitions_are_added_and_never_taken_away() {
     use KafkaError::*;
     let mut tools = Tools::new("2.8", THREE);
     assert_eq!(tools.run(assigned("t", &[(0, &[1, 10])])), Ok(()));
-    // As if placed with the first: the ring is entered at partition 0's leader, which is at index 1.
+    // Placement starts at partition 0's leader, at index 1, as if all partitions had been created together.
     assert_eq!(tools.run(add("t", 3, None)), Ok(()));
     let placed = r#"{"version":1,"partitions":{"0":[1,10],"1":[10,1],"2":[0,10]}}"#;
     assert_eq!(tools.show("/brokers/topics/t").as_deref(), Some(placed));
@@ -244,7 +244,7 @@ fn racks_count_only_if_every_broker_has_one() {
 }
 
 #[test]
-fn settings_are_changed_only_where_they_can_be() {
+fn topic_settings_are_validated_before_they_are_changed() {
     let mut tools = Tools::new("0.10.2", THREE);
     let alter = |topic: &str, settings: &[(&str, Option<&str>)]| Command::AlterTopicConfig {
         topic: Topic::new(topic),
@@ -265,7 +265,7 @@ fn settings_are_changed_only_where_they_can_be() {
     assert_eq!(tools.refused(alter("t", &[])).0, KafkaError::InvalidRequest);
     assert!(tools.0.zookeeper.children("/config/changes").is_empty());
 
-    // One goes and another comes: what is not named stays, and the brokers are told.
+    // One setting is removed and another is added. The other settings stay, and the brokers are notified.
     assert_eq!(
         tools.refused(alter("t", &[("min.insync.replica", Some("2"))])),
         (KafkaError::InvalidConfig, "Unknown Log configuration min.insync.replica.".to_owned())
@@ -311,7 +311,7 @@ fn one_preferred_election_at_a_time_and_of_partitions_that_exist() {
     assert_eq!(tools.show(path).as_deref(), Some(one));
     assert_eq!(tools.run(Command::DeleteZnode(path.to_owned())), Ok(()));
 
-    // All partitions: those the controller has made.
+    // An empty list means all partitions for which the controller has created a znode.
     tools.write("/brokers/topics/t/partitions", ZnodeData::Empty);
     tools.write("/brokers/topics/t/partitions/0", ZnodeData::Empty);
     assert_eq!(tools.run(elect(&[])), Ok(()));

@@ -1,4 +1,4 @@
-//! What the tools have in common: asking ZooKeeper step by step, and Kafka's words when it refuses.
+//! Helpers that the ZooKeeper tools share: step-by-step ZooKeeper operations, and Kafka's error messages.
 
 use crate::command::OperatorError;
 use crate::config::{BrokerConfig, ConfigError, ConfigProblem};
@@ -13,41 +13,41 @@ use std::sync::Arc;
 
 /// What a tool does next.
 pub(crate) enum Next {
-    /// Asks ZooKeeper; the answers decide how it goes on.
+    /// Send these operations to ZooKeeper. Their results are the input of the tool's next step.
     Ask(Vec<Op>),
-    /// It is done.
+    /// The tool has finished successfully.
     Done,
 }
 
-/// A step of a tool, or why it refuses.
+/// The result of one step of a tool: what it does next, or its error.
 pub(crate) type Step = Result<Next, OperatorError>;
 
-/// One read without a watch.
+/// Returns an operation that reads a znode's data without setting a watch.
 pub(super) fn data_of(path: Path) -> Op {
     Op::GetData { path, watch: false }
 }
 
-/// One look without a watch.
+/// Returns an operation that checks whether a znode exists, without setting a watch.
 pub(super) fn exists(path: Path) -> Op {
     Op::Exists { path, watch: false }
 }
 
-/// One list without a watch.
+/// Returns an operation that lists a znode's children without setting a watch.
 pub(super) fn children_of(path: Path) -> Op {
     Op::GetChildren { path, watch: false }
 }
 
-/// A new persistent znode.
+/// Returns an operation that creates a persistent znode.
 pub(super) fn create(path: Path, data: ZnodeData) -> Op {
     Op::Create { path, data, ephemeral: false, sequential: false }
 }
 
-/// A refusal whose exception has no error code of its own.
+/// Returns an operator error for an exception that has no specific error code.
 pub(super) fn failed(message: impl Into<String>) -> OperatorError {
     OperatorError { error: KafkaError::UnknownServerError, message: message.into() }
 }
 
-/// An answer of ZooKeeper that the tool has no plan for: it ends with ZooKeeper's exception.
+/// Converts a ZooKeeper error that the tool does not handle to an operator error with ZooKeeper's message.
 pub(super) fn unexpected(error: ZkError, path: &str) -> OperatorError {
     let code = match error {
         ZkError::NoNode => "NoNode",
@@ -60,37 +60,37 @@ pub(super) fn unexpected(error: ZkError, path: &str) -> OperatorError {
     failed(format!("KeeperErrorCode = {code} for {path}"))
 }
 
-/// The only answer of a step that asked once.
+/// Returns the result of a step that sent exactly one ZooKeeper operation.
 pub(super) fn only(outcome: Outcome) -> Result<OpResult, ZkError> {
     let mut results = outcome.into_iter();
     match (results.next(), results.next()) {
         (Some(result), None) => result,
-        other => unreachable!("one question has one answer: {other:?}"),
+        other => unreachable!("one ZooKeeper operation must have exactly one result: {other:?}"),
     }
 }
 
-/// Whether the znode asked for exists.
+/// Whether the result of an `exists` operation says that the znode exists.
 pub(super) fn found(outcome: Outcome) -> bool {
     matches!(only(outcome), Ok(OpResult::Exists(Some(_))))
 }
 
-/// The names listed; none if the parent does not exist.
+/// Returns the child names from the result of `children_of`, or none if the parent does not exist.
 pub(super) fn names(result: Result<OpResult, ZkError>) -> Vec<String> {
     match result {
         Ok(OpResult::Children(names)) => names,
         Err(_) => Vec::new(),
-        other => unreachable!("no list: {other:?}"),
+        other => unreachable!("expected a list of children from ZooKeeper: {other:?}"),
     }
 }
 
-/// The ids of the brokers listed, in order.
+/// Parses znode names as broker ids, and sorts them.
 pub(super) fn broker_ids(names: Vec<String>) -> Vec<BrokerId> {
     let mut ids: Vec<BrokerId> = names.iter().filter_map(|name| name.parse().ok().map(BrokerId)).collect();
     ids.sort();
     ids
 }
 
-/// The partitions of a topic whose znode was read; none if it does not exist.
+/// Returns the replica assignment from a topic's znode, or an empty one if the topic does not exist.
 pub(super) fn assignment(result: Result<OpResult, ZkError>) -> Arc<BTreeMap<i32, ReplicaAssignment>> {
     match result {
         Ok(OpResult::Data(ZnodeData::Topic(partitions), _)) => partitions,
@@ -98,7 +98,7 @@ pub(super) fn assignment(result: Result<OpResult, ZkError>) -> Arc<BTreeMap<i32,
     }
 }
 
-/// How the tools print a partition: a new way from 1.0 on.
+/// Formats a partition as the tools do: `[topic,0]` before 1.0, and `topic-0` from 1.0 on.
 pub(super) fn shown(partition: TopicPartition, era: &Era) -> String {
     const WITH_DASH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(1, 0, 0), true)];
     if era.release.look_up(WITH_DASH) == Some(&true) {
@@ -108,12 +108,12 @@ pub(super) fn shown(partition: TopicPartition, era: &Era) -> String {
     }
 }
 
-/// Several of anything, with commas.
+/// Joins items into one string, with `separator` between them.
 pub(super) fn listed<T: ToString>(items: impl IntoIterator<Item = T>, separator: &str) -> String {
     items.into_iter().map(|item| item.to_string()).collect::<Vec<String>>().join(separator)
 }
 
-/// Refuses settings that a topic of this era cannot have (`LogConfig.validate`).
+/// Rejects topic settings that are invalid in this release (`LogConfig.validate`).
 pub(super) fn validate_settings(settings: &BTreeMap<String, String>, era: &Era) -> Result<(), OperatorError> {
     if settings.is_empty() {
         return Ok(());
@@ -130,7 +130,8 @@ pub(super) fn validate_settings(settings: &BTreeMap<String, String>, era: &Era) 
             ];
             let message = match problem {
                 ConfigProblem::Unknown { .. } | ConfigProblem::NotInThisRelease { .. } => {
-                    let (before, after) = era.release.look_up(UNKNOWN).expect("the first entry is for all");
+                    let (before, after) =
+                        era.release.look_up(UNKNOWN).expect("the table has an entry for the first release");
                     format!("{before}{name}{after}")
                 }
                 ConfigProblem::BadValue { given, expected } => {
@@ -141,7 +142,7 @@ pub(super) fn validate_settings(settings: &BTreeMap<String, String>, era: &Era) 
         })
 }
 
-/// Writes a topic's settings, whether it has any yet or not (`setOrCreateEntityConfigs`).
+/// Writes a topic's config znode, and creates it if it does not exist (`setOrCreateEntityConfigs`).
 #[derive(Clone, Debug)]
 pub(super) struct WriteConfig {
     path: Path,
@@ -154,14 +155,14 @@ impl WriteConfig {
         WriteConfig { path, data: ZnodeData::Config(Arc::new(settings)), creating: false }
     }
 
-    /// The write to try now.
+    /// Returns the ZooKeeper write to try next.
     pub fn ask(&self) -> Next {
         let (path, data) = (self.path.clone(), self.data.clone());
         let op = if self.creating { create(path, data) } else { Op::SetData { path, data, version: None } };
         Next::Ask(vec![op])
     }
 
-    /// Whether it is written; if not, to be asked again.
+    /// Handles the result of the write. Returns false if the caller must try the next write.
     pub fn is_written(&mut self, outcome: Outcome) -> Result<bool, OperatorError> {
         match only(outcome) {
             Ok(_) => Ok(true),

@@ -1,8 +1,8 @@
-//! Changing a topic's settings (`kafka-configs.sh --alter --entity-type topics`: `ConfigCommand`).
+//! Changes a topic's settings (`kafka-configs.sh --alter --entity-type topics`: `ConfigCommand`).
 //!
-//! 1. Read what is set. A setting to be removed must be there.
-//! 2. Look at the name, whether the topic exists, and at the settings as they would be.
-//! 3. Write all of them to `/config/topics/<topic>`, then tell the brokers by a znode below `/config/changes`.
+//! 1. Read the current settings. A setting that is to be removed must be present.
+//! 2. Validate the topic name, check that the topic exists, and validate the resulting settings.
+//! 3. Write all settings to `/config/topics/<topic>`, then notify the brokers with a znode under `/config/changes`.
 
 use super::tool::{
     Next, Step, WriteConfig, data_of, exists, failed, found, only, unexpected, validate_settings,
@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 pub(super) struct AlterTopicConfig {
     topic: Topic,
     changes: BTreeMap<String, Option<String>>,
-    /// What will be set in the end.
+    /// The topic's complete settings after the change.
     settings: BTreeMap<String, String>,
     stage: Stage,
 }
@@ -86,7 +86,7 @@ impl AlterTopicConfig {
                 }]))
             }
             Stage::Notify => match only(outcome) {
-                // A number that exists can only be one's own, sent again after a lost connection.
+                // The sequential znode can exist only if this tool created it and retried after a lost connection.
                 Ok(_) | Err(ZkError::NodeExists) => Ok(Next::Done),
                 Err(error) => Err(unexpected(error, CONFIG_CHANGES)),
             },
@@ -111,7 +111,7 @@ impl AlterTopicConfig {
     }
 }
 
-/// The topic does not exist; an error with a code of its own from 2.7 on (KAFKA-10033).
+/// Returns the error for a topic that does not exist. It has a specific error code from 2.7 on (KAFKA-10033).
 fn no_such_topic(topic: Topic, era: &Era) -> OperatorError {
     const HAS_CODE: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 7, 0), true)];
     if era.release.look_up(HAS_CODE) == Some(&true) {

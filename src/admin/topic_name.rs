@@ -8,7 +8,7 @@ use crate::log::log_manager::METADATA_TOPIC;
 /// `MAX_NAME_LENGTH`.
 const MAX_LENGTH: usize = 249;
 
-/// From 0.11 on the messages are those of the clients' library.
+/// From 0.11 on, the error messages for topic names come from the clients library.
 const IN_CLIENTS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new_0(11, 0, 0), true)];
 
 /// Whether CreateTopics refuses the name of the metadata log, with ZooKeeper and with KRaft.
@@ -21,7 +21,7 @@ fn is_legal(letter: char) -> bool {
 /// Refuses a name with which no topic may be created.
 pub(crate) fn validate_new(name: &str, era: &Era) -> Result<(), OperatorError> {
     if name == METADATA_TOPIC && era.release.look_up(RESERVES_METADATA_TOPIC) == Some(&true) {
-        // Up to 3.8.0 Kafka answers TOPIC_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
+        // Up to 3.8.0 Kafka returns TOPIC_AUTHORIZATION_FAILED, a code that `KafkaError` does not have.
         return refuse(
             KafkaError::InvalidRequest,
             format!("Creation of internal topic {name} is prohibited."),
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_refused_in_the_words_of_the_release() {
+    fn invalid_names_are_rejected_with_the_message_of_the_release() {
         for good in ["a", "A.b_c-9", &"x".repeat(249), "..."] {
             assert_eq!(message(good, "0.10.2"), None);
             assert_eq!(message(good, "2.8"), None);

@@ -1,29 +1,29 @@
-//! What a client waits for, so that a story can say it. Nothing is decided by this.
+//! What a client is waiting for. Only stories use this; it has no effect on the client's behaviour.
 
 use crate::ids::{CallId, NodeId, Topic, TopicPartition};
 
-/// What a client cannot go on without.
+/// Something that a client needs before it can make progress.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Awaited {
-    /// The answer to a request.
+    /// The response to a request.
     Answer {
-        /// Of whom.
+        /// The node that the request was sent to.
         from: NodeId,
-        /// To which request.
+        /// The id of the request.
         call: CallId,
-        /// The partition that it writes to, if it does.
+        /// The partition that the request writes to, if any.
         written: Option<TopicPartition>,
     },
-    /// A leader that it can reach, of a partition that it writes or reads.
+    /// A reachable leader for a partition that the client writes to or reads from.
     Leader(TopicPartition),
-    /// How many partitions a topic has.
+    /// The partition count of a topic.
     Metadata(Topic),
-    /// The coordinator of its group.
+    /// The coordinator of the client's group.
     Coordinator,
-    /// The first answer of a broker that has accepted its connection.
+    /// The ApiVersions response of a broker that has accepted the client's connection.
     Versions(NodeId),
-    /// Metadata of a partition with a leader epoch as new as the one that it remembers.
+    /// Partition metadata whose leader epoch is at least the last epoch that the client has seen.
     Epoch(TopicPartition),
-    /// The commit without which it does not join its group again.
+    /// An offset commit that must complete before the consumer rejoins its group.
     Commit,
 }

@@ -1,13 +1,13 @@
-//! How long to wait before trying again (`ExponentialBackoff`; KIP-144 for connections, KIP-580 for requests).
+//! The back-off before a retry (`ExponentialBackoff`; KIP-144 for connections, KIP-580 for requests).
 
 use crate::node::{Entropy, Purpose};
 use crate::time::Micros;
 
-/// A wait that doubles with every failure, up to a longest one, and differs by up to a fifth from client to client.
+/// A back-off that doubles with every failure, up to a maximum, with a random jitter of up to 20%.
 ///
-/// If the longest wait is no longer than the first one, it is the same every time and nothing is drawn: so it was for
-/// connections before 0.11 and for requests before 3.7. The longest wait is never exceeded (older releases let the
-/// jitter exceed it by a fifth).
+/// If the maximum is not greater than the initial back-off, the back-off is constant and uses no random number. That
+/// applies to connections before 0.11 and to requests before 3.7. The maximum is never exceeded (in older Kafka
+/// releases the jitter can exceed it by 20%).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ExponentialBackoff {
     first: Micros,
@@ -15,22 +15,22 @@ pub struct ExponentialBackoff {
 }
 
 impl ExponentialBackoff {
-    /// From `first` on, doubling up to `longest`.
+    /// Creates a back-off that starts at `first` and doubles up to `longest`.
     pub fn new(first: Micros, longest: Micros) -> ExponentialBackoff {
         ExponentialBackoff { first: first.min(longest), longest }
     }
 
-    /// Whether the wait after `failures` earlier failures is still below the longest one, apart from jitter.
+    /// Whether the back-off after `failures` earlier failures is still below the maximum, ignoring jitter.
     pub(super) fn is_growing(&self, failures: u32) -> bool {
         Micros(self.first.0.saturating_mul(1 << failures.min(40))) < self.longest
     }
 
-    /// The wait after `failures` failures that went before this one.
+    /// Returns the back-off for a failure that follows `failures` earlier failures.
     pub fn wait(&self, failures: u32, entropy: &mut dyn Entropy) -> Micros {
         if self.first == self.longest || self.first == Micros::ZERO {
             return self.first;
         }
-        // 2^40 microseconds are twelve days: no wait needs more doublings.
+        // 2^40 microseconds is twelve days, so no back-off needs more than 40 doublings.
         let doubled = Micros(self.first.0.saturating_mul(1 << failures.min(40))).min(self.longest);
         let fifth = doubled.0 / 5;
         let jitter = entropy.draw(Purpose::BackOff) % (2 * fifth + 1);
@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn waits_double_up_to_the_longest() {
+    fn back_off_doubles_up_to_the_maximum() {
         let backoff = ExponentialBackoff::new(Micros(50_000), Micros(1_000_000));
         let shortest: Vec<_> =
             (0..7).map(|failures| backoff.wait(failures, &mut Fixed(0)).0 / 1000).collect();

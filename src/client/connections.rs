@@ -1,17 +1,19 @@
-//! A client's connections: in what state each is, what is in flight on it, and when to try again
-//! (`ClusterConnectionStates`, `InFlightRequests`).
+//! A client's connections: the state of each, its in-flight requests, and when to reconnect (`ClusterConnectionStates`,
+//! `InFlightRequests`).
 //!
 //! ```text
 //! Disconnected -> Connecting -> Ready -> Lost -> Disconnected
 //!       ^_____________|  |________|_____________^
 //! ```
 //!
-//! - *Disconnected*: nothing to the peer; after a loss not before its back-off has passed.
-//! - *Connecting*: asked for; from 2.7 on given up after `socket.connection.setup.timeout.ms` (KIP-601).
-//! - *CheckingApiVersions*: between these two, if the peer is frozen; given up after `request.timeout.ms`.
-//! - *Ready*: requests can be sent, as many at once as the client allows.
-//! - *Lost*: a call was answered with "disconnected", so everything in flight is lost, but the channel's own event is
-//!   still to come; until then it cannot be opened again.
+//! - *Disconnected*: there is no connection. After a failure, the client waits for the reconnect back-off.
+//! - *Connecting*: the client is opening the connection. From 2.7 on, the attempt times out after
+//!   `socket.connection.setup.timeout.ms` (KIP-601).
+//! - *CheckingApiVersions*: between *Connecting* and *Ready*, if the peer is frozen. Times out after
+//!   `request.timeout.ms`.
+//! - *Ready*: requests can be sent, up to the client's limit of in-flight requests.
+//! - *Lost*: a request failed with "disconnected", so all in-flight requests are lost, but the channel's disconnect
+//!   event has not arrived yet. The connection cannot be reopened before that event.
 
 use crate::era::Era;
 use crate::ids::{CallId, NodeId};
@@ -19,12 +21,12 @@ use crate::node::Channel;
 use crate::time::Time;
 use std::collections::VecDeque;
 
-/// Where a connection leads. A consumer speaks with its coordinator on another than the one it fetches on.
+/// The destination of a connection. A consumer uses separate connections for its coordinator and for fetching.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Route {
     /// The peer.
     pub node: NodeId,
-    /// Which connection to it.
+    /// Which of the connections to the peer is meant.
     pub channel: Channel,
 }
 
@@ -38,60 +40,74 @@ impl From<NodeId> for Route {
 #[derive(Clone, PartialEq, Debug)]
 #[allow(clippy::large_enum_variant, reason = "nearly every connection is ready")]
 pub enum ConnectionState {
-    /// Not connected; may connect from this time on.
+    /// Not connected.
     Disconnected {
-        /// When the back-off is over.
+        /// The time at which the reconnect back-off ends.
         retry_at: Time,
     },
-    /// Connecting; given up at this time.
+    /// The connection is being opened.
     Connecting {
-        /// Never, before 2.7.
+        /// The time at which the connection attempt times out. Before 2.7 it never does.
         give_up_at: Time,
     },
-    /// Accepted by a peer that has not answered ApiVersions yet.
+    /// The peer has accepted the connection but has not responded to ApiVersions yet.
     CheckingApiVersions {
-        /// When that request times out.
+        /// The time at which the ApiVersions request times out.
         give_up_at: Time,
     },
-    /// Connected to a peer of this era.
+    /// Connected, and ready for requests.
     Ready {
-        /// The peer's era.
+        /// The peer's release and rules.
         peer: Era,
-        /// The cluster's level of `transaction.version`, as it was when the connection was made.
+        /// The cluster's `transaction.version` feature level at the time when the connection was established.
         transaction_version: i16,
     },
-    /// Lost, but not closed yet.
+    /// The connection has failed, but the channel's disconnect event has not arrived yet.
     Lost,
+}
+
+impl ConnectionState {
+    /// Whether a connection may move from this state to `target`.
+    fn is_transition_valid(&self, target: &ConnectionState) -> bool {
+        use ConnectionState::{CheckingApiVersions, Connecting, Disconnected, Lost, Ready};
+        match target {
+            Connecting { .. } => matches!(self, Disconnected { .. }),
+            CheckingApiVersions { .. } => matches!(self, Connecting { .. }),
+            Ready { .. } => matches!(self, Connecting { .. } | CheckingApiVersions { .. }),
+            Lost => !matches!(self, Disconnected { .. } | Lost),
+            Disconnected { .. } => !matches!(self, Disconnected { .. }),
+        }
+    }
 }
 
 /// A request in flight.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct InFlightRequest {
-    /// The call.
+    /// The id of the request.
     pub call: CallId,
-    /// When its time is over.
+    /// The time at which the request times out.
     pub expires_at: Time,
 }
 
-/// One connection.
+/// A client's connection to one peer.
 #[derive(Clone, Debug)]
 pub struct Connection {
-    /// Where it leads.
+    /// The peer and the channel of the connection.
     pub route: Route,
-    /// Its state.
+    /// The state of the connection.
     pub state: ConnectionState,
-    /// When it was last asked for.
+    /// The time of the last connection attempt.
     pub last_attempt: Time,
-    /// Losses and failures since it last stood.
+    /// The number of disconnects and failed attempts since the connection was last established.
     pub failures: u32,
-    /// Failed attempts since it last stood: lengthens the time an attempt is given.
+    /// The number of failed attempts since the connection was last established. Increases the setup timeout.
     pub setup_failures: u32,
-    /// In order of sending; answers come in the same order.
+    /// The in-flight requests, in the order in which they were sent. Responses arrive in the same order.
     pub in_flight: VecDeque<InFlightRequest>,
 }
 
 impl Connection {
-    /// A connection to a peer that nobody has tried yet.
+    /// Creates a disconnected connection with no earlier attempts.
     pub fn new(route: Route) -> Connection {
         Connection {
             route,
@@ -103,7 +119,24 @@ impl Connection {
         }
     }
 
-    /// The peer's era, while connected.
+    /// Changes the state of the connection. Panics if the transition is invalid, so callers must first discard late
+    /// channel events.
+    pub(super) fn transition_to(&mut self, target: ConnectionState) {
+        assert!(
+            self.state.is_transition_valid(&target),
+            "a client's connection to {:?} made an invalid transition from {:?} to {target:?}",
+            self.route,
+            self.state
+        );
+        assert!(
+            self.in_flight.is_empty() || matches!(target, ConnectionState::Lost),
+            "a client's connection to {:?} moved to {target:?} with requests in flight",
+            self.route
+        );
+        self.state = target;
+    }
+
+    /// Returns the peer's release and rules, if the connection is ready.
     pub fn peer(&self) -> Option<&Era> {
         match &self.state {
             ConnectionState::Ready { peer, .. } => Some(peer),
@@ -116,12 +149,12 @@ impl Connection {
         matches!(self.state, ConnectionState::Ready { .. }) && self.in_flight.len() < max_in_flight
     }
 
-    /// Whether it may be opened now (`canConnect`).
+    /// Whether the connection may be opened now (`canConnect`).
     pub fn can_connect(&self, now: Time) -> bool {
         matches!(self.state, ConnectionState::Disconnected { retry_at } if retry_at <= now)
     }
 
-    /// Whether it is being opened.
+    /// Whether the connection is being opened.
     pub fn is_connecting(&self) -> bool {
         matches!(self.state, ConnectionState::Connecting { .. })
     }
@@ -131,13 +164,12 @@ impl Connection {
         !matches!(self.state, ConnectionState::Disconnected { .. } | ConnectionState::Lost)
     }
 
-    /// Whether it waits for the answer to ApiVersions.
+    /// Whether the connection is waiting for the ApiVersions response.
     pub fn checks_versions(&self) -> bool {
         matches!(self.state, ConnectionState::CheckingApiVersions { .. })
     }
 
-    /// When something about it must be looked at without an event: the oldest request, or the attempt, has had its
-    /// time.
+    /// Returns the time at which the connection attempt or the oldest in-flight request times out.
     #[inline]
     pub fn gives_up_at(&self) -> Time {
         match self.state {

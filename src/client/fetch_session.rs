@@ -1,26 +1,27 @@
-//! What a fetcher remembers of its session with a broker, so that a request names only what has changed since the last
+//! The fetcher's side of an incremental fetch session, in which a request lists only the partitions that have changed
 //! (`FetchSessionHandler`, KIP-227). Consumers and followers have one for each broker that they fetch from.
 //!
 //! ```text
-//!   all partitions --(answer with a session)--> changes only --(refused, or lost with its connection)--> all partitions
+//!   full fetch --(response with a session id)--> incremental fetch --(session error or disconnect)--> full fetch
 //! ```
 //!
-//! A broker that keeps no session for this fetcher answers without one, and every request names all partitions. So does one
-//! that knows no sessions (up to 1.0).
+//! If the broker creates no session for the fetcher, its response has no session id, and every request lists all
+//! partitions. Brokers up to 1.0 have no fetch sessions and always respond that way.
 //!
-//! Left out: that a consumer which closes ends its sessions (KAFKA-7109, from 3.5 on): brokers forget them in time. That an
-//! answer of a client's background thread may be taken in after the next request is built (KAFKA-8052, up to 2.2).
+//! Left out: a consumer that closes does not close its sessions (KAFKA-7109, from 3.5 on), so brokers evict them later.
+//! The race in which a client's background thread handles a response after the next request is built (KAFKA-8052, up to
+//! 2.2).
 
 use crate::error::KafkaError;
 use crate::ids::TopicPartition;
 use crate::messages::fetch::{FetchMetadata, FetchPartition, FetchRequest, FetchResponse};
 
-/// A session, seen by the fetcher.
+/// The fetcher's state of a fetch session with one broker.
 #[derive(Clone, Debug)]
 pub struct FetchSessionHandler {
-    /// Of the next request.
+    /// The session id and epoch of the next request.
     next: FetchMetadata,
-    /// What is read, in the order in which the broker has come to know it.
+    /// The partitions of the session, in the order in which they were added to it.
     partitions: Vec<FetchPartition>,
 }
 
@@ -31,23 +32,26 @@ impl Default for FetchSessionHandler {
 }
 
 impl FetchSessionHandler {
-    /// Whether the broker reads partitions for this fetcher that must be taken back if nothing is to be read now.
+    /// Whether the session has partitions, which must be removed from it if the fetcher has nothing to fetch.
     pub fn is_open(&self) -> bool {
         !self.next.is_full() && !self.partitions.is_empty()
     }
 
-    /// What the last request asked for a partition.
+    /// Returns the fetch parameters that the session holds for a partition.
     pub fn asked(&self, partition: TopicPartition) -> Option<FetchPartition> {
         self.partitions.iter().find(|asked| asked.partition == partition).copied()
     }
 
-    /// Makes a request read what the last one read. Not while the next must name all partitions.
+    /// Makes `request` an incremental fetch with no changes. Must not be called when a full fetch is due.
     pub fn repeat(&self, request: &mut FetchRequest) {
-        debug_assert!(!self.next.is_full(), "the broker has to be told what to read");
+        debug_assert!(
+            !self.next.is_full(),
+            "a fetch session cannot repeat its last request when a full fetch is due"
+        );
         request.session = Some(self.next);
     }
 
-    /// Makes a request read these partitions, whatever earlier ones of the session have said.
+    /// Fills in `request` so that it fetches exactly the `wanted` partitions, as a full or an incremental fetch.
     pub fn fill(&mut self, request: &mut FetchRequest, wanted: &[FetchPartition]) {
         request.session = Some(self.next);
         if self.next.is_full() {
@@ -59,7 +63,7 @@ impl FetchSessionHandler {
         if self.partitions == wanted {
             return;
         }
-        // Both lists are nearly always in the same order, so that the next is where the last was, and one further.
+        // Both lists nearly always have the same order, so each search starts just after the previous match.
         let mut place = 0;
         let mut changed = Vec::new();
         self.partitions.retain_mut(|known| match find(wanted, known.partition, &mut place) {
@@ -90,7 +94,7 @@ impl FetchSessionHandler {
         }
     }
 
-    /// A request was answered. False if the answer says nothing of any partition, because of its session.
+    /// Updates the session from a response. Returns false if the response has a session error and no partition data.
     pub fn on_response(&mut self, response: &FetchResponse) -> bool {
         self.next = match (response.error, response.session) {
             (Some(KafkaError::FetchSessionIdNotFound), _) | (None, FetchMetadata::NO_SESSION) => {
@@ -102,13 +106,13 @@ impl FetchSessionHandler {
         response.error.is_none()
     }
 
-    /// The next request names all partitions, and would like another session: this one was lost with its connection.
+    /// Makes the next request a full fetch that asks for a new session. Called when the connection was lost.
     pub fn begin_anew(&mut self) {
         self.next = self.next.anew();
     }
 }
 
-/// A partition's entry, looked for from `place` on, which then stands behind it.
+/// Finds a partition's entry, searching from index `place` first, and sets `place` to the index after the entry.
 #[inline]
 fn find<'a>(
     wanted: &'a [FetchPartition],
@@ -141,7 +145,7 @@ mod tests {
         }
     }
 
-    /// What is sent when these are wanted: session and epoch, partitions, forgotten ones.
+    /// Describes the request for the `wanted` partitions: session id, epoch, partitions and forgotten partitions.
     fn sent(handler: &mut FetchSessionHandler, wanted: &[FetchPartition]) -> String {
         let mut request = FetchRequest {
             isolation: Default::default(),
@@ -169,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn only_changes_are_named_until_the_session_is_gone() {
+    fn requests_are_incremental_until_the_session_is_not_found() {
         let mut handler = FetchSessionHandler::default();
         let [a, b, c] = [at("t-0", 0), at("t-1", 0), at("t-2", 0)];
         assert_eq!(sent(&mut handler, &[a, b]), "0/0 t-0@0 t-1@0");
@@ -185,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_went_wrong_ends_the_session() {
+    fn an_error_or_a_disconnect_ends_the_session() {
         for (what, session) in [("refused", 7), ("lost", 7), ("ended by the broker", 0)] {
             let mut handler = FetchSessionHandler::default();
             let a = at("t-0", 0);

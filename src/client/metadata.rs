@@ -1,15 +1,15 @@
-//! What a client knows of the cluster: brokers, leaders and their epochs, and when to ask again (`Metadata`).
+//! A client's view of the cluster: brokers, partition leaders and their epochs, and when to refresh them (`Metadata`).
 //!
-//! 1. A client *wants* topics: a producer those it sends to, a consumer those it is assigned. Nothing is asked before. Who
-//!    subscribes to a pattern asks for all topics there are.
-//! 2. An update is due when somebody *requests* one (a leader is unknown or refused, a connection broke), or when the
-//!    last one is `metadata.max.age.ms` old; but not before the back-off since the last answer has passed. A topic that
-//!    is wanted for the first time does not wait for the back-off.
-//! 3. Every answer replaces brokers and topics whole. From 2.2 on a partition's older leader epoch does not replace a
-//!    newer one (rule `metadata-epochs`).
-//! 4. An answer that names no broker counts as none.
-//! 5. A consumer goes on asking for topics that are missing (rule `missing-topic`).
-//! 6. From 3.7 on a former leader names the new one in its refusal, and the client goes there (KIP-951).
+//! 1. A client requests metadata for the topics that it *wants*: a producer the topics it sends to, a consumer the
+//!    topics it is assigned. It sends no request before it wants a topic. A pattern subscription requests all topics.
+//! 2. An update is due when one is *requested* (a leader is unknown or rejected a request, or a connection failed), or
+//!    when the metadata is `metadata.max.age.ms` old, but not before the back-off since the last response has passed. A
+//!    newly wanted topic does not wait for the back-off.
+//! 3. Every response replaces all brokers and topics. From 2.2 on, an older leader epoch of a partition does not
+//!    replace a newer one (rule `metadata-epochs`).
+//! 4. A response without brokers counts as a failed update.
+//! 5. A consumer keeps requesting metadata for missing topics (rule `missing-topic`).
+//! 6. From 3.7 on, a former leader names the new leader in its error response, and the client uses it (KIP-951).
 //! 7. A client that rebootstraps forgets all brokers, topics and leaders. A producer also forgets idle topics.
 //!
 //! Left out: requests for new topics only (KIP-526). The leader's address in an error response (KIP-951). Refreshing
@@ -34,29 +34,29 @@ use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A leader that can be talked to (`LeaderAndEpoch`).
+/// A partition leader whose address is known (`LeaderAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Leader {
-    /// Who leads.
+    /// The leader's broker id.
     pub broker: BrokerId,
-    /// Where it is.
+    /// The node that the leader runs on.
     pub node: NodeId,
-    /// Its epoch, where metadata tells it.
+    /// The leader epoch, if the metadata includes it.
     pub epoch: Option<LeaderEpoch>,
 }
 
-/// A leader that changed: partition, who leads now, in which epoch.
+/// A leader change: the partition, its new leader, and the new leader epoch.
 pub type LeaderChange = (TopicPartition, Option<BrokerId>, Option<LeaderEpoch>);
 
-/// What is known of one partition.
+/// The cached metadata of one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct KnownPartition {
     leader: Option<BrokerId>,
-    /// The epoch of that leader.
+    /// The leader epoch of `leader`.
     epoch: Option<LeaderEpoch>,
-    /// The newest epoch heard of by any way. If it is newer than `epoch`, the leader is out of date and not used.
+    /// The newest leader epoch seen in any response. If it is newer than `epoch`, `leader` is stale and is not used.
     seen: Option<LeaderEpoch>,
-    /// Whether the last answer was not believed, since its epoch was older.
+    /// Whether the last Metadata response for the partition was ignored because its leader epoch was stale.
     is_doubted: bool,
 }
 
@@ -67,44 +67,45 @@ pub struct Metadata {
     overtaken: OvertakenMetadata,
     back_off: ExponentialBackoff,
     max_age: Micros,
-    /// Whom to ask: the bootstrap list until the first answer, then the brokers named in the last one.
+    /// The nodes to request metadata from: `bootstrap.servers` at first, then the brokers of the last response.
     nodes: Vec<NodeId>,
-    /// That list, if it is gone back to when nobody else can be asked (KIP-899).
+    /// The nodes of `bootstrap.servers`, if the client rebootstraps when no known broker is available (KIP-899).
     bootstrap: Option<Vec<NodeId>>,
-    /// In order of id.
+    /// The known brokers and their nodes, sorted by broker id.
     brokers: Vec<(BrokerId, NodeId)>,
-    /// The topics wanted, and how many partitions each has, as far as known.
+    /// The wanted topics, each with its partition count if that is known.
     topics: BTreeMap<Topic, Option<i32>>,
-    /// The ids of those that the last answer knew.
+    /// The topic ids from the last Metadata response.
     topic_ids: BTreeMap<Topic, TopicId>,
-    /// Whether it goes on asking for topics that are missing, and how often it has in vain.
+    /// Whether the client keeps requesting metadata for missing topics.
     awaits_topics: bool,
-    in_vain: u32,
+    /// The number of consecutive Metadata responses in which a wanted topic was missing.
+    missing_topic_responses: u32,
     /// When the topics of a producer expire. Other clients keep their topics.
     idle_topics: Option<IdleTopics>,
-    /// All topics that match are wanted, too.
+    /// The subscription pattern. All topics that match it are wanted too.
     pattern: Option<TopicPattern>,
     partitions: PartitionMap<KnownPartition>,
     /// The racks of the replicas of each partition, if any broker has a rack.
     racks: BTreeMap<TopicPartition, Vec<Option<Arc<str>>>>,
-    /// Somebody asked for an update.
+    /// Whether a metadata update has been requested.
     requested: bool,
-    /// Since the last question a topic was wanted for the first time.
+    /// Whether a topic has been added since the last Metadata request.
     new_topics: bool,
-    /// Not before this time, but for new topics.
+    /// The end of the metadata back-off. Only a new topic causes an earlier request.
     not_before: Time,
-    /// When what is known is too old.
+    /// The time at which the metadata reaches `metadata.max.age.ms`.
     expires_at: Time,
-    /// Questions that went without an answer since the last answer.
+    /// The number of failed updates since the last successful one.
     failures: u32,
-    /// Counts the answers.
+    /// A counter that increases whenever the metadata is replaced.
     version: u64,
-    /// The next answer becomes too old so much earlier.
+    /// How much earlier than usual the next response expires. Set by `shift_phases`.
     ahead: Micros,
 }
 
 impl Metadata {
-    /// Nothing known but where some brokers are.
+    /// Creates metadata that contains only the `bootstrap` nodes.
     pub fn new(era: &Era, back_off: ExponentialBackoff, max_age: Micros, bootstrap: Vec<NodeId>) -> Metadata {
         Metadata {
             rule: era.rules.metadata_epochs,
@@ -118,7 +119,7 @@ impl Metadata {
             topics: BTreeMap::new(),
             topic_ids: BTreeMap::new(),
             awaits_topics: false,
-            in_vain: 0,
+            missing_topic_responses: 0,
             idle_topics: None,
             pattern: None,
             partitions: PartitionMap::default(),
@@ -132,12 +133,12 @@ impl Metadata {
         }
     }
 
-    /// The same for one that goes on asking for topics that are missing, or does not.
+    /// Sets whether the client keeps requesting metadata for missing topics.
     pub fn await_topics(&mut self, awaits: bool) {
         self.awaits_topics = awaits;
     }
 
-    /// What it knows, or will know first, is older than it seems.
+    /// Shifts the periodic refresh: the current metadata, or else the first response, expires earlier by `phase`.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let age = phase(Periodic::Metadata, self.max_age);
         match self.expires_at {
@@ -146,7 +147,7 @@ impl Metadata {
         }
     }
 
-    /// Begins with the first list again whenever nobody else can be asked.
+    /// Enables rebootstrapping: saves the bootstrap nodes, to return to when no known broker is available.
     pub fn remember_bootstrap(&mut self) {
         self.bootstrap = Some(self.nodes.clone());
     }
@@ -201,17 +202,17 @@ impl Metadata {
         }
     }
 
-    /// Whom to ask.
+    /// Returns the nodes that the client can request metadata from.
     pub fn nodes(&self) -> &[NodeId] {
         &self.nodes
     }
 
-    /// Counts the answers: whoever has seen this version has seen all that is known.
+    /// Returns a counter that increases whenever the metadata is replaced, so that callers can detect updates.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// Adds a topic to those wanted.
+    /// Adds a topic to the client's metadata requests. A new topic triggers an update at once.
     pub fn want(&mut self, topic: Topic) {
         if let std::collections::btree_map::Entry::Vacant(entry) = self.topics.entry(topic) {
             entry.insert(None);
@@ -219,12 +220,12 @@ impl Metadata {
         }
     }
 
-    /// Adds a topic to those wanted, without asking for it now.
+    /// Adds a topic to the client's metadata requests without triggering an update.
     pub fn want_later(&mut self, topic: Topic) {
         self.topics.entry(topic).or_insert(None);
     }
 
-    /// Wants all topics that match and no others, from the next answer on.
+    /// Tracks exactly the topics that match `pattern`, from the next Metadata response on.
     pub fn want_matching(&mut self, pattern: TopicPattern) {
         let matching: Vec<Topic> =
             self.topics.keys().copied().filter(|topic| pattern.matches(*topic)).collect();
@@ -234,29 +235,29 @@ impl Metadata {
         self.new_topics = true;
     }
 
-    /// Whether topics are wanted because they match.
+    /// Whether the client tracks topics by a subscription pattern.
     pub fn has_pattern(&self) -> bool {
         self.pattern.is_some()
     }
 
-    /// The topics there are that match, if some are wanted because they do.
+    /// Returns the existing topics that match the subscription pattern, or `None` if there is no pattern.
     pub fn matching(&self) -> Option<Vec<Topic>> {
         let pattern = self.pattern.as_ref()?;
         let there = self.topics.iter().filter(|(topic, count)| count.is_some() && pattern.matches(**topic));
         Some(there.map(|(topic, _)| *topic).collect())
     }
 
-    /// Whether it is to be asked for, and not answered yet.
+    /// Whether a metadata update has been requested and has not completed yet.
     pub fn is_awaited(&self) -> bool {
         self.requested || self.new_topics
     }
 
-    /// Whether the back-off since the last answer is over (`timeToAllowUpdate`).
+    /// Whether the back-off since the last Metadata response has passed (`timeToAllowUpdate`).
     pub fn allows_update(&self, now: Time) -> bool {
         self.not_before <= now
     }
 
-    /// Wants these topics and no others.
+    /// Tracks exactly these topics, and drops the metadata of all others.
     pub fn want_only(&mut self, topics: impl Iterator<Item = Topic>) {
         self.pattern = None;
         let former = std::mem::take(&mut self.topics);
@@ -269,13 +270,13 @@ impl Metadata {
         self.partitions.retain(|partition| topics.contains_key(&partition.topic));
     }
 
-    /// Asks for an update as soon as the back-off allows.
+    /// Requests a metadata update as soon as the back-off allows.
     pub fn request_update(&mut self) {
         self.requested = true;
     }
 
-    /// A leader epoch was seen in an answer to something else: if it is newer, the leader known is out of date
-    /// (`updateLastSeenEpochIfNewer`).
+    /// Records a leader epoch from a response other than Metadata. If the epoch is newer, the cached leader becomes
+    /// stale (`updateLastSeenEpochIfNewer`).
     pub fn saw_epoch(&mut self, partition: TopicPartition, epoch: LeaderEpoch) {
         if !self.rule.remembers_epochs() {
             return;
@@ -288,12 +289,13 @@ impl Metadata {
         }
     }
 
-    /// The topics wanted, and how many partitions each has, as far as known.
+    /// Returns the tracked topics, each with its partition count if that is known.
     pub fn topics(&self) -> impl Iterator<Item = (Topic, Option<i32>)> {
         self.topics.iter().map(|(topic, count)| (*topic, *count))
     }
 
-    /// The application commits an offset of this epoch. Says whether the leader counts as outdated because of that.
+    /// Records the leader epoch of an offset that the application commits. Returns whether this made the cached leader
+    /// stale.
     pub fn commits_epoch(
         &mut self,
         partition: TopicPartition,
@@ -310,7 +312,7 @@ impl Metadata {
         doubts
     }
 
-    /// A refusal names the leader (`updatePartitionLeadership`). Returns that leader if it is news.
+    /// Applies the leader named in an error response (`updatePartitionLeadership`). Returns it if its epoch is newer.
     pub fn hear_of_leader(&mut self, partition: TopicPartition, named: CurrentLeader) -> Option<Leader> {
         self.node_of(named.leader?)?;
         let epoch = Some(named.epoch);
@@ -339,31 +341,31 @@ impl Metadata {
         self.topic_ids.get(&topic).copied()
     }
 
-    /// How many partitions a topic has, if that is known.
+    /// Returns the partition count of a topic, if it is known.
     pub fn partition_count(&self, topic: Topic) -> Option<i32> {
         self.topics.get(&topic).copied().flatten()
     }
 
-    /// The leader of a partition, if there is one that is not known to be out of date and whose place is known.
+    /// Returns the leader of a partition, unless there is none, it is stale, or its address is unknown.
     pub fn leader(&self, partition: TopicPartition) -> Option<Leader> {
         let known = self.partitions.get(partition)?;
         let broker = known.leader.filter(|_| known.seen == known.epoch)?;
         Some(Leader { broker, node: self.node_of(broker)?, epoch: known.epoch })
     }
 
-    /// Whether it has passed over what it was told last of a partition, since it remembers a newer leader epoch.
+    /// Whether the client ignored the last metadata for a partition because it has seen a newer leader epoch.
     pub fn doubts(&self, partition: TopicPartition) -> bool {
         self.partitions.get(partition).is_some_and(|known| known.is_doubted)
     }
 
-    /// Where a broker is, if it is alive as far as known.
+    /// Returns the node of a broker, if the last Metadata response listed the broker.
     pub fn node_of(&self, broker: BrokerId) -> Option<NodeId> {
         let index = self.brokers.binary_search_by_key(&broker, |(id, _)| *id).ok()?;
         Some(self.brokers[index].1)
     }
 
-    /// When the next update is due (`timeToNextUpdate`); never while nothing is wanted. A producer that has forgotten
-    /// all its topics still refreshes the list of brokers.
+    /// Returns when the next update is due (`timeToNextUpdate`): never, while the client tracks no topics. A producer
+    /// that has forgotten all its topics still refreshes the list of brokers.
     #[inline]
     pub fn due_at(&self) -> Time {
         if self.topics.is_empty()
@@ -380,14 +382,14 @@ impl Metadata {
         }
     }
 
-    /// The question to ask now.
+    /// Builds the next Metadata request.
     pub fn request(&mut self) -> MetadataRequest {
         self.new_topics = false;
         let named = || self.topics.keys().copied().collect();
         MetadataRequest { topics: self.pattern.is_none().then(named) }
     }
 
-    /// The question went without an answer (`failedUpdate`).
+    /// Records a failed metadata update and starts the back-off (`failedUpdate`).
     pub fn failed(&mut self, env: &mut Env<'_>) {
         self.not_before = env.now + self.back_off.wait(self.failures, env.entropy);
         self.failures += 1;
@@ -395,7 +397,7 @@ impl Metadata {
         self.requested = true;
     }
 
-    /// Takes an answer of this API version. Returns the leaders that are other than before, if anybody wants to know.
+    /// Applies a Metadata response of API version `version`. Returns the leader changes, if notes are being recorded.
     pub fn update(&mut self, answer: MetadataResponse, version: i16, env: &mut Env<'_>) -> Vec<LeaderChange> {
         if answer.brokers.is_empty() {
             self.failed(env);
@@ -415,7 +417,8 @@ impl Metadata {
         self.forget_idle_topics(env);
         if let Some(pattern) = &self.pattern {
             self.topics.values_mut().for_each(|count| *count = None);
-            let new = answer.topics.iter().map(|told| told.topic).filter(|topic| pattern.matches(*topic));
+            let new =
+                answer.topics.iter().map(|reported| reported.topic).filter(|topic| pattern.matches(*topic));
             new.for_each(|topic| *self.topics.entry(topic).or_insert(None) = None);
         }
         let mut changes = Vec::new();
@@ -436,8 +439,8 @@ impl Metadata {
                 self.partitions.retain(|partition| partition.topic != topic.topic);
             }
             *count = partitions.iter().map(|partition| partition.partition + 1).max();
-            for told in partitions {
-                let partition = TopicPartition { topic: topic.topic, partition: told.partition };
+            for reported in partitions {
+                let partition = TopicPartition { topic: topic.topic, partition: reported.partition };
                 if !answer.racks.is_empty() {
                     let rack = |replica: &BrokerId| {
                         answer
@@ -446,9 +449,9 @@ impl Metadata {
                             .find(|(broker, _)| broker == replica)
                             .map(|(_, rack)| rack.clone())
                     };
-                    self.racks.insert(partition, told.replicas.iter().map(rack).collect());
+                    self.racks.insert(partition, reported.replicas.iter().map(rack).collect());
                 }
-                let change = self.update_partition(partition, &told, version);
+                let change = self.update_partition(partition, &reported, version);
                 changes.extend(change.filter(|_| env.notes_wanted));
             }
         }
@@ -461,34 +464,36 @@ impl Metadata {
         }
         if misses && self.awaits_topics {
             self.requested = true;
-            self.not_before = env.now + self.back_off.wait(self.in_vain, env.entropy);
-            self.in_vain += 1;
+            self.not_before = env.now + self.back_off.wait(self.missing_topic_responses, env.entropy);
+            self.missing_topic_responses += 1;
         } else {
-            self.in_vain = 0;
+            self.missing_topic_responses = 0;
         }
         changes
     }
 
-    /// Takes what was told about one partition (`updateLatestMetadata`).
+    /// Applies the metadata of one partition (`updateLatestMetadata`). Returns the leader change, if any.
     fn update_partition(
         &mut self,
         partition: TopicPartition,
-        told: &PartitionMetadata,
+        reported: &PartitionMetadata,
         version: i16,
     ) -> Option<LeaderChange> {
         let known = self.partitions.get(partition).copied();
         let seen = known.and_then(|known| known.seen);
-        let Told::Believe(epoch) = self.rule.decide(seen, told.leader_epoch, version) else {
+        let Told::Believe(epoch) = self.rule.decide(seen, reported.leader_epoch, version) else {
             self.partitions.get_mut(partition)?.is_doubted = true;
             return None;
         };
-        self.partitions
-            .insert(partition, KnownPartition { leader: told.leader, epoch, seen: epoch, is_doubted: false });
-        let changed = known.is_none_or(|known| (known.leader, known.epoch) != (told.leader, epoch));
-        changed.then_some((partition, told.leader, epoch))
+        self.partitions.insert(
+            partition,
+            KnownPartition { leader: reported.leader, epoch, seen: epoch, is_doubted: false },
+        );
+        let changed = known.is_none_or(|known| (known.leader, known.epoch) != (reported.leader, epoch));
+        changed.then_some((partition, reported.leader, epoch))
     }
 
-    /// A topic was told to be unknown or unavailable: it has no leaders, but the epochs seen are kept.
+    /// Clears the leaders of a topic that was reported as unknown or unavailable. The last seen epochs are kept.
     fn forget_leaders(&mut self, topic: Topic) {
         let of_topic = self.partitions.iter_mut().filter(|(partition, _)| partition.topic == topic);
         of_topic.for_each(|(_, known)| known.leader = None);

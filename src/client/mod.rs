@@ -1,16 +1,17 @@
 //! What producers and consumers share: connections to brokers, requests in flight, metadata (`NetworkClient`).
 //!
-//! A client knows a few brokers to begin with (`bootstrap.servers`). It asks one of them for metadata, and from the
-//! first answer on knows the brokers named in it and no others. If all of them are dead it goes back to the first list from
-//! 4.0 on, and in 3.8 and 3.9 if it is told to (KIP-899); before, never.
+//! A client starts with a few brokers (`bootstrap.servers`) and requests metadata from one of them. From the first
+//! response on, it knows only the brokers listed there. If all of those are down, it returns to the bootstrap list
+//! (KIP-899): by default from 4.0 on, if configured in 3.8 and 3.9, and never in earlier releases.
 //!
-//! 1. [`network`]: one connection per broker, and one to a group's coordinator, opened when it is needed, closed when a request times out.
-//! 2. [`connections`]: what state a connection is in, and when to try again (`ClusterConnectionStates`).
-//! 3. [`metadata`]: who leads what, and when to ask again (`Metadata`).
-//! 4. [`topic_pattern`]: topics that are wanted by their names, whenever they come.
-//! 5. [`fetch_session`]: what a broker that is fetched from knows already (`FetchSessionHandler`); followers have it, too.
-//! 6. [`backoff`]: how long to wait (`ExponentialBackoff`).
-//! 7. [`awaited`]: what a client waits for, for stories.
+//! 1. [`network`]: one connection per broker and one to the group coordinator, each opened on demand and closed when a
+//!    request times out.
+//! 2. [`connections`]: the state of a connection, and when to reconnect (`ClusterConnectionStates`).
+//! 3. [`metadata`]: the leader of each partition, and when to refresh it (`Metadata`).
+//! 4. [`topic_pattern`]: subscriptions to all topics whose names match a pattern, including topics created later.
+//! 5. [`fetch_session`]: incremental fetch sessions (`FetchSessionHandler`), which followers use too.
+//! 6. [`backoff`]: the back-off before a retry (`ExponentialBackoff`).
+//! 7. [`awaited`]: what a client is waiting for, as shown in stories.
 //! 8. `idle_topics`: when a producer forgets a topic (`ProducerMetadata`).
 //!
 //! Left out: throttling. The ApiVersions request: a client learns a broker's release when it connects, or when a frozen

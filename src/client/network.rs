@@ -1,16 +1,15 @@
-//! A client's network: opens connections when they are needed, keeps count of what is in flight, gives up on what takes
-//! too long, and keeps metadata fresh (`NetworkClient`).
+//! A client's network layer: opens connections on demand, tracks in-flight requests, times them out, and refreshes
+//! metadata (`NetworkClient`).
 //!
-//! 1. The owner asks whether a broker is [`NetworkClient::ready`]; if it is not connected, that opens the connection,
-//!    unless the last one was lost too short a time ago (`reconnect.backoff.ms`).
-//! 2. A request that is not answered within `request.timeout.ms` costs the connection: it is closed, and everything in
-//!    flight on it is lost (it may be carried out all the same).
-//! 3. The first call that is answered with "disconnected" loses all others on that connection at once. Answers to calls
-//!    that were given up are dropped.
-//! 4. Whenever a connection breaks or cannot be made, metadata is asked for again: the broker may be dead.
-//! 5. Metadata is asked from the least loaded broker: connected with the fewest requests in flight, else one that is
-//!    being connected to, else the one not tried for the longest time. While an update is due and not asked for,
-//!    nothing else is sent. Up to 2.2 a new connection is better than a busy one (rule `least-loaded`).
+//! 1. The caller checks whether a broker is [`NetworkClient::ready`]. If the broker is not connected, the check opens a
+//!    connection, unless the reconnect back-off is still running (`reconnect.backoff.ms`).
+//! 2. If a request gets no response within `request.timeout.ms`, the client closes the connection, and all its
+//!    in-flight requests fail. The broker may still process them.
+//! 3. When one request fails with "disconnected", all other requests on that connection fail at once. Late responses to
+//!    failed requests are dropped.
+//! 4. Whenever a connection fails or cannot be opened, the client requests a metadata update: the broker may be down.
+//! 5. Metadata is requested from the least loaded broker (`metadata_updater`). While an update is due and has not been
+//!    sent, nothing else is sent.
 //! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
 //! 7. A client closes idle connections (`idle`).
 //!
@@ -20,6 +19,7 @@
 
 mod bootstrap;
 mod idle;
+mod metadata_updater;
 
 use super::Awaited;
 use super::backoff::ExponentialBackoff;
@@ -29,14 +29,14 @@ use crate::config::{ConsumerConfig, ProducerConfig};
 use crate::era::Era;
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::{ApiKey, Request, Response};
-use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input, Purpose};
+use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input};
 use crate::note::{ClientNote, Note};
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use bootstrap::Bootstrap;
 use std::collections::VecDeque;
 
-/// The settings of a client's network, whoever's they are.
+/// The network settings that producers and consumers have in common.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct ClientSettings {
     /// `request.timeout.ms`.
@@ -47,16 +47,16 @@ pub struct ClientSettings {
     pub retry: ExponentialBackoff,
     /// `metadata.max.age.ms`.
     pub metadata_max_age: Micros,
-    /// `socket.connection.setup.timeout.ms` up to its `.max.ms`; `None` waits for ever (before 2.7).
+    /// `socket.connection.setup.timeout.ms` up to its `.max.ms`. `None` means no timeout (before 2.7).
     pub connection_setup: Option<ExponentialBackoff>,
-    /// Requests in flight on one connection.
+    /// The maximum number of in-flight requests on one connection.
     pub max_in_flight: usize,
-    /// Whether it begins with `bootstrap.servers` again when none of the brokers that it knows can be asked
+    /// Whether the client returns to `bootstrap.servers` when no known broker is available
     /// (`metadata.recovery.strategy`).
     pub rebootstraps: bool,
 }
 
-/// Producers and consumers have these settings under the same names. How many requests may be in flight each knows itself.
+/// Implements `From` for configs that share these setting names. Each client sets `max_in_flight` itself.
 macro_rules! settings_of {
     ($($config:ty),*) => {$(
         impl From<&$config> for ClientSettings {
@@ -83,7 +83,7 @@ macro_rules! settings_of {
 settings_of!(ProducerConfig, ConsumerConfig);
 
 impl ClientSettings {
-    /// The same as rule `setup-timeout` has it, also where the release knows no such setting.
+    /// Applies rule `setup-timeout` to the connection setup timeout, even if the release has no such setting.
     pub fn by_rules(self, rules: &Rules) -> ClientSettings {
         let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
         let connection_setup =
@@ -92,14 +92,15 @@ impl ClientSettings {
     }
 }
 
-/// Whether a broker can be sent a request.
+/// Whether a request can be sent to a broker.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Readiness {
-    /// Yes, now.
+    /// A request can be sent now.
     Ready,
-    /// Not before this time, if no event comes before.
+    /// The connection is in its reconnect back-off until this time.
     NotBefore(Time),
-    /// When an event has come: it is being connected to, or has enough requests in flight.
+    /// The client must wait for a network event: the connection is being opened, it has the maximum number of in-flight
+    /// requests, or a metadata update goes first.
     Waiting,
 }
 
@@ -124,30 +125,31 @@ enum Loss {
     Rebootstrap,
 }
 
-/// A client's network.
+/// A client's connections, in-flight requests and metadata (`NetworkClient`).
 #[derive(Clone, Debug)]
 pub struct NetworkClient {
     era: Era,
     settings: ClientSettings,
-    /// What it knows of the cluster.
+    /// The client's view of the cluster.
     pub metadata: Metadata,
-    /// In order of route.
+    /// The connections, sorted by route.
     connections: Vec<Connection>,
-    /// For each of `connections`, when it is closed unless it is used before.
+    /// For each of `connections`, the time at which it is closed if it stays idle.
     idle_at: Vec<Time>,
     /// `connections.max.idle.ms`.
     max_idle: Option<Micros>,
     bootstrap: Bootstrap,
     metadata_call: Option<MetadataCall>,
-    /// Which part of its node its calls are of.
+    /// The part of the node that this client belongs to. It is included in every `CallId`.
     part: u8,
     calls: u64,
-    /// The owner's calls that were lost and that it has not taken notice of yet, and whether by a time-out.
+    /// Requests that were lost with their connection and that the caller has not collected yet, each with whether a
+    /// timeout closed the connection.
     lost: VecDeque<(CallId, bool)>,
 }
 
 impl NetworkClient {
-    /// A client of `era` that knows these brokers to begin with.
+    /// Creates a client of release `era` that initially knows the `bootstrap` brokers.
     pub fn new(era: Era, settings: ClientSettings, bootstrap: Vec<NodeId>) -> NetworkClient {
         let mut metadata = Metadata::new(&era, settings.retry, settings.metadata_max_age, bootstrap);
         if settings.rebootstraps {
@@ -168,13 +170,13 @@ impl NetworkClient {
         }
     }
 
-    /// The same, as one of several parts of its node that make calls.
+    /// Sets the `part` in this client's call ids, for a node with several components that send requests.
     pub fn of_part(self, part: u8) -> NetworkClient {
         NetworkClient { part, ..self }
     }
 
-    /// Takes what concerns the network. Returns the answer to one of the owner's calls, if it is one; lost calls are
-    /// told by [`Self::next_lost`].
+    /// Handles a network input. Returns the response, if the input is a response to one of the caller's requests.
+    /// [`Self::next_lost`] reports lost requests.
     pub fn handle(&mut self, input: Input, env: &mut Env<'_>) -> Option<(CallId, Response)> {
         match input {
             Input::Channel { to, channel, event } => {
@@ -184,7 +186,7 @@ impl NetworkClient {
             Input::Answer { call, answer: Ok(response) } => self.on_response(call, response, env),
             Input::Answer { call, answer: Err(Disconnected) } => {
                 if let Some(index) = self.connection_of(call) {
-                    self.lose(index, Loss::ByPeer, env);
+                    self.on_disconnect(index, Loss::ByPeer, env);
                 }
                 None
             }
@@ -192,23 +194,23 @@ impl NetworkClient {
         }
     }
 
-    /// The next of the owner's calls whose connection was lost, in the order that rule `lost-requests` says.
+    /// Returns the next request that was lost with its connection. Rule `lost-requests` decides the order.
     #[inline]
     pub fn next_lost(&mut self) -> Option<CallId> {
         self.next_loss().map(|(call, _)| call)
     }
 
-    /// The same, and whether this client closed the connection because a request had timed out.
+    /// Like [`Self::next_lost`], but also returns whether the client closed the connection because of a timeout.
     pub fn next_loss(&mut self) -> Option<(CallId, bool)> {
         self.lost.pop_front()
     }
 
-    /// The rules of its release.
+    /// Returns the rules of the client's release.
     pub fn rules(&self) -> &Rules {
         &self.era.rules
     }
 
-    /// The brokers that have accepted a connection and not answered ApiVersions.
+    /// Returns the brokers that have accepted a connection but have not responded to ApiVersions.
     pub fn silent(&self) -> impl Iterator<Item = NodeId> {
         self.connections
             .iter()
@@ -216,7 +218,7 @@ impl NetworkClient {
             .map(|connection| connection.route.node)
     }
 
-    /// Whether a request to a broker is in flight, apart from those to a coordinator.
+    /// Whether a request to a broker is in flight, not counting the coordinator connection.
     pub fn is_busy(&self, node: NodeId) -> bool {
         self.connections
             .iter()
@@ -231,13 +233,13 @@ impl NetworkClient {
         }
     }
 
-    /// Does what is due: gives up on what took too long, asks for metadata.
+    /// Times out requests and connection attempts, closes idle connections, and requests metadata if an update is due.
     pub fn poll(&mut self, env: &mut Env<'_>) {
         for index in 0..self.connections.len() {
             if self.connections[index].gives_up_at() <= env.now {
                 let Route { node: to, channel } = self.connections[index].route;
                 env.push(Effect::Disconnect { to, channel });
-                self.lose(index, Loss::TimedOut, env);
+                self.on_disconnect(index, Loss::TimedOut, env);
             }
             self.close_if_idle(index, env);
         }
@@ -245,13 +247,13 @@ impl NetworkClient {
         self.maybe_update_metadata(env);
     }
 
-    /// When [`Self::poll`] has something to do if no event comes before.
+    /// Returns when [`Self::poll`] must next be called, if no event arrives earlier.
     pub fn deadline(&self, now: Time) -> Time {
         let gives_up = self.connections.iter().map(Connection::gives_up_at).min().unwrap_or(Time::NEVER);
         gives_up.min(self.next_timer(now))
     }
 
-    /// The same for the sender of a producer, which may sleep through the end of an attempt to connect.
+    /// Like [`Self::deadline`], for a producer's sender thread, which may sleep past the connection setup timeout.
     pub fn deadline_of_sender(&self, now: Time) -> Time {
         let sleeps = || !self.era.rules.setup_timeout.wakes(self.metadata.due_at() <= now);
         let looks_at = |connection: &Connection| match connection.is_connecting() && sleeps() {
@@ -288,14 +290,14 @@ impl NetworkClient {
         }
     }
 
-    /// The version of an API to use with a connected broker; `None` if one of the two does not know it.
+    /// Returns the API version to use with a connected broker, or `None` if either side does not support the API.
     pub fn version(&self, with: impl Into<Route>, api: ApiKey) -> Option<i16> {
         let index =
             self.connections.binary_search_by_key(&with.into(), |connection| connection.route).ok()?;
         api.version(&self.era, self.connections[index].peer()?)
     }
 
-    /// The cluster's level of `transaction.version`, as a connected broker has told it; 0 if it is not connected.
+    /// Returns the `transaction.version` feature level that a broker reported, or 0 if the broker is not connected.
     pub fn transaction_version(&self, with: impl Into<Route>) -> i16 {
         let index = self.connections.binary_search_by_key(&with.into(), |connection| connection.route);
         index.map_or(0, |index| match self.connections[index].state {
@@ -310,19 +312,19 @@ impl NetworkClient {
         index.is_ok_and(|index| self.connections[index].peer().is_some())
     }
 
-    /// The oldest request on each connection that has no answer.
+    /// Returns the oldest in-flight request of each connection.
     pub fn unanswered(&self) -> impl Iterator<Item = (NodeId, CallId)> {
         let oldest =
             |connection: &Connection| Some((connection.route.node, connection.in_flight.front()?.call));
         self.connections.iter().filter_map(oldest)
     }
 
-    /// Whether it knows who leads a partition, and is connected to him.
+    /// Whether the client knows the leader of a partition and is connected to it.
     pub fn reaches_leader(&self, partition: TopicPartition) -> bool {
         self.metadata.leader(partition).is_some_and(|leader| self.is_connected(leader.node))
     }
 
-    /// What it lacks to speak to the leader of a partition.
+    /// Returns what the client still needs before it can send to the leader of a partition.
     pub fn awaits(&self, partition: TopicPartition) -> Option<Awaited> {
         match self.metadata.doubts(partition) {
             true => Some(Awaited::Epoch(partition)),
@@ -330,7 +332,7 @@ impl NetworkClient {
         }
     }
 
-    /// The call that the next [`Self::send`] will be.
+    /// Returns the call id that the next [`Self::send`] will use.
     pub fn next_call(&self) -> CallId {
         CallId::new(self.part, self.calls)
     }
@@ -348,7 +350,7 @@ impl NetworkClient {
         self.send_within(to.into(), version, request, timeout, env)
     }
 
-    /// Sends a request that has a time of its own; one without expects no answer.
+    /// Sends a request with its own timeout. A request without a timeout expects no response.
     pub fn send_within(
         &mut self,
         to: Route,
@@ -362,7 +364,10 @@ impl NetworkClient {
         self.classify_connection(index);
         self.mark_active(index, env.now);
         let connection = &mut self.connections[index];
-        assert!(connection.peer().is_some(), "a request goes only to a broker that is ready");
+        assert!(
+            connection.peer().is_some(),
+            "a client must send requests only on a connection that is ready"
+        );
         self.calls += 1;
         if let Some(timeout) = timeout {
             let expires_at = env.now + timeout;
@@ -373,7 +378,7 @@ impl NetworkClient {
         call
     }
 
-    /// The place of a connection, which is made if there is none.
+    /// Returns the index of the connection for a route, and adds a disconnected one if there is none.
     fn connection(&mut self, to: Route) -> usize {
         self.connections.binary_search_by_key(&to, |connection| connection.route).unwrap_or_else(|index| {
             self.connections.insert(index, Connection::new(to));
@@ -395,7 +400,7 @@ impl NetworkClient {
             Some(time) => env.now + time.wait(connection.setup_failures, env.entropy),
             None => Time::NEVER,
         };
-        connection.state = ConnectionState::Connecting { give_up_at };
+        connection.transition_to(ConnectionState::Connecting { give_up_at });
         if self.era.rules.reconnect_wait.forgets() {
             connection.failures = 0;
         }
@@ -410,7 +415,7 @@ impl NetworkClient {
             (ChannelEvent::Accepted, ConnectionState::Connecting { .. }) => {
                 let connection = &mut self.connections[index];
                 let give_up_at = env.now + self.settings.request_timeout;
-                connection.state = ConnectionState::CheckingApiVersions { give_up_at };
+                connection.transition_to(ConnectionState::CheckingApiVersions { give_up_at });
                 connection.failures =
                     env.decide(self.era.rules.silent_broker, |rule| rule.failures(connection.failures));
                 connection.setup_failures = 0;
@@ -420,7 +425,7 @@ impl NetworkClient {
                 ConnectionState::Connecting { .. } | ConnectionState::CheckingApiVersions { .. },
             ) => {
                 let connection = &mut self.connections[index];
-                connection.state = ConnectionState::Ready { peer, transaction_version };
+                connection.transition_to(ConnectionState::Ready { peer, transaction_version });
                 connection.failures = 0;
                 connection.setup_failures = 0;
                 self.mark_active(index, env.now);
@@ -432,17 +437,18 @@ impl NetworkClient {
                 | ConnectionState::CheckingApiVersions { .. }
                 | ConnectionState::Ready { .. },
             ) => {
-                self.lose(index, Loss::ByPeer, env);
+                self.on_disconnect(index, Loss::ByPeer, env);
                 self.back_off(index, env);
             }
             (ChannelEvent::Disconnected, ConnectionState::Lost) => self.back_off(index, env),
-            // Of a connection that this client has closed itself.
+            // A late event for a connection that this client has already closed.
             _ => {}
         }
     }
 
-    /// A connection is gone: everything in flight on it is lost. No event follows if this client has closed it.
-    fn lose(&mut self, index: usize, loss: Loss, env: &mut Env<'_>) {
+    /// Handles the end of a connection: all its in-flight requests are lost. If this client closed the connection, no
+    /// channel event follows.
+    fn on_disconnect(&mut self, index: usize, loss: Loss, env: &mut Env<'_>) {
         self.idle_at[index] = Time::NEVER;
         let connection = &mut self.connections[index];
         let Route { node, channel } = connection.route;
@@ -456,7 +462,7 @@ impl NetworkClient {
         }
         let held_up_metadata =
             connection.checks_versions() && self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
-        connection.state = ConnectionState::Lost;
+        connection.transition_to(ConnectionState::Lost);
         if self.era.rules.lost_requests.are_reversed() {
             connection.in_flight.make_contiguous().reverse();
         }
@@ -491,7 +497,7 @@ impl NetworkClient {
         }
     }
 
-    /// Closes a connection that nobody wants any more: everything in flight on it is lost (`disconnectAsync`).
+    /// Closes a connection that is no longer needed. All its in-flight requests are lost (`disconnectAsync`).
     pub fn disconnect(&mut self, from: Route, env: &mut Env<'_>) {
         let index = self.connection(from);
         let connection = &mut self.connections[index];
@@ -499,19 +505,22 @@ impl NetworkClient {
             return;
         }
         let lost = connection.in_flight.drain(..).map(|request| (request.call, false));
-        assert!(from.channel != Channel::Data, "metadata are asked for on that channel, and would be lost");
+        assert!(
+            from.channel != Channel::Data,
+            "`disconnect` must not close the data channel, which carries Metadata requests"
+        );
         self.lost.extend(lost);
         self.idle_at[index] = Time::NEVER;
         env.push(Effect::Disconnect { to: from.node, channel: from.channel });
         self.back_off(index, env);
     }
 
-    /// A connection is closed for good; the next one waits.
+    /// Marks a connection as disconnected and starts its reconnect back-off.
     fn back_off(&mut self, index: usize, env: &mut Env<'_>) {
         let connection = &mut self.connections[index];
         let wait = self.settings.reconnect.wait(connection.failures, env.entropy);
         connection.failures += 1;
-        connection.state = ConnectionState::Disconnected { retry_at: env.now + wait };
+        connection.transition_to(ConnectionState::Disconnected { retry_at: env.now + wait });
     }
 
     fn on_response(
@@ -525,7 +534,7 @@ impl NetworkClient {
         let Some(index) = self.connections.iter().position(is_next) else {
             assert!(
                 self.connection_of(call).is_none(),
-                "answers on one channel come in the order of requests"
+                "responses on a connection must arrive in the order of their requests"
             );
             return None;
         };
@@ -543,121 +552,6 @@ impl NetworkClient {
                 None
             }
             (_, response) => Some((call, response)),
-        }
-    }
-
-    /// Asks for metadata if that is due and somebody can be asked (`DefaultMetadataUpdater.maybeUpdate`).
-    #[inline]
-    pub fn maybe_update_metadata(&mut self, env: &mut Env<'_>) {
-        if self.metadata_call.is_some() || self.metadata.due_at() > env.now {
-            return;
-        }
-        self.bootstrap.start_timer(env.now);
-        let mut next = self.least_loaded(env);
-        if next.is_none() && !self.waits_for_connection() && self.rebootstrap(env) {
-            next = self.least_loaded(env);
-        }
-        let Some(index) = next else { return };
-        if !self.connections[index].can_send(self.settings.max_in_flight) {
-            self.connect(index, env);
-            return;
-        }
-        let node = self.connections[index].route.node;
-        let version = self.version(node, ApiKey::Metadata).expect("every release knows Metadata");
-        let request = self.metadata.request();
-        let call = self.send(node, version, request.into(), true, env);
-        self.metadata_call = Some(MetadataCall { call, node, version });
-    }
-
-    /// The broker that has the least to do for this client (`leastLoadedNode`), if it can be asked now; else its connection
-    /// is opened.
-    pub fn least_loaded_node(&mut self, env: &mut Env<'_>) -> Option<NodeId> {
-        let index = self.least_loaded(env)?;
-        if self.connections[index].can_send(self.settings.max_in_flight) {
-            return Some(self.connections[index].route.node);
-        }
-        self.connect(index, env);
-        None
-    }
-
-    /// Whether a broker that could be asked is being connected to, or has enough to do.
-    fn waits_for_connection(&self) -> bool {
-        self.connections.iter().any(|connection| connection.is_open() && self.is_for_data(&connection.route))
-    }
-
-    /// Whether it leads to a broker that is known, and to no coordinator.
-    fn is_for_data(&self, route: &Route) -> bool {
-        route.channel == Channel::Data && self.metadata.nodes().contains(&route.node)
-    }
-
-    /// The connection to use or to open for metadata; `None` if one is being opened already, or if none can be.
-    fn least_loaded(&mut self, env: &mut Env<'_>) -> Option<usize> {
-        for index in 0..self.metadata.nodes().len() {
-            let node = self.metadata.nodes()[index];
-            self.connection(node.into());
-        }
-        let max_in_flight = self.settings.max_in_flight;
-        let ignores_bootstrap = self.ignores_bootstrap_connections();
-        let known = |index: &usize| {
-            let route = &self.connections[*index].route;
-            self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
-        };
-        let all = || (0..self.connections.len()).filter(known);
-        // The smaller, the better: requests in flight if connected, else the time of the last attempt.
-        let ready = |index: &usize| {
-            let connection = &self.connections[*index];
-            connection.can_send(max_in_flight).then_some(connection.in_flight.len() as u64)
-        };
-        let idle = |index: &usize| {
-            let connection = &self.connections[*index];
-            connection.can_connect(env.now).then_some(connection.last_attempt.0)
-        };
-        let rule = self.era.rules.least_loaded;
-        let is_connecting = all().any(|index| self.connections[index].is_connecting());
-        let has_unused = is_connecting || all().any(|index| idle(&index).is_some());
-        let best = all().filter_map(|index| ready(&index)).min();
-        if best.is_some_and(|in_flight| !(has_unused && rule.prefers_new(in_flight))) {
-            let candidates: Vec<usize> = all().filter(|index| ready(index) == best).collect();
-            return Some(choose(&candidates, env));
-        }
-        // ApiVersions is a request in flight.
-        if is_connecting
-            || (!rule.prefers_new(1) && all().any(|index| self.connections[index].checks_versions()))
-        {
-            return None;
-        }
-        let best = all().filter_map(|index| idle(&index)).min()?;
-        let candidates: Vec<usize> = all().filter(|index| idle(index) == Some(best)).collect();
-        Some(choose(&candidates, env))
-    }
-
-    /// When metadata must be looked at without an event.
-    #[inline]
-    fn next_metadata(&self, now: Time) -> Time {
-        let due_at = self.metadata.due_at();
-        if self.metadata_call.is_some() {
-            return Time::NEVER;
-        }
-        if due_at > now {
-            return due_at;
-        }
-        // Due, but nobody could be asked: when the first back-off is over, if no event comes before.
-        let known = |connection: &&Connection| self.is_for_data(&connection.route);
-        let retries = self.connections.iter().filter(known).filter_map(|connection| match connection.state {
-            ConnectionState::Disconnected { retry_at } => Some(retry_at),
-            _ => None,
-        });
-        retries.filter(|retry_at| *retry_at > now).min().unwrap_or(Time::NEVER)
-    }
-}
-
-/// One of several that are as good as each other; drawn only if there is a choice.
-fn choose(candidates: &[usize], env: &mut Env<'_>) -> usize {
-    match candidates {
-        [only] => *only,
-        _ => {
-            let draw = env.entropy.draw(Purpose::LeastLoadedNode);
-            candidates[(draw % candidates.len() as u64) as usize]
         }
     }
 }

@@ -1,6 +1,6 @@
-//! A bench for tests: one client, and a cluster that is played by hand.
+//! A test harness for one client, in which the test plays the cluster.
 //!
-//! Connections are made at once, unless a broker is down; requests wait until the test answers them.
+//! Connections succeed at once, unless the broker is down. Requests stay pending until the test responds to them.
 
 use crate::command::{Command, Delivery};
 use crate::disk::{Disk, DiskError, Extent, FileId};
@@ -15,12 +15,12 @@ use crate::time::{Time, Timestamp};
 use bytes::Bytes;
 use std::collections::{BTreeSet, VecDeque};
 
-/// Clients have no disk.
+/// A disk that panics on every access, because clients have no disk.
 struct NoDisk;
 
 macro_rules! no_disk {
     ($(fn $name:ident(&$($mutable:ident)? $(, $type:ty)*) -> $answer:ty;)*) => {
-        $(#[allow(unused_mut, reason = "the trait says so")]
+        $(#[allow(unused_mut, reason = "the macro generates both `&self` and `&mut self` methods")]
         fn $name(&$($mutable)? self $(, _: $type)*) -> $answer {
             unreachable!("a client has no disk")
         })*
@@ -47,58 +47,58 @@ impl Disk for NoDisk {
     }
 }
 
-/// Always draws the same.
-struct Calm;
+/// A source of random numbers that always returns zero.
+struct ZeroEntropy;
 
-impl Entropy for Calm {
+impl Entropy for ZeroEntropy {
     fn draw(&mut self, _: Purpose) -> u64 {
         0
     }
 }
 
-/// A request that waits for its answer.
+/// A request that is waiting for its response.
 #[derive(Clone, Debug)]
 pub struct Sent {
-    /// To whom.
+    /// The node that the request was sent to.
     pub to: NodeId,
-    /// The call.
+    /// The id of the request.
     pub call: CallId,
-    /// The version chosen.
+    /// The API version that the client chose.
     pub version: i16,
-    /// What is asked.
+    /// The request body.
     pub request: Request,
 }
 
-/// A client on the bench.
+/// A client under test, with a record of its requests, deliveries and notes.
 pub struct Bench<N> {
     /// The client.
     pub node: N,
     /// Virtual time.
     pub now: Time,
-    /// What the brokers run.
+    /// The release and rules of the brokers.
     pub peer: Era,
-    /// The level of `transaction.version` that they tell.
+    /// The `transaction.version` feature level that the brokers report.
     pub transaction_version: i16,
-    /// Brokers that do not answer when connected to.
+    /// The brokers to which connection attempts fail.
     pub down: BTreeSet<NodeId>,
-    /// Requests that wait for an answer, in order of sending.
+    /// The requests that are waiting for a response, in the order in which they were sent.
     pub sent: VecDeque<Sent>,
-    /// What the application was told and has not been asked for yet.
+    /// The deliveries to the application that the test has not consumed yet.
     pub delivered: VecDeque<Delivery>,
-    /// What was noted.
+    /// The notes that the client has recorded.
     pub notes: Vec<ClientNote>,
-    /// Connections asked for, in order.
+    /// The nodes that the client has tried to connect to, in order.
     pub connects: Vec<NodeId>,
     /// Connections closed by the client, in order.
     pub disconnects: Vec<NodeId>,
 }
 
-/// The broker that runs on a node: they have the same number.
+/// Returns a broker id and a node id with the same number.
 pub fn broker(number: i32) -> (BrokerId, NodeId) {
     (BrokerId(number), NodeId(number as u16))
 }
 
-/// Metadata that names these brokers, and of each partition of `orders` the leader and its epoch.
+/// Builds a Metadata response with these brokers, and a leader and leader epoch for each partition of `orders`.
 pub fn metadata(brokers: &[i32], leaders: &[(Option<i32>, i32)]) -> MetadataResponse {
     let partition = |(number, (leader, epoch)): (usize, &(Option<i32>, i32))| PartitionMetadata {
         partition: number as i32,
@@ -123,7 +123,7 @@ pub fn orders(partition: i32) -> TopicPartition {
 }
 
 impl<N: Node> Bench<N> {
-    /// A client that has started, among brokers of an era.
+    /// Starts a client against brokers of release `peer`.
     pub fn new(node: N, peer: Era) -> Bench<N> {
         let mut bench = Bench {
             node,
@@ -141,7 +141,7 @@ impl<N: Node> Bench<N> {
         bench
     }
 
-    /// Gives it an input, and all that follows from it at once.
+    /// Passes an input to the client, followed by all inputs that its effects cause immediately.
     pub fn input(&mut self, input: Input) {
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
@@ -159,15 +159,19 @@ impl<N: Node> Bench<N> {
                 now: self.now,
                 wall: Timestamp((self.now.0 / 1000) as i64),
                 disk: &mut NoDisk,
-                entropy: &mut Calm,
+                entropy: &mut ZeroEntropy,
                 effects: &mut effects,
                 marks: &mut marks,
                 notes_wanted: true,
             },
         );
-        assert!(marks.is_empty(), "a client marks no replica");
+        assert!(marks.is_empty(), "a client must not mark a replica as changed");
         if let Some(deadline) = self.node.deadline() {
-            assert!(deadline > self.now, "all that was due at {:?} is done: {deadline:?}", self.now);
+            assert!(
+                deadline > self.now,
+                "the client's deadline must be after the current time {:?}: {deadline:?}",
+                self.now
+            );
         }
         effects
     }
@@ -198,13 +202,13 @@ impl<N: Node> Bench<N> {
             Effect::Deliver(delivery) => self.delivered.push_back(delivery),
             Effect::Note(note) => match *note {
                 Note::Client(note) => self.notes.push(note),
-                other => panic!("no note of a client: {other:?}"),
+                other => panic!("a client recorded a note that is not a client note: {other:?}"),
             },
-            other => panic!("no effect of a client: {other:?}"),
+            other => panic!("a client produced an unexpected effect: {other:?}"),
         }
     }
 
-    /// The calls to a node are lost.
+    /// Drops the pending requests to a node. Returns a "disconnected" input for each of them.
     fn lose(&mut self, node: NodeId) -> Vec<Input> {
         let (lost, kept) = self.sent.drain(..).partition(|sent| sent.to == node);
         self.sent = kept;
@@ -212,7 +216,7 @@ impl<N: Node> Bench<N> {
         lost.iter().map(|sent| Input::Answer { call: sent.call, answer: Err(Disconnected) }).collect()
     }
 
-    /// A broker's connection breaks.
+    /// Breaks the client's connection to a broker.
     pub fn break_connection(&mut self, node: NodeId) {
         for input in self.lose(node) {
             self.input(input);
@@ -220,35 +224,35 @@ impl<N: Node> Bench<N> {
         self.input(Input::Channel { to: node, channel: Channel::Data, event: ChannelEvent::Disconnected });
     }
 
-    /// Gives a command.
+    /// Passes an application command to the client.
     pub fn command(&mut self, command: Command) {
         self.input(Input::Command(command));
     }
 
-    /// The oldest request of an API that waits for an answer.
+    /// Removes and returns the oldest pending request of an API.
     pub fn take(&mut self, api: ApiKey) -> Sent {
         let index = self.sent.iter().position(|sent| sent.request.api() == api);
         let index = index.unwrap_or_else(|| panic!("no {} among {:?}", api.name(), self.sent));
         self.sent.remove(index).expect("found")
     }
 
-    /// How many requests of an API wait for an answer.
+    /// Returns the number of pending requests of an API.
     pub fn waiting(&self, api: ApiKey) -> usize {
         self.sent.iter().filter(|sent| sent.request.api() == api).count()
     }
 
-    /// Answers a request.
+    /// Responds to a request.
     pub fn answer(&mut self, sent: &Sent, response: impl Into<Response>) {
         self.input(Input::Answer { call: sent.call, answer: Ok(response.into()) });
     }
 
-    /// Answers the oldest metadata request.
+    /// Responds to the oldest pending Metadata request.
     pub fn answer_metadata(&mut self, brokers: &[i32], leaders: &[(Option<i32>, i32)]) {
         let sent = self.take(ApiKey::Metadata);
         self.answer(&sent, metadata(brokers, leaders).for_version(sent.version));
     }
 
-    /// Lets time pass, waking the client whenever it wants.
+    /// Advances time by `millis`, and wakes the client at each of its deadlines.
     pub fn advance(&mut self, millis: u64) {
         let until = Time(self.now.0 + millis * 1000);
         while let Some(deadline) = self.node.deadline().filter(|deadline| *deadline <= until) {

@@ -1,4 +1,4 @@
-//! The application on top of a consumer in a group: it polls, works on what it is given, commits if it does so itself, and
+//! The application that uses a group consumer: it polls, processes the records, commits if it commits manually, and
 //! polls again.
 //!
 //! ```text
@@ -8,11 +8,11 @@
 //!     +--+ nothing, for a second
 //! ```
 //!
-//! One thread does all this. While it works nothing of the consumer runs but the heartbeat thread. Or it hands the records to
-//! threads of its own and polls on at once; then it can commit only what is done, and everything before it, or, as
-//! `enable.auto.commit` does, what is not done yet.
+//! One thread does all of this. While it processes records, only the consumer's heartbeat thread runs. Alternatively,
+//! the thread passes the records to worker threads and polls again at once. It can then commit either the offset of the
+//! first unprocessed record or, as `enable.auto.commit` does, offsets that include unprocessed records.
 //!
-//! Left out: exceptions out of `poll` end the application's use of the consumer.
+//! Left out: handling exceptions out of `poll`, after which this application stops using the consumer.
 
 use super::work::{Portion, Work};
 pub use crate::common::{Commits, Processing};
@@ -22,51 +22,51 @@ use crate::time::{Micros, Time};
 /// How long `poll` waits for records (`poll(Duration)`).
 pub const POLL_TIMEOUT: Micros = Micros(1_000_000);
 
-/// What the application's thread does.
+/// What the application's thread is doing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Doing {
-    /// Nothing with this consumer.
+    /// The thread is not using the consumer.
     Nothing,
-    /// It is inside `poll`, which returns at this time at the latest.
+    /// The thread is inside `poll`.
     Polls {
-        /// When.
+        /// The latest time at which `poll` returns.
         until: Time,
     },
-    /// It works on what it was given.
+    /// The thread is processing the records that `poll` returned.
     Works {
-        /// When it is done.
+        /// The time at which processing ends.
         until: Time,
     },
-    /// It is inside `commitSync`.
+    /// The thread is inside `commitSync`.
     Commits {
-        /// Whether it works on records afterwards.
+        /// Whether the thread processes records after the commit.
         works_then: bool,
     },
-    /// It is inside `close`, which commits first.
+    /// The thread is inside `close`, which commits first.
     Closes,
 }
 
-/// An application, as its consumer sees it.
+/// The state of the application that uses a consumer.
 #[derive(Clone, Debug)]
 pub struct Application {
-    /// What it does with records.
+    /// How the application processes records and commits offsets.
     pub processing: Processing,
-    /// What its thread does.
+    /// What the application's thread is doing.
     pub doing: Doing,
-    /// How often it has called `poll`.
+    /// The number of times that the application has called `poll`.
     pub polls: u64,
-    /// What it has to work on.
+    /// The records that the application has yet to process.
     work: Work,
-    /// It has worked on records that it will commit itself.
+    /// Whether the application has processed records that it must still commit manually.
     owes_commit: bool,
-    /// It is busy with something else, and will not poll.
-    stays_away: bool,
-    /// It has called `poll`, and nobody has looked since.
+    /// Whether the application has been told to stop calling `poll`.
+    has_stopped_polling: bool,
+    /// Whether the application has called `poll` since the last call of `begins_to_poll`.
     has_called: bool,
 }
 
 impl Application {
-    /// One that polls now for the first time.
+    /// Creates an application that makes its first call to `poll` at `now`.
     pub fn new(processing: Processing, now: Time) -> Application {
         let mut application = Application {
             processing,
@@ -74,16 +74,16 @@ impl Application {
             polls: 0,
             work: Work::default(),
             owes_commit: false,
-            stays_away: false,
+            has_stopped_polling: false,
             has_called: false,
         };
         application.poll(now);
         application
     }
 
-    /// It calls `poll`, if it does so at all.
+    /// Calls `poll`, unless the application has stopped polling.
     pub fn poll(&mut self, now: Time) {
-        if self.stays_away {
+        if self.has_stopped_polling {
             self.doing = Doing::Nothing;
             return;
         }
@@ -92,24 +92,24 @@ impl Application {
         self.doing = Doing::Polls { until: now + POLL_TIMEOUT };
     }
 
-    /// Whether it has called `poll` since this was asked last.
+    /// Returns whether the application has called `poll` since the last call of this method.
     pub fn begins_to_poll(&mut self) -> bool {
         std::mem::take(&mut self.has_called)
     }
 
-    /// Whether it has stopped at something that `poll` threw, and will not go on by itself.
+    /// Whether the application has stopped because `poll` threw an exception.
     pub fn has_ended(&self) -> bool {
-        self.doing == Doing::Nothing && !self.stays_away
+        self.doing == Doing::Nothing && !self.has_stopped_polling
     }
 
-    /// Whether it has records of a partition that are not done.
+    /// Whether the application has unprocessed records of a partition.
     pub fn has_work_of(&self, partition: TopicPartition) -> bool {
         self.work.first_undone(partition).is_some()
     }
 
-    /// It polls from now on, or does not.
+    /// Makes the application resume or stop polling.
     pub fn set_polling(&mut self, polls: bool, now: Time) {
-        self.stays_away = !polls;
+        self.has_stopped_polling = !polls;
         match self.doing {
             Doing::Nothing if polls => self.poll(now),
             Doing::Polls { .. } if !polls => self.doing = Doing::Nothing,
@@ -117,12 +117,12 @@ impl Application {
         }
     }
 
-    /// `poll` returns these.
+    /// Adds records that `poll` returns to the application's work.
     pub fn take(&mut self, portion: Portion) {
         self.work.add(portion);
     }
 
-    /// `poll` has returned what it was given. Says whether it commits first.
+    /// Handles the return of `poll` with records. Returns whether the application commits before it processes them.
     pub fn on_records(&mut self, now: Time) -> bool {
         if self.processing.commits == Commits::BeforeWork {
             self.doing = Doing::Commits { works_then: true };
@@ -133,7 +133,7 @@ impl Application {
         false
     }
 
-    /// Until when the thread that polls has work to do; those of its own do it without that one.
+    /// Returns when the polling thread finishes processing: at once, if worker threads process the records.
     fn works_until(&self, now: Time) -> Time {
         match self.processing.threads {
             0 => self.work.ends_at(now, self.processing.per_record),
@@ -141,7 +141,7 @@ impl Application {
         }
     }
 
-    /// It does something else with records from now on, and with those that it has not begun.
+    /// Changes how the application processes records, including the fetched records that it has not started on.
     pub fn change(&mut self, processing: Processing, now: Time) {
         self.processing = processing;
         if let Doing::Works { .. } = self.doing {
@@ -153,7 +153,7 @@ impl Application {
         self.work.begin(now, self.processing.per_record, self.processing.threads.max(1) as usize);
     }
 
-    /// What it has done since this was asked last.
+    /// Returns the records that the application has finished since the last call of this method.
     #[inline]
     pub fn done(&mut self, now: Time) -> Vec<Portion> {
         let threads = self.processing.threads.max(1) as usize;
@@ -162,7 +162,7 @@ impl Application {
         done
     }
 
-    /// When it is done with the next record.
+    /// Returns the time at which the application finishes its next record.
     #[inline]
     pub fn next_done_at(&self) -> Time {
         self.work.next_done_at()
@@ -172,12 +172,13 @@ impl Application {
         matches!(self.processing.commits, Commits::AfterWork | Commits::AfterWorkAsync)
     }
 
-    /// Up to where it commits by itself, if that is less than `poll` has returned: the first record that is not done.
+    /// Returns the offset of the first unprocessed record, if that limits the application's manual commit.
     pub fn commits_up_to(&self, partition: TopicPartition) -> Option<Offset> {
         self.work.first_undone(partition).filter(|_| self.commits_when_done())
     }
 
-    /// It has done its work, or `poll` has returned nothing. Says whether it commits now; else it polls.
+    /// Handles the end of processing, or an empty `poll`. Returns the commit mode if the application commits now;
+    /// otherwise it polls again.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
         if std::mem::take(&mut self.owes_commit) {
             self.doing = Doing::Commits { works_then: false };
@@ -187,7 +188,7 @@ impl Application {
         None
     }
 
-    /// Its commit is done, or has failed: it goes on.
+    /// Resumes the application after its commit has succeeded or failed.
     pub fn on_committed(&mut self, now: Time) {
         self.begin(now);
         match self.doing {
@@ -207,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn with_threads_of_its_own_it_polls_on_and_commits_what_is_done() {
+    fn with_worker_threads_the_application_keeps_polling_and_commits_processed_records() {
         let commits = Commits::AfterWork;
         let processing = Processing { per_record: Micros(10), commits, threads: 2, ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
@@ -221,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn it_works_on_each_record_and_commits_when_it_should() {
+    fn the_application_processes_each_record_and_commits_as_configured() {
         for (commits, first, after) in [
             (Commits::Never, false, None),
             (Commits::BeforeWork, true, None),
@@ -246,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn what_it_has_not_begun_it_does_as_it_does_things_now() {
+    fn new_processing_settings_apply_to_records_that_are_not_started() {
         let processing = Processing { per_record: Micros(1000), ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
         application.take(portion(5));
@@ -258,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_stays_away_ends_its_work_first() {
+    fn an_application_that_stops_polling_finishes_its_records_first() {
         let processing = Processing { per_record: Micros(10), ..Processing::default() };
         let mut application = Application::new(processing, Time(0));
         application.take(portion(1));

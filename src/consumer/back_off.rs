@@ -1,34 +1,35 @@
-//! How long a member waits before it asks its coordinator again, or asks who that is (KIP-580).
+//! A group member's back-off before it retries a coordinator request or FindCoordinator (KIP-580).
 //!
-//! 1. Within one `poll`, `commitSync` or `close` the wait doubles, up to `retry.backoff.max.ms`. It ends with that call.
-//! 2. The wait after a failed heartbeat doubles until one gets through.
-//! 3. Before 3.7 there is no such setting, and every wait is `retry.backoff.ms`.
+//! 1. Within one call to `poll`, `commitSync` or `close`, the back-off doubles up to `retry.backoff.max.ms`. It ends
+//!    with that call.
+//! 2. The back-off after a failed heartbeat doubles until a heartbeat succeeds.
+//! 3. Before 3.7 there is no `retry.backoff.max.ms`, and every back-off is `retry.backoff.ms`.
 
 use super::Consumer;
 use super::application::Doing;
 use crate::node::Env;
 use crate::time::Time;
 
-/// Failures in a row.
+/// The numbers of consecutive failures, from which a member computes its back-offs.
 #[derive(Copy, Clone, Default, Debug)]
 pub(super) struct Attempts {
-    /// When the call of the application ends in which `in_call` were counted.
+    /// The deadline of the application call in which `in_call` was counted.
     call_ends: Time,
     in_call: [u32; 2],
     pub heartbeats: u32,
 }
 
-/// What has failed. Each is counted by itself.
+/// The kind of request that has failed. Each kind has its own failure count.
 #[derive(Copy, Clone, Debug)]
 pub(super) enum Failed {
-    /// The search for a coordinator.
+    /// A FindCoordinator request, or the connection to the coordinator.
     Search,
-    /// A commit, or the question for committed offsets.
+    /// An OffsetCommit or OffsetFetch request.
     Offsets,
 }
 
 impl Consumer {
-    /// When it tries again.
+    /// Counts a failure, and returns the time of the next attempt.
     pub(super) fn retry_at(&mut self, failed: Failed, env: &mut Env<'_>) -> Time {
         let (retry, usual) = (self.retry, env.now + self.config.retry_backoff);
         let member = self.member_mut();
@@ -46,17 +47,17 @@ impl Consumer {
         (env.now + wait).min(call_ends.max(usual))
     }
 
-    /// The thread that polls asks nothing before it may try again.
+    /// Counts a failure, and stops the polling thread from sending coordinator requests until the back-off ends.
     pub(super) fn back_off(&mut self, failed: Failed, env: &mut Env<'_>) {
         let until = self.retry_at(failed, env);
         self.member_mut().membership.wait_until(until);
     }
 
-    /// A heartbeat has not reached the coordinator.
+    /// Schedules the next heartbeat after one that did not reach the coordinator.
     pub(super) fn back_off_heartbeat(&mut self, env: &mut Env<'_>) {
         let retry = self.retry;
         let member = self.member_mut();
-        member.membership.beat_at(env.now + retry.wait(member.attempts.heartbeats, env.entropy));
+        member.membership.set_next_heartbeat(env.now + retry.wait(member.attempts.heartbeats, env.entropy));
         member.attempts.heartbeats += 1;
     }
 }

@@ -1,19 +1,21 @@
-//! What a group has committed, and what a member commits (`ConsumerCoordinator`).
+//! Fetching and committing a group's offsets (`ConsumerCoordinator`).
 //!
-//! 1. Of a partition that it is given a member asks the coordinator where the group stands (OffsetFetch). If nobody has
-//!    committed there, `auto.offset.reset` decides.
-//! 2. With `enable.auto.commit` positions are committed every `auto.commit.interval.ms`, by the next `poll`, and once more
-//!    before the member joins again (rule `commit-before-joining`). A position is behind all that `poll` has returned.
-//! 3. `commitSync`, and the commit before joining, try again while the coordinator cannot be asked; `commitAsync` does not.
-//!    If there is no coordinator it waits until one is found, and fails if none is. A commit of its own that fails so the
-//!    consumer makes again after the back-off. Each has its time: `commitSync` from 2.0 on `default.api.timeout.ms`, the commit
-//!    before joining `max.poll.interval.ms`, and the last one, in `close`, 30 s.
-//! 4. Who is in no generation cannot commit. What a refusal means says rule `failed-commit`.
+//! 1. For a newly assigned partition, a member fetches the group's committed offset (OffsetFetch). If there is none,
+//!    `auto.offset.reset` applies.
+//! 2. With `enable.auto.commit`, the first `poll` after each `auto.commit.interval.ms` commits the positions. The
+//!    member also commits before it rejoins (rule `commit-before-joining`). A position is the offset after the last
+//!    record that `poll` has returned.
+//! 3. `commitSync` and the commit before a rejoin are retried while the coordinator is unavailable; `commitAsync` is
+//!    not. If the coordinator is unknown, `commitAsync` waits for the lookup and fails if the lookup fails. An
+//!    auto-commit that fails this way is repeated after the back-off. The timeouts are `default.api.timeout.ms` for
+//!    `commitSync` (from 2.0 on), `max.poll.interval.ms` for the commit before a rejoin, and 30 s for the commit in
+//!    `close`.
+//! 4. A member without a generation cannot commit. Rule `failed-commit` decides what a commit error means.
 //!
-//! Left out: callbacks of `commitAsync`, offsets and metadata of the application's own.
+//! Left out: callbacks of `commitAsync`, and commits with offsets or metadata that the application chooses.
 
 use super::back_off::Failed;
-use super::member::{About, BeforeJoin, Commit, Sent};
+use super::member::{BeforeJoin, Commit, PendingCommit, RequestPurpose};
 use super::membership::Phase;
 use super::position_validation::can_validate;
 use super::subscription_state::{FetchState, Position};
@@ -28,12 +30,12 @@ use crate::node::{Effect, Env};
 use crate::rules::failed_commit::Refusal;
 use crate::time::{Micros, Time};
 
-/// When positions are committed by themselves.
+/// The timer for `enable.auto.commit`.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct AutoCommit {
     interval: Micros,
     due_at: Time,
-    /// When somebody looked last: `poll` waits for as long as was left then, however long ago that is.
+    /// When the timer was last checked. `poll` waits for the time that was left then, however long ago that was.
     seen_at: Time,
 }
 
@@ -42,30 +44,30 @@ impl AutoCommit {
         AutoCommit { interval, due_at: now + interval, seen_at: now }
     }
 
-    /// Begins anew.
+    /// Restarts the auto-commit interval at `now`.
     pub(super) fn reset(&mut self, now: Time) {
         *self = AutoCommit::new(self.interval, now);
     }
 
-    /// The next time comes so much earlier.
+    /// Makes the next auto-commit due earlier by `by`.
     pub(super) fn advance(&mut self, by: Micros) {
         self.due_at = self.due_at - by;
     }
 
-    /// Whether it is time.
+    /// Updates the timer to `now`, and returns whether an auto-commit is due.
     fn is_due_at(&mut self, now: Time) -> bool {
         self.seen_at = now;
         self.due_at <= now
     }
 
-    /// For how long `poll` waits at most.
+    /// Returns the longest time that `poll` may block before the next auto-commit.
     pub(super) fn wait(&self) -> Micros {
         self.due_at.since(self.seen_at)
     }
 }
 
 impl Consumer {
-    /// Commits what it has read, if that is due.
+    /// Commits the current positions if an auto-commit is due.
     pub(super) fn commit_if_due(&mut self, env: &mut Env<'_>) {
         let retry_at = env.now + self.config.retry_backoff;
         let member = self.member_mut();
@@ -81,16 +83,16 @@ impl Consumer {
         self.commit(Commit::Auto, env);
     }
 
-    /// Its time is over.
-    pub(super) fn give_up_commit(&mut self, commit: Commit, env: &mut Env<'_>) {
+    /// Fails a commit that has timed out.
+    pub(super) fn time_out_commit(&mut self, commit: Commit, env: &mut Env<'_>) {
         let positions = self.positions_to_commit(commit).into_iter();
         let offsets = positions.map(|(partition, offset, _)| (partition, offset)).collect();
-        tell(commit, offsets, Err(CommitError::TimedOut), env);
-        self.go_on_after(commit, env);
+        report_commit(commit, offsets, Err(CommitError::TimedOut), env);
+        self.resume_after_commit(commit, env);
     }
 
-    /// Whoever has waited for a commit goes on.
-    pub(super) fn go_on_after(&mut self, commit: Commit, env: &mut Env<'_>) {
+    /// Resumes the `commitSync` or `close` call that was waiting for a commit.
+    pub(super) fn resume_after_commit(&mut self, commit: Commit, env: &mut Env<'_>) {
         match commit {
             Commit::Sync => self.member_mut().application.on_committed(env.now),
             Commit::Close => self.unsubscribe(env),
@@ -98,14 +100,14 @@ impl Consumer {
         }
     }
 
-    /// What there is to commit.
+    /// Returns the offset and leader epoch to commit for each partition that has a valid position.
     fn positions_to_commit(&mut self, commit: Commit) -> Vec<(TopicPartition, Offset, Option<LeaderEpoch>)> {
         let asked = matches!(commit, Commit::Sync | Commit::Async);
-        let application = &self.member.as_ref().expect("only who subscribes comes here").application;
+        let application = &self.member.as_ref().expect("only a group member commits offsets").application;
         let positions = self.subscriptions.partitions.iter();
         let positions =
             positions.filter_map(|assigned| Some((assigned.partition, assigned.valid_position()?)));
-        // Threads of the application may be behind what `poll` has returned.
+        // The application's worker threads may not have processed all records that `poll` has returned.
         let up_to = |(partition, position): (TopicPartition, Position)| {
             let undone = application.commits_up_to(partition).filter(|_| asked);
             let offset = undone.map_or(position.offset, |undone| undone.min(position.offset));
@@ -114,14 +116,14 @@ impl Consumer {
         positions.map(up_to).collect()
     }
 
-    /// Commits all positions. False if there is nothing to commit, or nobody to commit it.
+    /// Queues a commit of all positions. Returns false if there are none, or if the member has no generation.
     pub(super) fn commit(&mut self, commit: Commit, env: &mut Env<'_>) -> bool {
         let positions = self.positions_to_commit(commit);
         if positions.is_empty() {
             return false;
         }
         if commit == Commit::Async {
-            self.see_epochs(&positions, env);
+            self.update_last_seen_epochs(&positions, env);
         }
         let offsets = positions.iter().map(|(partition, offset, _)| (*partition, *offset)).collect();
         let rule = self.era.rules.failed_commit;
@@ -129,7 +131,7 @@ impl Consumer {
         let Some((id, generation)) = member.membership.committing() else {
             let joins = member.membership.phase() != Phase::Unjoined;
             let (_, error) = rule.decide(Refusal::NotSent { joins });
-            tell(commit, offsets, Err(error), env);
+            report_commit(commit, offsets, Err(error), env);
             return false;
         };
         let partition =
@@ -147,12 +149,16 @@ impl Consumer {
             retention: None,
             partitions: positions.iter().map(partition).collect(),
         };
-        member.ask(request.into(), About::Commit(Sent { commit, offsets, generation }));
+        member.enqueue(request.into(), RequestPurpose::Commit(PendingCommit { commit, offsets, generation }));
         true
     }
 
-    /// `commitAsync` shows the epochs of its offsets to the metadata.
-    fn see_epochs(&mut self, positions: &[(TopicPartition, Offset, Option<LeaderEpoch>)], env: &mut Env<'_>) {
+    /// Passes the leader epochs of the committed offsets to the metadata, as `commitAsync` does.
+    fn update_last_seen_epochs(
+        &mut self,
+        positions: &[(TopicPartition, Offset, Option<LeaderEpoch>)],
+        env: &mut Env<'_>,
+    ) {
         for (partition, _, epoch) in positions {
             if let Some(epoch) = epoch.filter(|_| self.rule.tracks_epochs())
                 && self.client.metadata.commits_epoch(
@@ -168,14 +174,19 @@ impl Consumer {
         }
     }
 
-    /// A commit was answered.
-    pub(super) fn on_commit_answer(&mut self, sent: Sent, error: Option<KafkaError>, env: &mut Env<'_>) {
+    /// Handles an OffsetCommit response.
+    pub(super) fn on_commit_response(
+        &mut self,
+        sent: PendingCommit,
+        error: Option<KafkaError>,
+        env: &mut Env<'_>,
+    ) {
         let rule = self.era.rules.failed_commit;
         let tries_again = self.era.rules.missing_topic_commit.tries_again();
         let member = self.member_mut();
         let refusal = match error {
             None => return self.end_commit(sent, Ok(()), env),
-            // These say something of the coordinator.
+            // After these errors the member must rediscover its coordinator.
             Some(
                 KafkaError::NotCoordinator
                 | KafkaError::CoordinatorNotAvailable
@@ -204,13 +215,13 @@ impl Consumer {
         self.end_commit(sent, Err(thrown), env);
     }
 
-    /// Nobody knows what became of a commit.
-    pub(super) fn on_commit_lost(&mut self, sent: Sent, env: &mut Env<'_>) {
+    /// Handles a commit whose outcome is unknown because the coordinator was lost.
+    pub(super) fn on_commit_lost(&mut self, sent: PendingCommit, env: &mut Env<'_>) {
         self.try_again(sent, CommitError::Disconnected, env);
     }
 
-    /// A commit that somebody waits for is made again after the back-off.
-    fn try_again(&mut self, sent: Sent, error: CommitError, env: &mut Env<'_>) {
+    /// Schedules a retry of a blocking commit after the back-off. An asynchronous commit fails instead.
+    fn try_again(&mut self, sent: PendingCommit, error: CommitError, env: &mut Env<'_>) {
         let retry_at = match sent.commit {
             Commit::Sync | Commit::Close => self.retry_at(Failed::Offsets, env),
             _ => env.now + self.config.retry_backoff,
@@ -231,24 +242,24 @@ impl Consumer {
         }
     }
 
-    /// No coordinator is to be found: what waited for one to be committed is not.
-    pub(super) fn give_up_waiting_commits(&mut self, env: &mut Env<'_>) {
+    /// Fails the asynchronous commits that were waiting for a coordinator lookup that has failed.
+    pub(super) fn fail_waiting_commits(&mut self, env: &mut Env<'_>) {
         for sent in self.member_mut().take_waiting_commits() {
             self.try_again(sent, CommitError::Disconnected, env);
         }
     }
 
-    fn end_commit(&mut self, sent: Sent, result: Result<(), CommitError>, env: &mut Env<'_>) {
-        tell(sent.commit, sent.offsets, result, env);
+    fn end_commit(&mut self, sent: PendingCommit, result: Result<(), CommitError>, env: &mut Env<'_>) {
+        report_commit(sent.commit, sent.offsets, result, env);
         let member = self.member_mut();
         if sent.commit == Commit::BeforeJoin && member.before_join == BeforeJoin::Asked {
             member.before_join = BeforeJoin::Done;
         }
-        self.go_on_after(sent.commit, env);
+        self.resume_after_commit(sent.commit, env);
     }
 
-    /// Asks where its group stands in the partitions that are new. Returns when to look again without an event.
-    pub(super) fn ask_positions(&mut self, now: Time) -> Time {
+    /// Requests the committed offsets of newly assigned partitions. Returns when to try again if no event arrives.
+    pub(super) fn fetch_committed_offsets(&mut self, now: Time) -> Time {
         let waits = self.subscriptions.partitions.iter();
         let waits = waits.filter(|assigned| assigned.state == FetchState::AwaitCommitted);
         let partitions: Vec<TopicPartition> = waits.map(|assigned| assigned.partition).collect();
@@ -258,9 +269,9 @@ impl Consumer {
             return Time::NEVER;
         }
         if member.membership.coordinator().is_none() {
-            // Who is in a group has one by now.
+            // A group member has normally found its coordinator by now.
             let request = member.membership.look_for_coordinator(now);
-            member.ask_as_member(request);
+            member.enqueue_membership_request(request);
             let not_before = member.membership.not_before();
             return if not_before > now { not_before } else { Time::NEVER };
         }
@@ -270,11 +281,11 @@ impl Consumer {
         member.positions_asked = Some(generation);
         let group = member.membership.group().clone();
         let request = OffsetFetchRequest { group, partitions: Some(partitions), require_stable: true };
-        member.ask(request.into(), About::Positions(generation));
+        member.enqueue(request.into(), RequestPurpose::Positions(generation));
         Time::NEVER
     }
 
-    /// The coordinator says where the group stands.
+    /// Handles an OffsetFetch response, and sets the positions of the partitions that were waiting for it.
     pub(super) fn on_committed_positions(
         &mut self,
         generation: i32,
@@ -302,7 +313,7 @@ impl Consumer {
         if error == KafkaError::NotCoordinator {
             membership.on_lost(ApiKey::OffsetFetch, env.now);
         } else {
-            // CoordinatorLoadInProgress, UnstableOffsetCommit: later.
+            // COORDINATOR_LOAD_IN_PROGRESS or UNSTABLE_OFFSET_COMMIT: retry after the back-off.
             self.back_off(Failed::Offsets, env);
         }
     }
@@ -318,7 +329,7 @@ impl Consumer {
         }
         if committed.offset < Offset(0) {
             if !assigned.reset_by_policy(policy) {
-                // NoOffsetForPartitionException.
+                // Kafka throws NoOffsetForPartitionException here.
                 env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position: Offset::NONE }));
             }
             return;
@@ -335,7 +346,7 @@ impl Consumer {
     }
 }
 
-fn tell(
+fn report_commit(
     commit: Commit,
     offsets: Vec<(TopicPartition, Offset)>,
     result: Result<(), CommitError>,

@@ -1,23 +1,23 @@
-//! Fetches records and takes what comes (`Fetcher`).
+//! Sends a consumer's Fetch requests and handles the responses (`Fetcher`).
 //!
-//! 1. One fetch request is in flight per broker; it asks for every partition that is read from that broker: its leader,
-//!    or a nearer replica that the leader has named (KIP-392).
-//! 2. Records count only if they begin where the position is when they arrive; else they are of an outdated request.
-//! 3. They are returned to the application at once (`poll`), in whole batches: nothing is decoded. The position moves
-//!    behind the last one, and remembers its leader epoch.
-//! 4. OFFSET_OUT_OF_RANGE from the leader resets the position as `auto.offset.reset` says, or tells the application.
-//! 5. Any other refusal leaves the position; where it says that the leader may have changed, metadata is asked for. The
-//!    next fetch goes out at once: Kafka has no back-off here but that of metadata. A refusal is noted once, however
-//!    often it is repeated.
+//! 1. One Fetch request is in flight per broker. It covers every partition that is read from that broker, which is
+//!    either the leader or the preferred read replica that the leader has named (KIP-392).
+//! 2. Records are accepted only if the fetch offset still equals the position. Otherwise the request was stale.
+//! 3. Records are returned to the application at once (`poll`), as whole batches that are not decoded. The position
+//!    moves past the last batch, and records the batch's leader epoch.
+//! 4. OFFSET_OUT_OF_RANGE from the leader resets the position according to `auto.offset.reset`, or is reported to the
+//!    application.
+//! 5. Any other error leaves the position unchanged, and triggers a metadata update if the leader may have changed. The
+//!    next fetch is sent at once: Kafka has only the metadata back-off here. A repeated error is noted only once.
 //!
-//! A member of a group does not return records at once: they are held until its application polls (`poll.rs`).
+//! A group member buffers the records until its application polls (`poll.rs`).
 //!
-//! From 1.1 on the fetches to a broker are a session ([`FetchSessionHandler`]): they name only what has changed.
+//! From 1.1 on, the fetches to a broker form a session ([`FetchSessionHandler`]), and list only changed partitions.
 //!
-//! What transactions have aborted, and their markers, are passed over (`isolation.rs`).
+//! Aborted records and transaction markers are skipped (`isolation.rs`).
 //!
-//! Left out: a batch that fails its CRC (`check.crcs`), or is compressed as the consumer's release does not
-//! know, stops the partition; Kafka throws out of every `poll`.
+//! Left out: for a batch that fails its CRC check (`check.crcs`) or uses a compression type that the consumer's release
+//! lacks, Kafka throws from every `poll`, but this consumer stops reading the partition.
 
 use super::isolation::Isolation;
 use super::member::Held;
@@ -36,19 +36,19 @@ use crate::node::{Effect, Env};
 use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
-/// From whom a partition is read now.
-enum Reader {
-    /// This replica.
+/// The replica that a partition is currently fetched from.
+enum ReadReplica {
+    /// The partition is fetched from this replica.
     From(Leader),
-    /// Its leader must be found out first.
+    /// The partition's leader is unknown, so a metadata update is needed.
     Unknown,
-    /// It is not read at present.
+    /// The partition is not being fetched at the moment.
     Nobody,
 }
 
 impl Consumer {
-    /// Sends a fetch to every broker that has something to give and none in flight. Returns when to look again without
-    /// an event.
+    /// Sends a fetch to every broker that has fetchable partitions and no fetch in flight. Returns when to try again if
+    /// no event arrives.
     pub(super) fn send_fetches(&mut self, env: &mut Env<'_>) -> Time {
         let mut retry_at = Time::NEVER;
         let mut unknown = false;
@@ -56,14 +56,14 @@ impl Consumer {
         let refreshes_metadata = self.era.rules.preferred_replica.is_given_up();
         for assigned in &mut self.subscriptions.partitions {
             let had_preferred_replica = assigned.preferred_replica.is_some_and(|(_, until)| env.now <= until);
-            match reader(assigned, self.rule.tracks_epochs(), &self.client.metadata, env.now) {
-                Reader::From(from) if readers.iter().all(|known| known.node != from.node) => {
+            match read_replica(assigned, self.rule.tracks_epochs(), &self.client.metadata, env.now) {
+                ReadReplica::From(from) if readers.iter().all(|known| known.node != from.node) => {
                     readers.push(from)
                 }
-                Reader::From(_) | Reader::Nobody => {}
-                Reader::Unknown => unknown = true,
+                ReadReplica::From(_) | ReadReplica::Nobody => {}
+                ReadReplica::Unknown => unknown = true,
             }
-            // `reader` clears a preferred read replica that is missing from the metadata. The leader will name it
+            // `read_replica` clears a preferred read replica that is missing from the metadata. The leader will name it
             // again and return no records, until the consumer has refreshed its metadata (KAFKA-14379).
             unknown |= refreshes_metadata && had_preferred_replica && assigned.preferred_replica.is_none();
         }
@@ -90,13 +90,14 @@ impl Consumer {
 
     fn send_fetch(&mut self, from: Leader, env: &mut Env<'_>) {
         let tracks = self.rule.tracks_epochs();
-        let version = self.client.version(from.node, ApiKey::Fetch).expect("every release knows Fetch");
+        let version =
+            self.client.version(from.node, ApiKey::Fetch).expect("every release supports the Fetch API");
         let call = self.client.next_call();
         self.wanted.clear();
         for assigned in &mut self.subscriptions.partitions {
-            let read_here = match reader(assigned, tracks, &self.client.metadata, env.now) {
-                Reader::From(reader) => reader.node == from.node,
-                Reader::Unknown | Reader::Nobody => false,
+            let read_here = match read_replica(assigned, tracks, &self.client.metadata, env.now) {
+                ReadReplica::From(read_replica) => read_replica.node == from.node,
+                ReadReplica::Unknown | ReadReplica::Nobody => false,
             };
             if let FetchState::Fetching(position) = assigned.state
                 && read_here
@@ -128,11 +129,11 @@ impl Consumer {
         };
         session_with(&mut self.sessions, from.node).fill(&mut request, &self.wanted);
         let sent = self.client.send(from.node, version, request.into(), true, env);
-        assert_eq!(sent, call, "the call was announced");
+        assert_eq!(sent, call, "a fetch must get the call id that `next_call` returned");
         self.calls.push(PendingCall { call, node: from.node, broker: from.broker, purpose: Purpose::Fetch });
     }
 
-    /// A fetch was answered.
+    /// Handles a Fetch response.
     pub(super) fn on_fetch_response(
         &mut self,
         pending: PendingCall,
@@ -148,7 +149,7 @@ impl Consumer {
         self.forget_fetch(pending.call);
     }
 
-    /// A fetch was lost with its connection.
+    /// Handles a fetch whose connection was lost.
     pub(super) fn on_fetch_lost(&mut self, pending: PendingCall) {
         session_with(&mut self.sessions, pending.node).begin_anew();
         let gives_up = self.era.rules.preferred_replica.is_given_up();
@@ -156,14 +157,14 @@ impl Consumer {
         self.forget_fetch(pending.call);
     }
 
-    /// A fetch is over, whatever came of it.
+    /// Removes a completed or lost fetch from the state of every partition.
     fn forget_fetch(&mut self, call: CallId) {
         for assigned in &mut self.subscriptions.partitions {
             assigned.fetches.retain(|(fetch, _)| *fetch != call);
         }
     }
 
-    /// What a fetch brought of one partition.
+    /// Handles one partition of a Fetch response.
     fn on_fetched(&mut self, call: CallId, broker: BrokerId, fetched: FetchedPartition, env: &mut Env<'_>) {
         let Some(assigned) = self.subscriptions.find(fetched.partition) else { return };
         let asked = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);
@@ -176,7 +177,7 @@ impl Consumer {
         }
     }
 
-    /// Returns records to the application and moves the position behind them.
+    /// Returns fetched records to the application and advances the position. A group member buffers them instead.
     fn take_records(
         &mut self,
         mut fetched: FetchedPartition,
@@ -185,7 +186,10 @@ impl Consumer {
         env: &mut Env<'_>,
     ) {
         let partition = fetched.partition;
-        let assigned = self.subscriptions.find(partition).expect("found by the caller");
+        let assigned = self
+            .subscriptions
+            .find(partition)
+            .expect("the caller has checked that the partition is assigned");
         assigned.refused = None;
         if let Some(replica) = fetched.preferred_replica {
             let until = env.now + self.config.metadata_max_age;
@@ -223,7 +227,7 @@ impl Consumer {
                 from = until.offset;
             }
         } else if let Some(next) = next.filter(|next| next.offset > position.offset) {
-            // The position changes, the state does not: nothing that was asked becomes out of date.
+            // Only the position changes, not the state, so in-flight requests stay valid.
             assigned.state = FetchState::Fetching(next);
             while let Some((batches, last)) = isolation.take_next(&mut fetched.records) {
                 let is_last = fetched.records.is_empty();
@@ -253,7 +257,10 @@ impl Consumer {
     ) {
         let partition = fetched.partition;
         let policy = self.config.auto_offset_reset;
-        let assigned = self.subscriptions.find(partition).expect("found by the caller");
+        let assigned = self
+            .subscriptions
+            .find(partition)
+            .expect("the caller has checked that the partition is assigned");
         if assigned.refused.replace(error) != Some(error) {
             let offset = fetch_offset;
             env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
@@ -266,7 +273,7 @@ impl Consumer {
                     by_policy: true,
                 });
             }
-            // A follower may not have what the leader has: the leader decides.
+            // A follower may lack records that the leader has, so retry at the leader before resetting.
             KafkaError::OffsetOutOfRange if assigned.preferred_replica.take().is_some() => {}
             KafkaError::OffsetOutOfRange if fetch_offset != position.offset => {}
             KafkaError::OffsetOutOfRange => {
@@ -275,7 +282,7 @@ impl Consumer {
                     env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));
                 }
             }
-            // The broker knows a newer leader than this consumer has asked for: it will learn of it by itself.
+            // Retry without a metadata update. A broker that does not know the consumer's leader epoch will catch up.
             KafkaError::UnknownLeaderEpoch | KafkaError::UnknownServerError => {}
             _ => {
                 if self.era.rules.preferred_replica.is_given_up() {
@@ -294,7 +301,7 @@ impl Consumer {
     }
 }
 
-/// The session with a broker. A new one if there is none.
+/// Returns the fetch session with a broker, and creates it if there is none.
 fn session_with(sessions: &mut Vec<(NodeId, FetchSessionHandler)>, node: NodeId) -> &mut FetchSessionHandler {
     let known = sessions.iter().position(|(with, _)| *with == node);
     let index = known.unwrap_or_else(|| {
@@ -304,19 +311,24 @@ fn session_with(sessions: &mut Vec<(NodeId, FetchSessionHandler)>, node: NodeId)
     &mut sessions[index].1
 }
 
-/// Behind a batch.
+/// Returns the position just after a batch.
 fn after(batch: &BatchHeader, position: Position) -> Position {
     let epoch = batch.partition_leader_epoch;
     let offset_epoch = Some(epoch).filter(|epoch| *epoch != LeaderEpoch::NONE);
     Position { offset: batch.next_offset(), offset_epoch, leader: position.leader }
 }
 
-/// From whom a partition is read now (`selectReadReplica`).
+/// Returns the replica to fetch a partition from (`selectReadReplica`).
 #[inline]
-fn reader(assigned: &mut AssignedPartition, tracks_epochs: bool, metadata: &Metadata, now: Time) -> Reader {
-    let FetchState::Fetching(position) = &mut assigned.state else { return Reader::Nobody };
+fn read_replica(
+    assigned: &mut AssignedPartition,
+    tracks_epochs: bool,
+    metadata: &Metadata,
+    now: Time,
+) -> ReadReplica {
+    let FetchState::Fetching(position) = &mut assigned.state else { return ReadReplica::Nobody };
     if assigned.is_held || assigned.is_paused {
-        return Reader::Nobody;
+        return ReadReplica::Nobody;
     }
     let leader = if tracks_epochs {
         if position.leader.is_none() {
@@ -326,13 +338,13 @@ fn reader(assigned: &mut AssignedPartition, tracks_epochs: bool, metadata: &Meta
     } else {
         metadata.leader(assigned.partition)
     };
-    let Some(leader) = leader else { return Reader::Unknown };
+    let Some(leader) = leader else { return ReadReplica::Unknown };
     let preferred = assigned.preferred_replica.filter(|(_, until)| now <= *until).map(|(replica, _)| replica);
     match preferred.map(|broker| (broker, metadata.node_of(broker))) {
-        Some((broker, Some(node))) => Reader::From(Leader { broker, node, epoch: leader.epoch }),
+        Some((broker, Some(node))) => ReadReplica::From(Leader { broker, node, epoch: leader.epoch }),
         _ => {
             assigned.preferred_replica = None;
-            Reader::From(leader)
+            ReadReplica::From(leader)
         }
     }
 }

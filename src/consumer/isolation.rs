@@ -1,24 +1,25 @@
-//! What a consumer gives its application of what is in the log (`CompletedFetch`).
+//! Filters the fetched batches that a consumer returns to its application (`CompletedFetch`).
 //!
-//! 1. Markers and other control batches are for consumers alone. Each takes an offset, so that records have gaps between them.
-//! 2. Who reads committed records is sent aborted ones, too, with a list of the transactions that they are of. It leaves out a
-//!    producer's transactional batches from where the list says up to the marker.
-//! 3. The position moves over what is left out.
+//! 1. Transaction markers and other control batches are never returned. Each uses an offset, so the application sees
+//!    gaps between offsets.
+//! 2. A `read_committed` consumer also receives aborted records, with a list of the aborted transactions. It skips a
+//!    producer's transactional batches from the listed first offset up to the abort marker.
+//! 3. The position advances past skipped batches.
 
 use crate::log::batch::{BatchHeader, RecordBatch};
 use crate::log::records::{CONTROL, ControlRecord, TRANSACTIONAL};
 use crate::messages::fetch::{AbortedTransaction, IsolationLevel};
 
-/// Goes through what a fetch has brought of one partition.
+/// The filter for the batches of one partition in one Fetch response.
 pub(super) struct Isolation {
-    /// The aborted transactions that it has not come to: the next is last. None if it gives aborted records, too.
+    /// The aborted transactions that have not been reached yet, in reverse order. Empty with `read_uncommitted`.
     aborted: Vec<AbortedTransaction>,
-    /// Whose records it leaves out at present.
+    /// The ids of the producers whose transactional batches are currently skipped.
     left_out: Vec<i64>,
 }
 
 impl Isolation {
-    /// Of one answer.
+    /// Creates the filter for a response that lists these aborted transactions.
     pub fn new(level: IsolationLevel, mut aborted: Vec<AbortedTransaction>) -> Isolation {
         if level == IsolationLevel::ReadUncommitted {
             aborted.clear();
@@ -27,8 +28,8 @@ impl Isolation {
         Isolation { aborted, left_out: Vec::new() }
     }
 
-    /// Takes the next batches that the application is given, which may be none, and those behind them that it is not.
-    /// Returns the former, and the header of the last that it took.
+    /// Removes the next run of visible batches, which may be empty, and the skipped batches that follow it. Returns the
+    /// visible batches and the header of the last removed batch.
     pub fn take_next(&mut self, batches: &mut Vec<RecordBatch>) -> Option<(Vec<RecordBatch>, BatchHeader)> {
         let given = batches.iter().take_while(|batch| self.gives(batch)).count();
         let left_out = batches[given..].iter().take_while(|batch| !self.gives(batch)).count();
@@ -39,7 +40,7 @@ impl Isolation {
         Some((taken, last))
     }
 
-    /// Whether the application is given a batch. To ask twice of the same batch does no harm.
+    /// Whether a batch is returned to the application. It is safe to call this twice for the same batch.
     fn gives(&mut self, batch: &RecordBatch) -> bool {
         let header = &batch.header;
         if header.attributes & (CONTROL | TRANSACTIONAL) == 0 {
@@ -79,7 +80,7 @@ mod tests {
         batch
     }
 
-    /// The offsets that the application is given, and behind each run the position.
+    /// Returns the offsets of each run of visible batches, with the position after the run.
     fn given(
         level: IsolationLevel,
         aborted: &[(i64, i64)],
@@ -102,7 +103,7 @@ mod tests {
     fn aborted_records_and_markers_are_left_out() {
         let (abort, commit) =
             (ControlRecord::Abort { coordinator_epoch: 0 }, ControlRecord::Commit { coordinator_epoch: 0 });
-        // Two producers side by side; 7 aborts and then commits, a plain record of 9 between them.
+        // Producers 7 and 8 interleave. Producer 7 aborts and then commits. Producer 9 is not transactional.
         let log = vec![
             at(0, 7, TRANSACTIONAL),
             at(1, 8, TRANSACTIONAL),
@@ -116,7 +117,7 @@ mod tests {
         let committed = IsolationLevel::ReadCommitted;
         let expected = [(vec![], 1), (vec![1, 2], 5), (vec![5], 8)];
         assert_eq!(given(committed, &[(0, 7)], log.clone()), expected);
-        // From the middle of the transaction on, though it began before.
+        // The fetch starts in the middle of the aborted transaction.
         assert_eq!(given(committed, &[(0, 7)], log[2..].to_vec()), [(vec![2], 5), (vec![5], 8)]);
         let all = [(vec![0, 1, 2, 3], 5), (vec![5], 8)];
         assert_eq!(given(IsolationLevel::ReadUncommitted, &[], log), all);

@@ -1,18 +1,18 @@
-//! Members and a real coordinator, with nothing between them: no time passes on the way, and nothing is lost.
+//! Tests of members that are connected directly to a real coordinator, with no latency and no lost messages.
 
 use super::*;
-use crate::consumer::assignor::validate_cooperative;
+use crate::consumer::assignor::{PartitionRacks, Subscription, validate_cooperative};
 use crate::group::metadata::GroupState;
 use crate::group::tests::{Bench, GROUP};
 use crate::messages::Response;
 
-/// How often everybody polls.
+/// The interval at which every member polls, in milliseconds.
 const TURN: i64 = 100;
 
 struct World {
     bench: Bench,
     members: Vec<Membership>,
-    /// Who polls; the others work.
+    /// For each member, whether it polls. A member that does not is busy processing records.
     polls: Vec<bool>,
     sent: BTreeMap<u32, (usize, ApiKey)>,
     topics: PartitionRacks,
@@ -85,11 +85,11 @@ impl World {
         }
     }
 
-    /// Everybody has a turn, until there is nothing more to say.
+    /// Runs all members and the coordinator until no more messages are exchanged.
     fn turn(&mut self) {
         let now = self.bench.env.now;
         for round in 0.. {
-            assert!(round < 100, "they talk for ever");
+            assert!(round < 100, "the members and the coordinator never stop exchanging messages");
             let mut quiet = true;
             for member in 0..self.members.len() {
                 let asked = match self.polls[member] {
@@ -119,7 +119,7 @@ impl World {
         }
     }
 
-    /// Among those that poll no partition has two owners.
+    /// Asserts that no two polling members own the same partition.
     fn check_owners(&self) {
         let polling = self.members.iter().zip(&self.polls).filter(|(_, polls)| **polls);
         let mut owned: Vec<TopicPartition> =
@@ -127,7 +127,7 @@ impl World {
         let count = owned.len();
         owned.sort_unstable();
         owned.dedup();
-        assert_eq!(owned.len(), count, "two own one partition");
+        assert_eq!(owned.len(), count, "two members own the same partition");
     }
 
     fn run(&mut self, millis: i64) {
@@ -148,7 +148,7 @@ impl World {
     }
 }
 
-/// C1 with p0 and p1, C2 with p2.
+/// Returns a stable group of two members that share three partitions.
 fn two(release: &str, assignor: &str) -> World {
     let mut world = World::new(release, 3);
     world.add(settings("c1", assignor));
@@ -203,7 +203,7 @@ fn an_eager_group_stops_and_a_cooperative_one_moves_one_partition() {
 }
 
 #[test]
-fn who_works_too_long_leaves_and_learns_it_when_it_polls_again() {
+fn a_member_that_exceeds_the_poll_interval_leaves_and_notices_at_its_next_poll() {
     for (release, lost) in [("2.3", false), ("2.4", true), ("2.8", true)] {
         let mut world = two(release, "range");
         let owned = world.members[1].assigned.clone();
@@ -215,7 +215,7 @@ fn who_works_too_long_leaves_and_learns_it_when_it_polls_again() {
         assert_eq!(world.owned()[0], [0, 1, 2], "{release}: the other has it all");
         assert_eq!(world.members[1].assigned, owned, "{release}: it still believes so");
         world.polls[1] = true;
-        // What it owned is not its own from the first poll on.
+        // The member gives up its partitions in its first poll.
         world.members[0].assigned.clear();
         world.turn();
         let told = world.events.iter().find(|(member, _)| *member == 1).map(|(_, event)| event.clone());
@@ -225,7 +225,7 @@ fn who_works_too_long_leaves_and_learns_it_when_it_polls_again() {
 }
 
 #[test]
-fn a_rebalance_waits_for_who_works_until_it_leaves() {
+fn a_rebalance_waits_for_a_busy_member_until_it_leaves() {
     let mut world = two("2.4", "range");
     world.polls[1] = false;
     world.run(4_000);
@@ -279,7 +279,7 @@ fn the_leader_joins_again_when_topics_grow() {
 }
 
 #[test]
-fn the_leader_joins_again_when_it_hears_of_a_topic_that_only_others_read() {
+fn the_leader_joins_again_when_it_finds_a_topic_that_only_other_members_read() {
     let mut world = two("2.8", "range");
     let other = Topic::new("u");
     world.members[1].subscribe(vec![Topic::new("t"), other]);
@@ -294,7 +294,7 @@ fn the_leader_joins_again_when_it_hears_of_a_topic_that_only_others_read() {
 }
 
 #[test]
-fn who_goes_says_so_unless_it_is_static() {
+fn a_leaving_member_sends_leave_group_unless_it_is_static() {
     let mut world = two("2.8", "range");
     let request = world.members[1].unsubscribe().expect("it says so");
     world.send(1, request);

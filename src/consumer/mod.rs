@@ -1,25 +1,23 @@
-//! A consumer (`KafkaConsumer`) that is told which partitions to read, and polls for ever.
+//! A consumer (`KafkaConsumer`) that polls continuously, with manually assigned partitions or as a member of a group.
 //!
-//! 1. Every assigned partition has a state: does it have a position, and is it believed ([`subscription_state`])?
-//! 2. A missing position is asked for with ListOffsets (`offset_reset.rs`).
-//! 3. After a change of leader the position is checked with it, from 2.3 on (`position_validation.rs`).
-//! 4. Partitions with a position are fetched, and what comes is returned at once (`fetcher.rs`).
+//! 1. Every assigned partition has a state that says whether it has a valid position ([`subscription_state`]).
+//! 2. A missing position is looked up with ListOffsets (`offset_reset.rs`).
+//! 3. From 2.3 on, the position is validated with the new leader after a leader change (`position_validation.rs`).
+//! 4. Partitions with a position are fetched, and the records are returned at once (`fetcher.rs`).
 //!
-//! The application is one that polls in a tight loop and does nothing else: whatever arrives is returned in the same
-//! step.
+//! With manual assignment, the application polls in a tight loop and does nothing else, so records are returned in the
+//! step in which they arrive. If the consumer has a `group.id`, it also commits offsets (`member.rs`).
 //!
-//! One that has a `group.id` commits as well (`member.rs`).
+//! A consumer that *subscribes* is a member of a group. The group assigns its partitions, and the application processes
+//! the returned records before it polls again:
 //!
-//! A consumer that *subscribes* is a member of a group: it is told which partitions to read, and its application works on
-//! what it is given before it polls again:
-//!
-//! 5. The application polls, works, and commits (`application.rs`).
-//! 6. Inside `poll` a loop joins the group, finds positions, fetches, and returns records; meanwhile, and while the
-//!    application works, a thread in the background sends heartbeats (`poll.rs`).
-//! 7. What the group wants of it decides [`membership`]; its requests go to the coordinator on a connection of their own
+//! 5. The application polls, processes records, and commits (`application.rs`).
+//! 6. A loop inside `poll` joins the group, finds positions, fetches, and returns records. A background thread sends
+//!    heartbeats, both during `poll` and while the application is processing (`poll.rs`).
+//! 7. [`membership`] implements the group protocol. Its requests go to the coordinator on a separate connection
 //!    (`member.rs`). Commits are in `commits.rs`.
 //!
-//! Left out: pausing and `max.poll.records` for who is in no group.
+//! Left out: `pause` and `max.poll.records` for a consumer without a group.
 
 pub mod application;
 pub mod assignor;
@@ -74,20 +72,20 @@ pub struct Consumer {
     /// The version of the metadata that a member's subscription was last compared with.
     topics_seen: u64,
     wake_at: Time,
-    /// When a ListOffsets that waits for its connection is given up.
+    /// The time at which a ListOffsets request that is waiting for its connection expires.
     unsent_until: Time,
-    /// Kept for its memory only: the brokers to ask in one step.
+    /// The brokers to send requests to in the current step. This is a field only to reuse the allocation.
     targets: Vec<Leader>,
     /// Fetch sessions, by broker.
     sessions: Vec<(NodeId, FetchSessionHandler)>,
-    /// Kept for its memory only: what a fetch is to read.
+    /// The partitions of the fetch that is being built. This is a field only to reuse the allocation.
     wanted: Vec<FetchPartition>,
     era: Era,
-    /// What its application does with records, if it is in a group.
+    /// How the application processes records, if the consumer is in a group.
     processing: Processing,
-    /// Since it subscribed.
+    /// The group state, once the consumer has subscribed or, with a `group.id`, has been assigned partitions.
     member: Option<Box<Member>>,
-    /// How much earlier the first heartbeat of a member comes, and its first automatic commit.
+    /// How much earlier than usual a member's first heartbeat and first auto-commit are due.
     ahead: (Micros, Micros),
 }
 
@@ -100,7 +98,7 @@ struct PendingCall {
     purpose: Purpose,
 }
 
-/// What a request is for.
+/// The purpose of a consumer's request to a partition's leader or replica.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Purpose {
     Fetch,
@@ -108,11 +106,11 @@ enum Purpose {
     Validation,
 }
 
-/// Requests in flight on one connection: `KafkaConsumer` sets no bound that could matter.
+/// The maximum number of in-flight requests per connection. `KafkaConsumer`'s limit is too high to matter.
 const MAX_IN_FLIGHT: usize = 100;
 
 impl Consumer {
-    /// A consumer that knows these brokers to begin with (`bootstrap.servers`).
+    /// Creates a consumer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
     pub fn new(config: ConsumerConfig, era: Era, bootstrap: Vec<NodeId>) -> Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
         let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
@@ -141,7 +139,7 @@ impl Consumer {
         }
     }
 
-    /// Whatever it does periodically is elsewhere in its period: also as a member, once it is one.
+    /// Shifts the consumer's metadata refresh by `phase`, and also its heartbeats and auto-commits once it subscribes.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
         let group = &self.config.group;
@@ -151,22 +149,22 @@ impl Consumer {
         );
     }
 
-    /// The brokers that its last metadata named; before the first, those it was told to begin with.
+    /// Returns the brokers of the last Metadata response, or `bootstrap.servers` before the first response.
     pub fn known_brokers(&self) -> &[NodeId] {
         self.client.metadata.nodes()
     }
 
-    /// Whether no broker has answered it yet.
+    /// Whether the consumer has not yet received any metadata.
     pub fn is_bootstrapping(&self) -> bool {
         self.client.metadata.version() == 0
     }
 
-    /// When it asks for metadata next.
+    /// Returns when the consumer's next metadata update is due.
     pub fn asks_for_metadata_at(&self) -> Time {
         self.client.metadata.due_at()
     }
 
-    /// What it waits for.
+    /// Returns what the consumer is waiting for, for use in stories.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| Awaited::Answer { from, call, written: None };
         let mut all: Vec<Awaited> = self.client.unanswered().map(answer).collect();
@@ -180,26 +178,29 @@ impl Consumer {
         let wanted = self.subscriptions.partitions.iter().filter(reads).map(|assigned| assigned.partition);
         all.extend(wanted.filter_map(|partition| self.client.awaits(partition)));
         all.extend(
-            self.member.as_ref().is_some_and(|member| member.commits_in_vain()).then_some(Awaited::Commit),
+            self.member
+                .as_ref()
+                .is_some_and(|member| member.is_committing_before_join())
+                .then_some(Awaited::Commit),
         );
         let is_alone = self.member.as_ref().is_some_and(|member| member.looks_for_coordinator());
         all.extend(is_alone.then_some(Awaited::Coordinator));
         all
     }
 
-    /// Whether it is given committed records alone (`isolation.level`).
+    /// Whether the consumer uses `isolation.level=read_committed`.
     pub fn reads_committed(&self) -> bool {
         self.config.isolation == IsolationLevel::ReadCommitted
     }
 
-    /// Where it stands in a partition: the next offset to read, if it has a position.
+    /// Returns the next offset that the consumer reads from a partition, if it has a position.
     pub fn position(&self, partition: TopicPartition) -> Option<Offset> {
         let assigned =
             self.subscriptions.partitions.iter().find(|assigned| assigned.partition == partition)?;
         assigned.position().map(|position| position.offset)
     }
 
-    /// Where it reads a partition, and how many fetches from there it has lost in a row with their connections.
+    /// Returns a partition's position, and the number of consecutive fetches from it that were lost by a disconnect.
     pub fn fetched_in_vain(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
         let mut all = self.subscriptions.partitions.iter();
         let assigned = all.find(|assigned| assigned.partition == partition)?;
@@ -214,7 +215,7 @@ impl Consumer {
                 self.subscriptions.partitions.push(AssignedPartition::new(partition));
             }
             match self.subscriptions.find(partition) {
-                // Its group may have been here.
+                // The consumer's group may have committed an offset for this partition.
                 Some(assigned) if start == StartAt::Reset && self.member.is_some() => {
                     assigned.transition(FetchState::AwaitCommitted);
                 }
@@ -223,19 +224,19 @@ impl Consumer {
         }
     }
 
-    /// Goes elsewhere. A partition that is not assigned is left alone (Kafka throws at the application).
+    /// Handles `seek()`. An unassigned partition is ignored, whereas Kafka throws an exception.
     fn seek(&mut self, partition: TopicPartition, start: StartAt, env: &mut Env<'_>) {
         let leader = self.client.metadata.leader(partition).filter(|_| self.rule.tracks_epochs());
         let policy = self.config.auto_offset_reset;
         let Some(assigned) = self.subscriptions.find(partition) else { return };
         if !assigned.seek(start, policy, leader, env.wall) {
-            // NoOffsetForPartitionException.
+            // Kafka throws NoOffsetForPartitionException here.
             env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position: Offset::NONE }));
         }
     }
 
-    /// The leaders of partitions in a state that has something to ask, and when the next back-off of one ends. Asks for
-    /// metadata if a leader is unknown.
+    /// Returns the leaders of the partitions whose state satisfies `waits` and whose request is due, and the time at
+    /// which the next back-off ends. Requests metadata if a leader is unknown.
     fn find_targets(
         &mut self,
         waits: impl Fn(&FetchState) -> bool,
@@ -266,8 +267,8 @@ impl Consumer {
         (targets, retry_at)
     }
 
-    /// What was asked about a partition has come to nothing: not again before `retry.backoff.ms` has passed.
-    fn ask_again(&mut self, call: CallId, partition: TopicPartition, env: &mut Env<'_>) {
+    /// Schedules a retry, after the back-off, of a partition's failed ListOffsets or OffsetsForLeaderEpoch request.
+    fn schedule_retry(&mut self, call: CallId, partition: TopicPartition, env: &mut Env<'_>) {
         let Some(assigned) =
             self.subscriptions.find(partition).filter(|assigned| assigned.asked == Some(call))
         else {
@@ -280,20 +281,24 @@ impl Consumer {
 
     fn on_response(&mut self, call: CallId, response: Response, env: &mut Env<'_>) {
         let index = self.calls.iter().position(|pending| pending.call == call);
-        let pending = self.calls.remove(index.expect("an answer belongs to a request in flight"));
+        let pending =
+            self.calls.remove(index.expect("a response must belong to an in-flight request of the consumer"));
         match response {
             Response::Fetch(response) => self.on_fetch_response(pending, response, env),
             Response::ListOffsets(response) => {
                 self.on_list_offsets_response(call, pending.broker, response, env);
             }
             Response::OffsetsForLeaderEpoch(response) => self.on_validation_response(call, response, env),
-            other => unreachable!("a consumer asks for nothing of the kind: {other:?}"),
+            other => {
+                unreachable!("a consumer received a response to a request that it never sends: {other:?}")
+            }
         }
     }
 
     fn on_lost(&mut self, call: CallId, env: &mut Env<'_>) {
         let index = self.calls.iter().position(|pending| pending.call == call);
-        let pending = self.calls.remove(index.expect("a lost call was in flight"));
+        let pending =
+            self.calls.remove(index.expect("a lost request must be an in-flight request of the consumer"));
         if pending.purpose == Purpose::Fetch {
             return self.on_fetch_lost(pending);
         }
@@ -301,10 +306,10 @@ impl Consumer {
             let asked = self.subscriptions.partitions.iter().filter(|assigned| assigned.asked == Some(call));
             asked.map(|assigned| assigned.partition).collect()
         };
-        about.into_iter().for_each(|partition| self.ask_again(call, partition, env));
+        about.into_iter().for_each(|partition| self.schedule_retry(call, partition, env));
     }
 
-    /// Whether it reads nothing, since it does not know where to begin in some partition.
+    /// Whether all fetching is blocked because some partition has no position (rule `missing-positions`).
     fn lacks_positions(&self) -> bool {
         let lacks = |assigned: &AssignedPartition| {
             matches!(assigned.state, FetchState::AwaitReset { .. } | FetchState::AwaitCommitted)
@@ -312,7 +317,7 @@ impl Consumer {
         self.era.rules.missing_positions.stop_all() && self.subscriptions.partitions.iter().any(lacks)
     }
 
-    /// One turn of `poll`: all that can be done now.
+    /// Runs one iteration of `poll` for a consumer without a group, and computes the next wake-up time.
     fn run(&mut self, env: &mut Env<'_>) {
         self.client.poll(env);
         while let Some(call) = self.client.next_lost() {
@@ -341,7 +346,9 @@ impl Node for Consumer {
         match input {
             Input::Command(Command::Assign(partitions)) => self.assign(partitions, env),
             Input::Command(Command::Seek(partition, start)) => self.seek(partition, start, env),
-            Input::Command(other) => unreachable!("no command for a consumer: {other:?}"),
+            Input::Command(other) => {
+                unreachable!("a consumer received a command that it does not support: {other:?}")
+            }
             input => {
                 if let Some((call, response)) = self.client.handle(input, env) {
                     self.on_response(call, response, env);

@@ -1,14 +1,16 @@
-//! Finds a position for partitions that have none, by ListOffsets (`Fetcher.resetOffsetsIfNeeded`).
+//! Looks up positions with ListOffsets for partitions that have none (`Fetcher.resetOffsetsIfNeeded`).
 //!
-//! 1. The leader is asked for the start or the end of its log; one request a leader, for all such partitions (rule
-//!    `offset-lookup`).
-//! 2. The answer becomes the position, unless the application has gone elsewhere meanwhile. It carries no epoch, so it
-//!    is not validated.
-//! 3. An application that wants what was written since some time asks in the same way (`offsetsForTimes`).
-//! 4. Up to 1.0 nobody is asked while the leader of one of them is unknown, and nothing is read (rule `missing-positions`).
-//! 5. Any refusal, and a lost connection, asks again after `retry.backoff.ms`, and asks for metadata.
-//! 6. A request that could not be sent for `request.timeout.ms` asks for metadata, too (`ConsumerNetworkClient.failExpiredRequests`).
-//!    That matters only up to 2.6: later the attempt to connect ends before.
+//! 1. The consumer requests the start or the end offset of the log, in one request per leader for all such partitions
+//!    (rule `offset-lookup`).
+//! 2. The returned offset becomes the position, unless the application has called `seek()` in the meantime. The
+//!    position has no leader epoch, so it is not validated.
+//! 3. A lookup by timestamp works in the same way (`offsetsForTimes`).
+//! 4. Up to 1.0, if the leader of one such partition is unknown, no offsets are requested and nothing is fetched (rule
+//!    `missing-positions`).
+//! 5. After any error or a lost connection, the consumer requests metadata and retries after `retry.backoff.ms`.
+//! 6. A request that could not be sent for `request.timeout.ms` also triggers a metadata update
+//!    (`ConsumerNetworkClient.failExpiredRequests`). That matters only up to 2.6: later the connection attempt times
+//!    out first.
 
 use super::subscription_state::{AssignedPartition, End, FetchState, Position};
 use super::{Consumer, PendingCall, Purpose};
@@ -22,7 +24,7 @@ use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
 impl Consumer {
-    /// Asks for the positions that are missing. Returns when to look again without an event.
+    /// Sends ListOffsets for the partitions that need a reset. Returns when to try again if no event arrives.
     pub(super) fn send_list_offsets(&mut self, env: &mut Env<'_>) -> Time {
         let waits = |state: &FetchState| matches!(state, FetchState::AwaitReset { .. });
         let (mut targets, mut retry_at) = self.find_targets(waits, env);
@@ -51,7 +53,7 @@ impl Consumer {
         retry_at.min(self.expire_unsent(is_unsent && !self.era.rules.setup_timeout.is_own(), env))
     }
 
-    /// Gives up a request that waits too long for its connection. Returns when that will be.
+    /// Expires a ListOffsets request that has waited too long for its connection. Returns the next expiry time.
     fn expire_unsent(&mut self, is_unsent: bool, env: &mut Env<'_>) -> Time {
         if is_unsent && self.unsent_until <= env.now {
             self.unsent_until = Time::NEVER;
@@ -66,8 +68,10 @@ impl Consumer {
     }
 
     fn send_list_offsets_to(&mut self, leader: Leader, env: &mut Env<'_>) {
-        let version =
-            self.client.version(leader.node, ApiKey::ListOffsets).expect("every release knows ListOffsets");
+        let version = self
+            .client
+            .version(leader.node, ApiKey::ListOffsets)
+            .expect("every release supports the ListOffsets API");
         let call = self.client.next_call();
         let mut partitions = Vec::new();
         for assigned in &mut self.subscriptions.partitions {
@@ -92,12 +96,12 @@ impl Consumer {
         let request =
             ListOffsetsRequest { isolation: self.config.isolation, replica: BrokerId::NONE, partitions };
         let sent = self.client.send(leader.node, version, request.into(), true, env);
-        assert_eq!(sent, call, "the call was announced");
+        assert_eq!(sent, call, "a ListOffsets request must get the call id that `next_call` returned");
         let (node, broker) = (leader.node, leader.broker);
         self.calls.push(PendingCall { call, node, broker, purpose: Purpose::ListOffsets });
     }
 
-    /// ListOffsets was answered.
+    /// Handles a ListOffsets response.
     pub(super) fn on_list_offsets_response(
         &mut self,
         call: CallId,
@@ -109,7 +113,7 @@ impl Consumer {
             match answer {
                 Ok(listed) => self.on_listed(call, partition, listed, broker, env),
                 Err(_) => {
-                    self.ask_again(call, partition, env);
+                    self.schedule_retry(call, partition, env);
                     self.client.metadata.request_update();
                 }
             }
@@ -138,7 +142,7 @@ impl Consumer {
         };
         let FetchState::AwaitReset { to, from, by_policy } = assigned.state else { return };
         if offset == Offset::NONE {
-            // `offsetsForTimes` returns `null`: no record is that new. The application goes to the end.
+            // No record is that recent, so `offsetsForTimes` returns `null`. The application seeks to the end.
             return assigned.transition(FetchState::AwaitReset { to: End::Latest, from, by_policy });
         }
         assigned.transition(FetchState::Fetching(Position { offset, offset_epoch: None, leader }));

@@ -1,21 +1,22 @@
-//! `KafkaConsumer.poll` for a member of a group, and the thread in the background.
+//! `KafkaConsumer.poll` for a group member, and the heartbeat thread.
 //!
-//! Inside `poll` runs a loop; a step of the node is one turn of it, if the application is inside `poll`:
+//! `poll` runs a loop. While the application is inside `poll`, each step of the node is one iteration:
 //!
-//! 1. What the group wants is done: find the coordinator, commit and give up what must be given up, join, ask for the
+//! 1. The member runs the group protocol: it finds the coordinator, commits, revokes partitions, joins, and gets its
 //!    assignment (`coordinator.poll`).
-//! 2. Who has its part of the newest generation commits if that is due, and finds positions it lacks
-//!    (`updateFetchPositions`).
-//! 3. Records that were fetched are returned, up to `max.poll.records`; the next fetches are sent before
-//!    (`pollForFetches`).
-//! 4. If there are none, it waits until something comes, or the time of `poll` is over, or it is time to look again: that is
-//!    computed as the client of the release computes it (rule `poll-while-joining`). From 2.5.0 to 2.6.0 the wait can be
-//!    nothing at all, and the loop *spins*. Such turns change nothing, so the world takes them together, and counts them
-//!    (rule 9 of [`crate::node`]); `Application::polls` counts the application's calls.
+//! 2. A member that has its assignment for the latest generation auto-commits if that is due, and looks up missing
+//!    positions (`updateFetchPositions`).
+//! 3. Fetched records are returned, up to `max.poll.records`. The next fetches are sent first (`pollForFetches`).
+//! 4. If there are no records, the loop waits for a response, for the `poll` timeout, or for its next timer. The wait
+//!    is computed as in the client's release (rule `poll-while-joining`). From 2.5.0 to 2.6.0 the wait can be zero, and
+//!    the loop *spins*. Such iterations change nothing, so the simulator merges and counts them (rule 9 of
+//!    [`crate::node`]); `Application::polls` counts the application's calls.
 //!
-//! In the background heartbeats are sent, and a member whose application does not poll for `max.poll.interval.ms` leaves.
+//! The heartbeat thread sends heartbeats, and leaves the group if the application does not poll for
+//! `max.poll.interval.ms`.
 //!
-//! Left out: the thread in the background looks at its timers every `retry.backoff.ms`, here at the very moment.
+//! Left out: Kafka's heartbeat thread checks its timers every `retry.backoff.ms`, whereas here they fire exactly on
+//! time.
 
 use super::Consumer;
 use super::application::{Commits, Doing, POLL_TIMEOUT};
@@ -30,20 +31,20 @@ use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
 impl Consumer {
-    /// Both threads do what they can do now.
+    /// Runs the heartbeat thread and the application's thread until both block, and computes the next wake-up time.
     pub(super) fn turn(&mut self, env: &mut Env<'_>) {
         self.client.poll(env);
         self.take_losses(env);
-        self.see_metadata(env.now);
+        self.on_metadata_update(env.now);
         self.run_in_background(env);
         self.leave_coordinator(env);
-        self.tell_of_work(env);
+        self.report_processed(env);
         let mut wake_at = loop {
             let now = env.now;
             match self.member_mut().application.doing {
                 Doing::Nothing => break Time::NEVER,
                 Doing::Polls { until } => {
-                    if let Some(again) = self.look(until, env) {
+                    if let Some(again) = self.poll_once(until, env) {
                         break again;
                     }
                 }
@@ -58,12 +59,12 @@ impl Consumer {
         };
         self.leave_coordinator(env);
         wake_at = wake_at.min(self.send_waiting(env)).min(self.member_mut().application.next_done_at());
-        self.follow_group(env);
+        self.apply_rebalance_events(env);
         let in_background = self.member_mut().membership.deadline();
         self.wake_at = wake_at.min(in_background).min(self.client.deadline(env.now));
     }
 
-    /// What was asked on connections that are gone is lost.
+    /// Handles the requests that were lost with their connections.
     #[inline]
     pub(super) fn take_losses(&mut self, env: &mut Env<'_>) {
         while let Some(call) = self.client.next_lost() {
@@ -71,7 +72,7 @@ impl Consumer {
         }
     }
 
-    fn see_metadata(&mut self, now: Time) {
+    fn on_metadata_update(&mut self, now: Time) {
         if self.client.metadata.version() != self.topics_seen {
             let topics = self.partitions_of_topics();
             if let Some(matching) = self.client.metadata.matching() {
@@ -91,7 +92,7 @@ impl Consumer {
 
     /// Whether `poll` is inside the synchronous commit that precedes a rejoin (`maybeAutoCommitOffsetsSync`).
     fn is_blocked_by_commit(&self) -> bool {
-        let is_committing = self.member.as_ref().is_some_and(|member| member.commits_in_vain());
+        let is_committing = self.member.as_ref().is_some_and(|member| member.is_committing_before_join());
         is_committing && self.era.rules.commit_before_joining.is_synchronous()
     }
 
@@ -102,19 +103,20 @@ impl Consumer {
         if request.as_ref().is_some_and(|request| request.api() == ApiKey::LeaveGroup) {
             env.note(|| Note::Client(ClientNote::PollTimedOut { interval }));
         }
-        member.ask_as_member(request);
+        member.enqueue_membership_request(request);
     }
 
-    /// One turn of the loop inside `poll`. Says when the next one is if nothing comes before; `None` if `poll` has returned.
-    fn look(&mut self, until: Time, env: &mut Env<'_>) -> Option<Time> {
+    /// Runs one iteration of the loop inside `poll`. Returns when the next one is due, or `None` if `poll` has
+    /// returned.
+    fn poll_once(&mut self, until: Time, env: &mut Env<'_>) -> Option<Time> {
         if self.member_mut().application.begins_to_poll() {
             env.note(|| Note::Client(ClientNote::Polls));
-            self.pause_what_is_at_work();
+            self.pause_busy_partitions();
         }
-        self.read_answers(env);
-        self.follow_group(env);
+        self.handle_join_responses(env);
+        self.apply_rebalance_events(env);
         let mut again = until;
-        let waits_for_commit = self.take_part(env);
+        let waits_for_commit = self.poll_coordinator(env);
         let rule = self.era.rules.poll_while_joining;
         let membership = &self.member_mut().membership;
         let is_settled = membership.is_settled();
@@ -127,7 +129,7 @@ impl Consumer {
         if is_settled || (rule.returns_records(goes_on, until <= env.now) && !waits_for_commit) {
             if is_settled {
                 self.commit_if_due(env);
-                again = again.min(self.ask_positions(env.now));
+                again = again.min(self.fetch_committed_offsets(env.now));
                 again = again.min(self.send_validations(env)).min(self.send_list_offsets(env));
             }
             let lacks_positions = self.lacks_positions();
@@ -168,19 +170,19 @@ impl Consumer {
         Some(again)
     }
 
-    /// What the group wants (`ConsumerCoordinator.poll`). Says whether it waits for a commit before it joins, and returns
-    /// nothing meanwhile.
-    fn take_part(&mut self, env: &mut Env<'_>) -> bool {
+    /// Runs the group protocol (`ConsumerCoordinator.poll`). Returns whether `poll` must return no records because it
+    /// is waiting for the commit before a rejoin.
+    fn poll_coordinator(&mut self, env: &mut Env<'_>) -> bool {
         let rule = self.era.rules.commit_before_joining;
         let meanwhile = rule.meanwhile(self.member_mut().membership.is_eager());
         if !self.is_blocked_by_commit() && !self.knows_matching_topics(env) {
-            return self.member_mut().commits_in_vain() && !meanwhile.reads;
+            return self.member_mut().is_committing_before_join() && !meanwhile.reads;
         }
-        let patience = self.config.group.max_poll_interval;
+        let timeout = self.config.group.max_poll_interval;
         let member = self.member_mut();
         match member.before_join {
-            BeforeJoin::Open => member.before_join_until = env.now + patience,
-            // It reads nothing between its last try and its JoinGroup.
+            BeforeJoin::Open => member.before_join_until = env.now + timeout,
+            // The member returns no records between its last commit attempt and its JoinGroup.
             BeforeJoin::Again if member.membership.not_before() > env.now => {}
             BeforeJoin::Asked | BeforeJoin::Again if member.before_join_until <= env.now => {
                 member.forget_commit(Commit::BeforeJoin);
@@ -208,14 +210,15 @@ impl Consumer {
         if request.as_ref().is_some_and(|request| request.api() == ApiKey::JoinGroup) {
             member.before_join = BeforeJoin::Open;
         }
-        member.ask_as_member(request);
-        // Until it can commit it has been asked for nothing but its coordinator.
+        member.enqueue_membership_request(request);
+        // Until the commit can be retried, the member only looks for its coordinator.
         let commits_again = member.before_join == BeforeJoin::Again && !member.membership.is_settled();
-        self.follow_group(env);
+        self.apply_rebalance_events(env);
         commits_again && !meanwhile.reads
     }
 
-    /// Who joins for a pattern waits until it knows which topics there are; whether it asks anew says rule `matching-topics`.
+    /// Whether the member may join: with a pattern subscription it first waits for pending metadata. Rule
+    /// `matching-topics` decides whether it requests a refresh.
     fn knows_matching_topics(&mut self, env: &mut Env<'_>) -> bool {
         if !self.client.metadata.has_pattern() || !self.member_mut().membership.is_about_to_join(env.now) {
             return true;
@@ -227,17 +230,17 @@ impl Consumer {
         !self.client.metadata.is_awaited()
     }
 
-    /// The application has done something.
+    /// Reports the records that the application has finished processing.
     #[inline]
-    fn tell_of_work(&mut self, env: &mut Env<'_>) {
+    fn report_processed(&mut self, env: &mut Env<'_>) {
         for portion in self.member_mut().application.done(env.now) {
             env.push(Effect::Deliver(Delivery::Worked(portion)));
         }
     }
 
-    /// The application has done its work, or was given none.
+    /// Continues after the application has processed its records, or got none: commits if required, then polls again.
     fn finish_work(&mut self, env: &mut Env<'_>) {
-        self.tell_of_work(env);
+        self.report_processed(env);
         match self.member_mut().application.on_work_done(env.now) {
             None => {}
             Some(Commits::AfterWork) => self.commit_and_wait(env.now),
@@ -248,16 +251,16 @@ impl Consumer {
         }
     }
 
-    /// `commitSync`.
+    /// Starts the application's call to `commitSync`.
     fn commit_and_wait(&mut self, now: Time) {
-        let patience = self.config.group.api_timeout;
+        let timeout = self.config.group.api_timeout;
         let member = self.member_mut();
         member.commit_again_at = Some(now);
-        member.commit_until = patience.map_or(Time::NEVER, |patience| now + patience);
+        member.commit_until = timeout.map_or(Time::NEVER, |timeout| now + timeout);
     }
 
-    /// Makes the commit that somebody waits for, when its back-off is over and there is a coordinator. Says when to look again;
-    /// `None` if there was nothing to wait for, or no time left.
+    /// Sends the commit of `commitSync` or `close` once its back-off is over and the coordinator is known. Returns when
+    /// to try again, or `None` if the commit was queued, was not needed, or has timed out.
     fn try_to_commit(&mut self, env: &mut Env<'_>) -> Option<Time> {
         let has_position =
             self.subscriptions.partitions.iter().any(|assigned| assigned.valid_position().is_some());
@@ -267,31 +270,32 @@ impl Consumer {
         if until <= env.now {
             member.commit_again_at = None;
             member.forget_commit(commit);
-            self.give_up_commit(commit, env);
+            self.time_out_commit(commit, env);
             return None;
         }
         match member.commit_again_at {
-            // It is on its way.
+            // The commit is queued or in flight.
             None => return Some(until),
             Some(at) if at > env.now => return Some(at.min(until)),
             Some(_) => {}
         }
         if has_position && member.membership.coordinator().is_none() {
             let request = member.membership.look_for_coordinator(env.now);
-            member.ask_as_member(request);
+            member.enqueue_membership_request(request);
             let not_before = member.membership.not_before();
             return Some(if not_before > env.now { not_before.min(until) } else { until });
         }
         member.commit_again_at = None;
         if !self.commit(commit, env) {
-            self.go_on_after(commit, env);
+            self.resume_after_commit(commit, env);
         }
         None
     }
 
-    /// An application that pauses what its threads work on does so before each call of `poll`, and resumes what is done.
-    fn pause_what_is_at_work(&mut self) {
-        let member = self.member.as_deref_mut().expect("only who subscribes comes here");
+    /// Before each `poll`, pauses the partitions that worker threads are processing and resumes the others, if the
+    /// application is configured to do so.
+    fn pause_busy_partitions(&mut self) {
+        let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
         if !member.application.processing.pauses {
             return;
         }
@@ -300,8 +304,8 @@ impl Consumer {
         }
     }
 
-    /// `poll` returns what was fetched, up to `max.poll.records`. Says how many records that are, and whether any position
-    /// has moved.
+    /// Returns buffered records to the application, up to `max.poll.records`. The result is the number of records, and
+    /// whether any position has advanced.
     fn return_records(&mut self, env: &mut Env<'_>) -> (u32, bool) {
         let most = self.config.group.max_poll_records.max(1);
         let mut given = 0;
@@ -311,7 +315,8 @@ impl Consumer {
                 let mut own = self.subscriptions.partitions.iter();
                 own.any(|assigned| assigned.partition == held.partition && assigned.is_paused)
             };
-            let member = self.member.as_deref_mut().expect("only who subscribes comes here");
+            let member =
+                self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
             let rule = self.era.rules.paused_records;
             let next = member
                 .held
@@ -333,7 +338,7 @@ impl Consumer {
             given += count;
             assigned.state = FetchState::Fetching(next);
             has_moved = true;
-            // Transaction markers and aborted records lie between the batches: the application does not work on them.
+            // The application does not process the transaction markers and aborted records between the batches.
             for header in batches.iter().map(|batch| &batch.header) {
                 let (from, to) =
                     (position.offset.max(header.base_offset), next.offset.min(header.next_offset()));
@@ -363,8 +368,8 @@ impl Consumer {
 }
 
 impl Held {
-    /// Takes up to `most` records: how many they are, the position behind them, and the batches they stand in. The last may
-    /// have more.
+    /// Takes up to `most` records. Returns their number, the position after them, and the batches that contain them.
+    /// The last batch may contain further records.
     fn take(
         &mut self,
         position: Position,
@@ -407,7 +412,7 @@ mod tests {
     use crate::log::records;
     use crate::time::Timestamp;
 
-    /// Batches of so many records each, from offset 10 on.
+    /// Returns buffered batches with the given record counts, starting at offset 10.
     fn held(counts: &[usize]) -> Held {
         let mut next = Offset(10);
         let batches = counts.iter().map(|count| {
@@ -419,7 +424,7 @@ mod tests {
             batch
         });
         let batches = batches.collect();
-        // A marker stands behind them.
+        // A transaction marker follows the batches.
         let until = Position { offset: next + 1, offset_epoch: Some(LeaderEpoch(3)), leader: None };
         Held {
             partition: TopicPartition::new("t", 0),
@@ -433,7 +438,7 @@ mod tests {
     }
 
     #[test]
-    fn a_poll_returns_no_more_than_it_may() {
+    fn a_poll_returns_at_most_max_poll_records() {
         let mut held = held(&[3, 2, 4]);
         let mut position = Position { offset: Offset(10), offset_epoch: None, leader: None };
         let mut polls = Vec::new();

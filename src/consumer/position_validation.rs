@@ -1,13 +1,13 @@
-//! Asks a new leader whether the position still is one, by OffsetsForLeaderEpoch (KIP-320;
+//! Validates a consumer's position with a new leader, using OffsetsForLeaderEpoch (KIP-320;
 //! `Fetcher.validateOffsetsIfNeeded`).
 //!
-//! 1. When metadata names another leader or epoch, and the last record read had an epoch, reading stops.
-//! 2. The new leader is asked where that epoch ended in its log.
-//! 3. Rule `position-validation` reads the answer. If the log was cut below the position: with a reset policy the
-//!    consumer goes back to where the logs part (or, if nobody knows, where the policy says); without one the
-//!    application is told, and decides.
-//! 4. A leader before 2.3 cannot be asked by a client: its word is taken.
-//! 5. Any refusal, and a lost connection, asks again after `retry.backoff.ms`, and asks for metadata.
+//! 1. Fetching stops when the metadata shows a new leader or leader epoch, if the last consumed record had an epoch.
+//! 2. The consumer asks the new leader for the end offset of that epoch.
+//! 3. Rule `position-validation` interprets the response. If the log was truncated below the position, a consumer with
+//!    a reset policy moves back to where the logs diverge, or applies the policy if that offset is unknown. Without a
+//!    policy, the application gets an error.
+//! 4. Brokers before 2.3 do not accept this request from clients, so validation is skipped.
+//! 5. After any error or a lost connection, the consumer requests metadata and retries after `retry.backoff.ms`.
 
 use super::subscription_state::{FetchState, Position};
 use super::{Consumer, PendingCall, Purpose};
@@ -24,17 +24,17 @@ use crate::note::{ClientNote, Note};
 use crate::rules::position_validation::PositionCheck;
 use crate::time::Time;
 
-/// The first version that a broker lets clients use (KIP-320, permissions).
+/// The first version of OffsetsForLeaderEpoch that clients have permission to use (KIP-320).
 const USABLE: i16 = 3;
 
-/// Whether a broker is not known to be too old to be asked.
+/// Whether a broker may support position validation. True if it is not connected, as its version is then unknown.
 pub(super) fn can_validate(client: &NetworkClient, node: NodeId) -> bool {
     !client.is_connected(node)
         || client.version(node, ApiKey::OffsetsForLeaderEpoch).is_some_and(|version| version >= USABLE)
 }
 
 impl Consumer {
-    /// Looks at every position if metadata is new.
+    /// Compares every position with its partition's current leader, if the metadata has changed.
     pub(super) fn check_leaders(&mut self) {
         let version = self.client.metadata.version();
         if !self.rule.tracks_epochs() || self.metadata_seen == version {
@@ -50,7 +50,8 @@ impl Consumer {
         }
     }
 
-    /// Asks about the positions in doubt. Returns when to look again without an event.
+    /// Sends OffsetsForLeaderEpoch for the positions that await validation. Returns when to try again if no event
+    /// arrives.
     pub(super) fn send_validations(&mut self, env: &mut Env<'_>) -> Time {
         if !self.rule.tracks_epochs() {
             return Time::NEVER;
@@ -63,7 +64,7 @@ impl Consumer {
                 Readiness::Ready if can_validate(&self.client, leader.node) => {
                     self.send_validation(leader, &due, env)
                 }
-                Readiness::Ready => self.believe_all(leader.node),
+                Readiness::Ready => self.skip_validation(leader.node),
                 Readiness::Waiting => {}
                 Readiness::NotBefore(at) => retry_at = retry_at.min(at),
             }
@@ -72,8 +73,8 @@ impl Consumer {
         retry_at
     }
 
-    /// The leader is too old to be asked.
-    fn believe_all(&mut self, node: NodeId) {
+    /// Accepts all positions led by `node` without validation, because that broker is too old to support it.
+    fn skip_validation(&mut self, node: NodeId) {
         for assigned in &mut self.subscriptions.partitions {
             if let FetchState::AwaitValidation(position) = assigned.state
                 && position.leader.is_some_and(|leader| leader.node == node)
@@ -83,7 +84,7 @@ impl Consumer {
         }
     }
 
-    /// What is to be asked now, and who leads there.
+    /// Returns the validations that are due, each with the node of the partition's leader.
     fn due_validations(&self, now: Time) -> Vec<(NodeId, EpochQuestion)> {
         let due = self
             .subscriptions
@@ -100,7 +101,10 @@ impl Consumer {
     }
 
     fn send_validation(&mut self, leader: Leader, due: &[(NodeId, EpochQuestion)], env: &mut Env<'_>) {
-        let version = self.client.version(leader.node, ApiKey::OffsetsForLeaderEpoch).expect("asked before");
+        let version = self
+            .client
+            .version(leader.node, ApiKey::OffsetsForLeaderEpoch)
+            .expect("the caller has checked that the leader supports validation");
         let call = self.client.next_call();
         let mut partitions = Vec::new();
         for (node, question) in due {
@@ -114,12 +118,15 @@ impl Consumer {
         }
         let request = OffsetsForLeaderEpochRequest { replica: BrokerId::NONE, partitions };
         let sent = self.client.send(leader.node, version, request.into(), true, env);
-        assert_eq!(sent, call, "the call was announced");
+        assert_eq!(
+            sent, call,
+            "an OffsetsForLeaderEpoch request must get the call id that `next_call` returned"
+        );
         let (node, broker) = (leader.node, leader.broker);
         self.calls.push(PendingCall { call, node, broker, purpose: Purpose::Validation });
     }
 
-    /// The leader answered.
+    /// Handles an OffsetsForLeaderEpoch response.
     pub(super) fn on_validation_response(
         &mut self,
         call: CallId,
@@ -130,14 +137,14 @@ impl Consumer {
             match answer {
                 Ok(end) => self.on_epoch_end(call, partition, end, env),
                 Err(_) => {
-                    self.ask_again(call, partition, env);
+                    self.schedule_retry(call, partition, env);
                     self.client.metadata.request_update();
                 }
             }
         }
     }
 
-    /// `maybeCompleteValidation`.
+    /// Completes the validation of one partition from its epoch end offset (`maybeCompleteValidation`).
     fn on_epoch_end(
         &mut self,
         call: CallId,

@@ -1,14 +1,16 @@
-//! What members of a group send each other through the coordinator, in bytes that it never reads (`ConsumerProtocol`).
+//! The subscriptions and assignments that group members exchange through the coordinator, which treats them as opaque
+//! bytes (`ConsumerProtocol`).
 //!
-//! | field                       | since         | why                                                    |
-//! |-----------------------------|---------------|--------------------------------------------------------|
-//! | subscription: topics, user data | 0         |                                                        |
-//! | owned partitions            | 1 (KIP-429)   | what a cooperative member keeps                        |
-//! | generation                  | 2 (KIP-792)   | how old its claim is                                   |
-//! | rack                        | 3 (KIP-881)   |                                                        |
-//! | assignment: partitions, user data | 0       | the same in every version                              |
+//! | field | since version | purpose |
+//! |---|---|---|
+//! | subscription: topics, user data | 0 | |
+//! | owned partitions | 1 (KIP-429) | the partitions that a cooperative member keeps |
+//! | generation | 2 (KIP-792) | the generation in which it owned them |
+//! | rack | 3 (KIP-881) | rack-aware assignment |
+//! | assignment: partitions, user data | 0 | unchanged in every version |
 //!
-//! Bytes begin with their version. Who knows an older one only reads what it knows, and passes over the rest.
+//! Each message starts with its version. A member that supports only an older version reads the fields that it knows,
+//! and ignores the rest.
 //!
 //! Left out: user data of an assignment, which none of Kafka's assignors has.
 
@@ -19,18 +21,18 @@ use crate::ids::{Topic, TopicPartition};
 use crate::messages::schema::{Malformed, Reader, Writer};
 use bytes::Bytes;
 
-/// First release and newest version, ascending. Versions 2 and 3 both came with 3.4.
+/// The newest consumer protocol version from each release on, in ascending order. 3.4 added both versions 2 and 3.
 pub const VERSIONS: &[(Release, i16)] =
     &[(Release::FIRST, 0), (Release::new(2, 4, 0), 1), (Release::new(3, 4, 0), 3)];
 
-/// How a release orders topics and partitions in these bytes.
+/// How a release orders topics and partitions in encoded subscriptions and assignments.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Order {
-    /// As its maps have them.
+    /// Topics are grouped in the iteration order of Java's `HashMap`.
     OfMaps,
-    /// Subscriptions sorted, so that two that say the same are the same bytes (KAFKA-12898); assignments as before.
+    /// Subscriptions are sorted, so that equal ones have equal bytes (KAFKA-12898). Assignments use `HashMap` order.
     Sorted,
-    /// Assignments too in the order in which the assignor named each topic first.
+    /// Subscriptions are sorted, and assignments list topics in the order in which the assignor first named them.
     AsNamed,
 }
 
@@ -41,15 +43,15 @@ const ORDER: &[(Release, Order)] = &[
 ];
 
 fn order(era: &Era) -> Order {
-    *era.release.look_up(ORDER).expect("the table begins before every release")
+    *era.release.look_up(ORDER).expect("the table has an entry for the first release")
 }
 
 /// The newest version that a release writes.
 pub fn newest_version(era: &Era) -> i16 {
-    *era.release.look_up(VERSIONS).expect("the table begins before every release")
+    *era.release.look_up(VERSIONS).expect("the table has an entry for the first release")
 }
 
-/// A subscription as the member's release writes it.
+/// Encodes a subscription as the member's release does.
 pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
     let version = newest_version(era);
     let mut topics = subscription.topics.clone();
@@ -77,10 +79,10 @@ pub fn write_subscription(subscription: &Subscription, era: &Era) -> Bytes {
     writer.finish()
 }
 
-/// Reads a subscription of any version as far as this release knows it.
+/// Decodes a subscription of any version, up to the fields that this release knows.
 ///
 /// # Errors
-/// If these bytes are none.
+/// Returns `Malformed` if the bytes are not a valid subscription.
 pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malformed> {
     let mut reader = Reader::new(bytes);
     let version = reader.int16()?.min(newest_version(era));
@@ -97,7 +99,7 @@ pub fn read_subscription(bytes: &Bytes, era: &Era) -> Result<Subscription, Malfo
     Ok(Subscription { topics, user_data, owned, generation, instance: None, rack })
 }
 
-/// An assignment as the leader's release writes it, in that version of the protocol.
+/// Encodes an assignment in protocol version `version`, as the leader's release does.
 pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) -> Bytes {
     let mut writer = Writer::versioned(version);
     let by_topic = if order(era) == Order::AsNamed { as_named(partitions) } else { by_map(partitions, era) };
@@ -106,10 +108,11 @@ pub fn write_assignment(partitions: &[TopicPartition], version: i16, era: &Era) 
     writer.finish()
 }
 
-/// Reads an assignment. Empty bytes, as of a member that the leader has forgotten, are none.
+/// Decodes an assignment.
 ///
 /// # Errors
-/// If these bytes are none.
+/// Returns `Malformed` if the bytes are not a valid assignment. That includes the empty bytes that a member gets if the
+/// leader has omitted it.
 pub fn read_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, Malformed> {
     let mut reader = Reader::new(bytes);
     if reader.int16()? < 0 {

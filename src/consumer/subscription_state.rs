@@ -1,18 +1,19 @@
-//! The partitions a consumer reads, and where it stands in each (`SubscriptionState`).
+//! The partitions that a consumer reads, and its position in each (`SubscriptionState`).
 //!
 //! ```text
 //! AwaitCommitted -> AwaitReset -> Fetching <-> AwaitValidation
 //!                       ^____________|______________|
 //! ```
 //!
-//! - *AwaitCommitted*: given by a group; its coordinator will say up to where the group has committed, if it has.
-//! - *AwaitReset*: no position; ListOffsets will give one.
-//! - *Fetching*: a position that is believed.
-//! - *AwaitValidation*: the leader has changed since the last record was read; the new one is asked first (KIP-320).
-//! - *Stopped*: the application was told something that it must decide, as by an exception out of `poll`; until it
-//!   seeks, nothing is read. (A real application that goes on polling is told again and again.)
+//! - *AwaitCommitted*: the consumer is fetching its group's committed offset from the coordinator.
+//! - *AwaitReset*: there is no position. ListOffsets will provide one.
+//! - *Fetching*: the position is valid.
+//! - *AwaitValidation*: the leader has changed since the last record was read, and the position must be validated with
+//!   the new leader (KIP-320).
+//! - *Stopped*: the application got an error that it must handle, like an exception from `poll`. Nothing is read until
+//!   it seeks. (A real application that keeps polling gets the exception every time.)
 //!
-//! A partition that is *paused* keeps its state and is neither fetched nor returned.
+//! A *paused* partition keeps its state, but its records are neither fetched nor returned.
 
 use crate::client::Leader;
 use crate::command::StartAt;
@@ -21,79 +22,79 @@ use crate::error::KafkaError;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, Offset, TopicPartition};
 use crate::time::{Time, Timestamp};
 
-/// Where a consumer stands (`FetchPosition`).
+/// A consumer's position in a partition (`FetchPosition`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Position {
-    /// The next record to read.
+    /// The offset of the next record to read.
     pub offset: Offset,
     /// The leader epoch of the last record read, if it has one.
     pub offset_epoch: Option<LeaderEpoch>,
-    /// The leader the position was last believed by. Only with rule `position-validation`; else metadata alone counts.
+    /// The leader that the position was last checked against. Set only if rule `position-validation` tracks epochs.
     pub leader: Option<Leader>,
 }
 
-/// Where in the log to go to, if only its leader knows the offset.
+/// The target of an offset reset, which the leader translates to an offset.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum End {
     /// The log start offset.
     Earliest,
-    /// The end, as consumers see it.
+    /// The end of the log as consumers see it: the high watermark or the last stable offset.
     Latest,
-    /// The first record with this timestamp or a later one: no end, but asked for in the same way.
+    /// The first record with this timestamp or a later one.
     Since(Timestamp),
 }
 
-/// What a consumer does about a partition.
+/// The fetch state of an assigned partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FetchState {
-    /// Asks the coordinator up to where its group has committed.
+    /// The consumer is waiting for its group's committed offset.
     AwaitCommitted,
-    /// Asks for an end of the log.
+    /// The consumer is waiting for a ListOffsets response.
     AwaitReset {
-        /// Which.
+        /// The target of the reset.
         to: End,
-        /// Where it stood before.
+        /// The position before the reset, if there was one.
         from: Option<Offset>,
         /// Whether `auto.offset.reset` decided, not the application.
         by_policy: bool,
     },
-    /// Asks the new leader whether its position still is one.
+    /// The consumer is waiting for the new leader to validate this position.
     AwaitValidation(Position),
-    /// Reads.
+    /// The consumer is fetching from this position.
     Fetching(Position),
-    /// Waits for the application.
+    /// The consumer reads nothing until the application seeks.
     Stopped,
 }
 
 /// One partition that a consumer reads.
 #[derive(Clone, Debug)]
 pub struct AssignedPartition {
-    /// Which.
+    /// The topic and partition number.
     pub partition: TopicPartition,
-    /// What is done about it.
+    /// The fetch state of the partition.
     pub state: FetchState,
-    /// The ListOffsets or OffsetsForLeaderEpoch in flight for this state; answers to others are out of date.
+    /// The in-flight ListOffsets or OffsetsForLeaderEpoch request for this state. Responses to others are stale.
     pub asked: Option<CallId>,
-    /// Fetches in flight, and from which offset: one a broker, so rarely more than one.
+    /// The in-flight fetches and their fetch offsets. There is at most one per broker, and rarely more than one.
     pub fetches: Vec<(CallId, Offset)>,
-    /// Fetches from its position that were lost with their connections, since the last that was answered.
+    /// The number of fetches from the current position that were lost by a disconnect since the last response.
     pub in_vain: u32,
-    /// The next question not before this time.
+    /// The end of the back-off for the next ListOffsets or OffsetsForLeaderEpoch request.
     pub not_before: Time,
-    /// Questions that failed since the last that did not.
+    /// The number of consecutive failed ListOffsets or OffsetsForLeaderEpoch requests.
     pub failures: u32,
-    /// A nearer replica to read from, and until when (KIP-392).
+    /// The preferred read replica, and the time at which that preference expires (KIP-392).
     pub preferred_replica: Option<(BrokerId, Time)>,
-    /// Whether records of it wait for the application to poll: meanwhile no more are fetched.
+    /// Whether fetched records of the partition are buffered until the next `poll`. If so, no more are fetched.
     pub is_held: bool,
-    /// Whether the application wants nothing of it for now (`pause`).
+    /// Whether the application has paused the partition (`pause`).
     pub is_paused: bool,
-    /// Why the last fetch was refused, if it was: a refusal that is only repeated is not news.
+    /// The error of the last fetch, if it failed. A repeated error is not noted again.
     pub refused: Option<KafkaError>,
 }
 
 impl AssignedPartition {
-    /// A partition that has just been assigned.
+    /// Creates the state of a newly assigned partition, which has no position yet.
     pub fn new(partition: TopicPartition) -> AssignedPartition {
         AssignedPartition {
             partition,
@@ -110,15 +111,28 @@ impl AssignedPartition {
         }
     }
 
-    /// Changes what is done about it. What was asked for the former state is out of date.
+    /// Changes the fetch state. The response to a request that was made for the previous state is ignored.
+    ///
+    /// # Panics
+    /// If `state` awaits the validation of a position that is not the current one, or that has no leader epoch.
     pub fn transition(&mut self, state: FetchState) {
+        if let FetchState::AwaitValidation(position) = state {
+            assert!(
+                position.offset_epoch.is_some()
+                    && self.position().is_some_and(|current| current.offset == position.offset),
+                "a consumer can validate only its current position in {}, and only with a leader epoch: \
+                 {:?} to {state:?}",
+                self.partition,
+                self.state
+            );
+        }
         self.state = state;
         self.asked = None;
         self.not_before = Time::ZERO;
         self.failures = 0;
     }
 
-    /// Where it stands, if that is not being validated: so far may be committed (`hasValidPosition`).
+    /// Returns the position if it is valid, so that it may be committed (`hasValidPosition`).
     pub fn valid_position(&self) -> Option<Position> {
         match self.state {
             FetchState::Fetching(position) => Some(position),
@@ -126,7 +140,7 @@ impl AssignedPartition {
         }
     }
 
-    /// Where it stands, believed or not.
+    /// Returns the position, even if it still awaits validation.
     pub fn position(&self) -> Option<Position> {
         match self.state {
             FetchState::Fetching(position) | FetchState::AwaitValidation(position) => Some(position),
@@ -134,7 +148,7 @@ impl AssignedPartition {
         }
     }
 
-    /// Goes where the application says. False if that is for `auto.offset.reset` to say and it says `none`.
+    /// Moves the position to `start`. Returns false if that needs `auto.offset.reset` and the policy is `none`.
     pub fn seek(
         &mut self,
         start: StartAt,
@@ -164,7 +178,8 @@ impl AssignedPartition {
         true
     }
 
-    /// Goes where `auto.offset.reset` says. With `none` it stops, and the application must be told.
+    /// Resets the position according to `auto.offset.reset`. With `none`, stops the partition and returns false, and
+    /// the caller must report an error to the application.
     pub fn reset_by_policy(&mut self, policy: OffsetReset) -> bool {
         let from = self.position().map(|position| position.offset);
         let to = match policy {
@@ -179,7 +194,7 @@ impl AssignedPartition {
         true
     }
 
-    /// Metadata names no leader: its position is in doubt until there is one.
+    /// Handles metadata without a leader: a position with a leader epoch awaits validation until there is one.
     pub fn has_no_leader(&mut self) {
         if let Some(position) = self.position().filter(|position| position.leader.is_some())
             && position.offset_epoch.is_some()
@@ -188,8 +203,8 @@ impl AssignedPartition {
         }
     }
 
-    /// Metadata names this leader now (`maybeValidatePosition`). `can_validate`: whether the leader is not known to be
-    /// too old to be asked. Only with rule `position-validation`.
+    /// Handles the current leader from the metadata (`maybeValidatePosition`). `can_validate` is false if the leader is
+    /// known to be too old for validation. Used only if rule `position-validation` tracks epochs.
     pub fn leader_is(&mut self, leader: Leader, can_validate: bool) {
         let Some(position) = self.position().filter(|position| position.leader != Some(leader)) else {
             return;
@@ -205,20 +220,20 @@ impl AssignedPartition {
     }
 }
 
-/// The partitions a consumer reads, in the order in which it asks for them.
+/// The partitions that a consumer reads, in the order in which it fetches them.
 #[derive(Clone, Default, Debug)]
 pub struct Subscriptions {
-    /// Few, so they are searched one by one.
+    /// The assigned partitions. There are few, so they are searched linearly.
     pub partitions: Vec<AssignedPartition>,
 }
 
 impl Subscriptions {
-    /// One partition, if it is assigned.
+    /// Returns the state of a partition, if it is assigned.
     pub fn find(&mut self, partition: TopicPartition) -> Option<&mut AssignedPartition> {
         self.partitions.iter_mut().find(|assigned| assigned.partition == partition)
     }
 
-    /// A fetch was answered, whether or not there was news of all that it asked for.
+    /// Resets the count of lost fetches for all partitions of a fetch that got a response, even an empty one.
     pub fn fetch_answered(&mut self, call: CallId) {
         for assigned in &mut self.partitions {
             if assigned.fetches.iter().any(|(fetch, _)| *fetch == call) {
@@ -227,7 +242,7 @@ impl Subscriptions {
         }
     }
 
-    /// A fetch was lost with its connection. `gives_up`: whoever was named to read from is not asked again.
+    /// Records a fetch that was lost by a disconnect. If `gives_up`, also clears the preferred read replicas.
     pub fn fetch_lost(&mut self, call: CallId, gives_up: bool) {
         for assigned in &mut self.partitions {
             let lost = assigned.fetches.iter().find(|(fetch, _)| *fetch == call);
@@ -241,8 +256,8 @@ impl Subscriptions {
         }
     }
 
-    /// A partition that gave something, or failed, comes last from now on, so that a full answer starves nobody
-    /// (`movePartitionToEnd`).
+    /// Moves a partition that returned records or an error to the end of the fetch order, so that full responses starve
+    /// no partition (`movePartitionToEnd`).
     pub fn move_to_end(&mut self, partition: TopicPartition) {
         if let Some(index) = self.partitions.iter().position(|assigned| assigned.partition == partition) {
             self.partitions[index..].rotate_left(1);

@@ -1,4 +1,4 @@
-//! A consumer among brokers that are played by hand.
+//! Tests of a consumer against brokers that the test plays.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
@@ -75,14 +75,14 @@ fn answer_of(partition: TopicPartition) -> FetchedPartition {
     }
 }
 
-/// The first partition of a fetch gets these records, the others nothing.
+/// Responds to a fetch with `records` for its first partition and no records for the others.
 fn fetched(bench: &mut ConsumerBench, sent: &Sent, records: Vec<RecordBatch>) {
     let mut partitions: Vec<_> = asked(sent).iter().map(|asked| answer_of(asked.partition)).collect();
     partitions[0].records = records;
     bench.answer(sent, FetchResponse::of(partitions));
 }
 
-/// Every partition of a fetch is refused.
+/// Responds to a fetch with `error` for every partition.
 fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
     let refusal = |asked: &FetchPartition| FetchedPartition {
         error: Some(error),
@@ -93,7 +93,7 @@ fn refused(bench: &mut ConsumerBench, sent: &Sent, error: KafkaError) {
     bench.answer(sent, FetchResponse::of(partitions));
 }
 
-/// Partition, from and position of what was polled since the last look.
+/// Returns the partition, start offset and new position of each delivery since the last call.
 fn polled(bench: &mut ConsumerBench) -> Vec<(i32, i64, i64)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Polled { partition, from, position, .. } => (partition.partition, from.0, position.0),
@@ -121,7 +121,7 @@ fn move_leader(bench: &mut ConsumerBench) {
         refused(bench, &sent, KafkaError::NotLeaderOrFollower);
     };
     refuse(bench);
-    // Until the back-off of metadata allows a question, the old leader is asked again and again.
+    // The consumer keeps fetching from the old leader until the metadata back-off ends.
     refuse(bench);
     bench.advance(100);
     refuse(bench);
@@ -164,7 +164,7 @@ fn without_a_position_the_reset_policy_decides() {
 }
 
 #[test]
-fn the_application_may_go_where_it_likes() {
+fn the_application_can_seek_to_any_position() {
     let mut bench = consumer("2.0", &[("auto.offset.reset", "none")]);
     bench.command(Command::Assign(vec![(orders(0), StartAt::Earliest)]));
     bench.answer_metadata(&[1], &[(Some(1), 2)]);
@@ -185,7 +185,7 @@ fn the_application_may_go_where_it_likes() {
 }
 
 #[test]
-fn what_arrives_is_returned_at_once_and_moves_the_position() {
+fn fetched_records_are_returned_at_once_and_advance_the_position() {
     let mut bench = reading("2.8", &[]);
     let sent = bench.take(ApiKey::Fetch);
     let asked_for = &asked(&sent)[0];
@@ -253,11 +253,11 @@ fn one_fetch_is_in_flight_for_each_broker() {
     let other = bench.take(ApiKey::Fetch);
     assert_eq!((other.to, offsets(&other)), (NodeId(2), vec![(1, 0)]));
     let next = bench.take(ApiKey::Fetch);
-    assert_eq!(offsets(&next), [(2, 0), (3, 0), (0, 4)], "who gave something comes last");
+    assert_eq!(offsets(&next), [(2, 0), (3, 0), (0, 4)], "a partition that returned records comes last");
 }
 
 #[test]
-fn out_of_range_is_for_the_reset_policy() {
+fn offset_out_of_range_applies_the_reset_policy() {
     let mut bench = reading("2.0", &[("auto.offset.reset", "earliest")]);
     let sent = bench.take(ApiKey::Fetch);
     refused(&mut bench, &sent, KafkaError::OffsetOutOfRange);
@@ -289,7 +289,7 @@ fn before_2_3_a_new_leader_is_read_at_the_same_offset() {
 }
 
 #[test]
-fn from_2_3_a_new_leader_is_asked_first() {
+fn from_2_3_the_position_is_validated_with_a_new_leader() {
     let mut bench = reading("2.8", &[]);
     move_leader(&mut bench);
     assert_eq!(bench.waiting(ApiKey::Fetch), 0, "not before the position is checked");
@@ -303,7 +303,7 @@ fn from_2_3_a_new_leader_is_asked_first() {
 }
 
 #[test]
-fn a_truncated_log_takes_the_consumer_back() {
+fn a_truncated_log_moves_the_position_back() {
     let (partition, from) = (orders(0), Some(Offset(5)));
     let mut bench = reading("2.8", &[]);
     move_leader(&mut bench);
@@ -320,7 +320,7 @@ fn a_truncated_log_takes_the_consumer_back() {
 }
 
 #[test]
-fn where_nobody_knows_where_the_log_was_cut_releases_differ() {
+fn releases_differ_if_the_truncation_offset_is_unknown() {
     let partition = orders(0);
     let mut bench = reading("2.8", &[("auto.offset.reset", "earliest")]);
     move_leader(&mut bench);
@@ -336,7 +336,7 @@ fn where_nobody_knows_where_the_log_was_cut_releases_differ() {
 }
 
 #[test]
-fn a_leader_that_is_too_old_is_not_asked() {
+fn validation_is_skipped_if_the_leader_is_too_old() {
     let mut bench = reading("2.8", &[]);
     bench.peer = Era::parse("2.2").expect("a release");
     bench.break_connection(NodeId(1));
@@ -344,7 +344,7 @@ fn a_leader_that_is_too_old_is_not_asked() {
     let sent = bench.take(ApiKey::Fetch);
     fetched(&mut bench, &sent, Vec::new());
     let sent = bench.take(ApiKey::Metadata);
-    // Version 7, whose epochs a 2.8 client does not rely on.
+    // The broker responds with Metadata version 7, whose leader epochs a 2.8 client does not trust.
     bench.answer(&sent, crate::client::testing::metadata(&[1, 2], &[(Some(2), 3)]));
     assert_eq!(bench.waiting(ApiKey::OffsetsForLeaderEpoch), 0);
     let to: Vec<_> = bench.sent.iter().map(|sent| (sent.to, offsets(sent))).collect();
@@ -356,7 +356,7 @@ fn a_leader_that_is_too_old_is_not_asked() {
 }
 
 #[test]
-fn a_fetch_from_a_former_leader_counts_if_it_fits() {
+fn a_fetch_from_a_former_leader_is_accepted_if_its_offset_matches_the_position() {
     let mut bench = consumer("2.2", &[("metadata.max.age.ms", "1000")]);
     let both = (0..2).map(|partition| (orders(partition), StartAt::Offset(Offset(5)))).collect();
     bench.command(Command::Assign(both));
@@ -378,7 +378,7 @@ fn a_fetch_from_a_former_leader_counts_if_it_fits() {
 }
 
 #[test]
-fn a_fetch_without_an_answer_costs_the_connection() {
+fn a_fetch_timeout_closes_the_connection() {
     let mut bench = reading("2.2", &[]);
     bench.advance(29_999);
     assert!(bench.disconnects.is_empty());
@@ -389,7 +389,7 @@ fn a_fetch_without_an_answer_costs_the_connection() {
 }
 
 #[test]
-fn a_question_without_an_answer_is_asked_again() {
+fn a_failed_list_offsets_request_is_retried() {
     let mut bench = consumer("2.8", &[]);
     bench.command(Command::Assign(vec![(orders(0), StartAt::Latest)]));
     bench.answer_metadata(&[1], &[(Some(1), 2)]);
@@ -410,7 +410,7 @@ fn a_question_without_an_answer_is_asked_again() {
 }
 
 #[test]
-fn a_nearer_replica_is_read_until_it_cannot_serve() {
+fn the_preferred_read_replica_is_used_until_it_returns_an_error() {
     let mut bench = reading("2.8", &[]);
     let sent = bench.take(ApiKey::Fetch);
     let named = FetchedPartition { preferred_replica: Some(BrokerId(2)), ..answer_of(orders(0)) };
@@ -458,11 +458,11 @@ fn a_spurious_wake_changes_nothing() {
     let fork = bench.node.clone();
     let sent = bench.take(ApiKey::Fetch);
     fetched(&mut bench, &sent, vec![batch(5, 1, 2)]);
-    assert_eq!(fork.position(orders(0)), Some(Offset(5)), "a copy has a life of its own");
+    assert_eq!(fork.position(orders(0)), Some(Offset(5)), "a clone is independent of the original");
 }
 
 #[test]
-fn up_to_1_1_a_request_must_outlast_a_session() {
+fn up_to_1_1_the_request_timeout_must_exceed_the_session_timeout() {
     for (release, timeout, starts) in [("1.1", "10000", false), ("1.1", "10001", true), ("2.0", "5000", true)]
     {
         let era = Era::parse(release).expect("a release");
@@ -472,7 +472,7 @@ fn up_to_1_1_a_request_must_outlast_a_session() {
 }
 
 #[test]
-fn from_3_7_on_a_member_waits_longer_and_longer_for_its_coordinator() {
+fn from_3_7_on_find_coordinator_backs_off_exponentially() {
     for (release, expected) in [("3.6", 9), ("3.7", 4)] {
         let mut bench = consumer(release, &[("group.id", "billing")]);
         bench.command(Command::Member(MemberCommand::Subscribe(vec![orders(0).topic])));

@@ -1,6 +1,6 @@
-//! What an application has to work on: records that `poll` has returned, taken in order, by one thread or by several.
+//! The records that `poll` has returned and the application has yet to process, in order, with one or more threads.
 //!
-//! A thread that is done with a record takes the next one at that moment. With several threads a later record can be done
+//! A thread that finishes a record takes the next one immediately. With several threads, a later record can finish
 //! before an earlier one.
 
 pub use crate::common::Portion;
@@ -8,7 +8,7 @@ use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// A record that a thread works on.
+/// A record that a thread is processing.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct Busy {
     until: Time,
@@ -16,7 +16,7 @@ struct Busy {
     offset: Offset,
 }
 
-/// All that is not done yet.
+/// The records that are waiting to be processed or are being processed.
 #[derive(Clone, Default, Debug)]
 pub struct Work {
     waits: VecDeque<Portion>,
@@ -24,7 +24,7 @@ pub struct Work {
 }
 
 impl Work {
-    /// Records were returned.
+    /// Queues records that `poll` has returned.
     pub fn add(&mut self, portion: Portion) {
         match self.waits.back_mut() {
             Some(last) if last.partition == portion.partition && last.to == portion.from => {
@@ -34,7 +34,7 @@ impl Work {
         }
     }
 
-    /// Threads that have nothing to do take a record each, at this time.
+    /// Gives each idle thread its next record at time `at`. A record takes `each` to process.
     pub fn begin(&mut self, at: Time, each: Micros, threads: usize) {
         while self.busy.len() < threads {
             let Some(portion) = self.waits.front_mut() else { return };
@@ -46,7 +46,7 @@ impl Work {
         }
     }
 
-    /// What is done by now, in the order in which it was. The others go on.
+    /// Returns the records that have finished by `now`, in the order in which they finished, and starts the next ones.
     #[inline]
     pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<Portion> {
         let mut done: Vec<Portion> = Vec::new();
@@ -60,7 +60,7 @@ impl Work {
             let Busy { until, partition, offset } = self.busy.remove(index);
             add(Portion { partition, from: offset, to: offset + 1 });
             if each == Micros::ZERO && threads == 1 && self.busy.is_empty() {
-                // What takes no time need not be gone through record by record.
+                // Records that take no time can all finish at once, without a loop iteration for each.
                 self.waits
                     .drain(..)
                     .for_each(|portion| add(Portion { to: portion.to.max(portion.from + 1), ..portion }));
@@ -74,20 +74,20 @@ impl Work {
         (0..self.busy.len()).min_by_key(|index| self.busy[*index].until)
     }
 
-    /// When the next record is done.
+    /// Returns the time at which the next record finishes.
     #[inline]
     pub fn next_done_at(&self) -> Time {
         self.first_done().map_or(Time::NEVER, |index| self.busy[index].until)
     }
 
-    /// When one thread will have done all of it, if what it has not begun takes so long each.
+    /// Returns when a single thread finishes all records, if each record that it has not started takes `each`.
     pub fn ends_at(&self, now: Time, each: Micros) -> Time {
         let begun = self.busy.iter().map(|busy| busy.until).max().unwrap_or(now);
         let left: i64 = self.waits.iter().map(|portion| portion.to - portion.from).sum();
         begun + Micros(each.0 * left.unsigned_abs())
     }
 
-    /// The first record of a partition that is not done.
+    /// Returns the offset of a partition's first unprocessed record.
     pub fn first_undone(&self, partition: TopicPartition) -> Option<Offset> {
         let busy = self.busy.iter().filter(|busy| busy.partition == partition).map(|busy| busy.offset);
         let waits = self.waits.iter().filter(|portion| portion.partition == partition);
@@ -122,7 +122,7 @@ mod tests {
     fn several_threads_overtake_each_other() {
         let mut work = Work::default();
         work.add(portion(0, 4));
-        // The first record is a slow one.
+        // The first record takes longer than the others.
         work.begin(Time(0), Micros(100), 1);
         work.begin(Time(0), Micros(10), 2);
         assert_eq!(work.done(Time(30), Micros(10), 2), [portion(1, 4)]);

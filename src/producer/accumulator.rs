@@ -1,17 +1,16 @@
-//! Batches that wait to be sent: a queue per partition (`RecordAccumulator`).
+//! A producer's batches that are waiting to be sent, in one queue per partition (`RecordAccumulator`).
 //!
 //! 1. A new batch goes to the back of its partition's queue.
 //! 2. A batch may be *drained* when it is first in its queue, its back-off is over, and its partition is not muted.
-//! 3. A batch that is to be sent again goes to the *front*: with several requests in flight, a later batch may have
-//!    overtaken it (that is reordering, and without idempotence nothing prevents it; with it, see `sequences.rs`).
-//! 4. With one request in flight per connection a partition is muted while a batch of it is in flight, so that nothing
-//!    overtakes, also not by way of another broker (KAFKA-3197).
-//! 5. A batch that has waited too long *expires*: from 2.1 on `delivery.timeout.ms` after it was created, whether sent or
-//!    not (KIP-91); before, `request.timeout.ms` after it was created or, for a retry, after its back-off, and not while
-//!    its partition is muted.
-//!
-//! 6. A new send goes into the last batch of its partition, if that has room. The batch is ready when it is full, when
-//!    another batch follows it, when `linger.ms` has passed, or when the producer has no memory left.
+//! 3. A batch that is retried goes to the *front*. With several requests in flight, a later batch may already have been
+//!    appended. Only idempotence prevents this reordering (`sequences.rs`).
+//! 4. With one in-flight request per connection, a partition is muted while one of its batches is in flight, so that no
+//!    later batch overtakes it, even through a different broker (KAFKA-3197).
+//! 5. A batch that has waited too long *expires*. From 2.1 on, that is `delivery.timeout.ms` after its creation,
+//!    whether or not it was sent (KIP-91). Before 2.1, it is `request.timeout.ms` after its creation or, for a retry,
+//!    after its back-off, and never while its partition is muted.
+//! 6. A new send is appended to the last batch of its partition, if that batch has room. A batch is ready when it is
+//!    full, when another batch follows it, when `linger.ms` has passed, or when the producer is out of buffer memory.
 
 use super::batches::{Part, ProducerBatch};
 use super::open_batch::{CompressionRatios, OpenBatch, Shape};
@@ -24,32 +23,33 @@ use crate::partition_map::PartitionMap;
 use crate::time::{Micros, Time, Timestamp};
 use std::collections::VecDeque;
 
-/// The queues.
+/// A producer's per-partition queues of batches that are waiting to be sent.
 #[derive(Clone, Debug)]
 pub struct Accumulator {
     delivery_timeout: Option<Micros>,
     request_timeout: Micros,
     /// `linger.ms`.
     linger: Micros,
-    /// What its batches are like where sends share them.
+    /// The format, size and compression of new batches.
     shape: Shape,
     pub(super) ratios: CompressionRatios,
-    /// Whether an application waits for memory: then no batch waits for more records.
+    /// Whether a `send()` is waiting for buffer memory. While it is, `linger.ms` is ignored.
     pub is_exhausted: bool,
-    /// Whether a transaction ends: then none waits either.
+    /// Whether the producer is flushing, to end a transaction or to close. While it is, `linger.ms` is ignored.
     pub is_flushing: bool,
     queues: PartitionMap<Queue>,
-    /// The partitions whose queue is not empty, in order: no step looks at others.
+    /// The sorted partitions whose queue is not empty. Only these are scanned in a step.
     filled: Vec<TopicPartition>,
-    /// About how much memory the batches take that wait.
+    /// The approximate memory use of the queued batches, in bytes.
     pub held: u64,
-    /// The send that was gathered last, and where.
+    /// The send that was appended last, and its partition.
     newest: Option<(SendId, TopicPartition)>,
-    /// Where the next drain begins (`turns.rs`); after one that filled its request, the partition that did not fit.
+    /// The partition at which the next drain starts (`drain_order.rs`). A drain that fills its request sets this to the
+    /// partition that did not fit.
     pub(super) drain_from: Option<TopicPartition>,
 }
 
-/// What a batch takes beside its records.
+/// The memory overhead of a batch in addition to its records, in bytes.
 const BATCH: u64 = 400;
 
 fn held_by(batch: &ProducerBatch) -> u64 {
@@ -60,7 +60,7 @@ fn held_by(batch: &ProducerBatch) -> u64 {
 #[derive(Clone, Default, Debug)]
 struct Queue {
     batches: VecDeque<ProducerBatch>,
-    /// How many of them were sent before.
+    /// The number of queued batches that are retries.
     retries: usize,
     muted: bool,
 }
@@ -72,12 +72,12 @@ impl Queue {
         Some(batch)
     }
 
-    /// The first batch, if it may be sent now.
+    /// Returns the first batch, if its back-off is over and the partition is not muted.
     fn sendable(&self, now: Time) -> Option<&ProducerBatch> {
         self.batches.front().filter(|batch| !self.muted && batch.not_before <= now)
     }
 
-    /// Until when the first batch waits for more records.
+    /// Returns the time until which the first batch waits for more records (`linger.ms`).
     fn lingers_until(&self, linger: Micros) -> Time {
         let alone = self.batches.front().filter(|_| self.batches.len() == 1);
         let first = alone.filter(|batch| batch.open.as_ref().is_some_and(|open| !open.is_full()));
@@ -86,7 +86,7 @@ impl Queue {
 }
 
 impl Accumulator {
-    /// No batches yet.
+    /// Creates an empty accumulator.
     pub fn new(config: &ProducerConfig, format: MessageFormat) -> Accumulator {
         Accumulator {
             delivery_timeout: config.delivery_timeout,
@@ -108,7 +108,7 @@ impl Accumulator {
         }
     }
 
-    /// The queue of a partition, into which something is put now.
+    /// Returns the queue of a partition and marks it as non-empty. The caller must add a batch.
     fn fill(&mut self, partition: TopicPartition) -> &mut Queue {
         let queue = self.queues.get_or_insert_with(partition, Queue::default);
         if queue.batches.is_empty()
@@ -119,19 +119,19 @@ impl Accumulator {
         queue
     }
 
-    /// The queues that are not empty, in order.
+    /// Returns the non-empty queues in partition order.
     fn filled(&self) -> impl Iterator<Item = (TopicPartition, &Queue)> {
         let queue = |partition: &TopicPartition| Some((*partition, self.queues.get(*partition)?));
         self.filled.iter().filter_map(queue)
     }
 
-    /// Batches were taken out.
+    /// Removes the partitions whose queue has become empty from `filled`.
     fn forget_empty(&mut self) {
         let queues = &self.queues;
         self.filled.retain(|partition| queues.get(*partition).is_some_and(|queue| !queue.batches.is_empty()));
     }
 
-    /// A new batch, last in its queue.
+    /// Adds a batch to the back of its partition's queue.
     pub fn append(&mut self, batch: ProducerBatch) {
         self.held += held_by(&batch);
         let queue = self.fill(batch.partition);
@@ -139,7 +139,7 @@ impl Accumulator {
         queue.batches.push_back(batch);
     }
 
-    /// The last batch of a partition, and whether this record fits into it.
+    /// Returns whether the last batch of a partition is open, and whether `record` fits into it.
     pub fn last_batch(
         &self,
         partition: TopicPartition,
@@ -153,7 +153,8 @@ impl Accumulator {
         }
     }
 
-    /// Puts a send into the last batch of its partition, and into others as needed. Returns by how many bytes they grew.
+    /// Appends the records of a send to the last batch of its partition, and to new batches as needed. Returns the
+    /// number of bytes added.
     pub fn gather(
         &mut self,
         send: SendId,
@@ -182,10 +183,11 @@ impl Accumulator {
                 queue.batches.push_back(ProducerBatch::begin(part, partition, open, now));
                 pieces += 1;
             }
-            let last = queue.batches.back_mut().expect("there is one by now");
-            let open = last.open.as_mut().expect("it takes records");
+            let last =
+                queue.batches.back_mut().expect("the queue has a batch, because one was added if necessary");
+            let open = last.open.as_mut().expect("the last batch of the queue is open");
             let (first, before) = (open.count(), if has_room { open.size() } else { 0 });
-            open.expect(count - index);
+            open.reserve(count - index);
             open.push(record, wall);
             grown += open.size() - before;
             if has_room && pieces == 0 {
@@ -199,13 +201,13 @@ impl Accumulator {
         grown
     }
 
-    /// The batch that ends with a send, if nothing was gathered since and it still takes records.
-    pub(super) fn just_gathered(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
+    /// Returns the batch that ends with `send`, if that is the latest send and the batch is still open.
+    pub(super) fn last_appended_batch(&mut self, send: SendId) -> Option<(TopicPartition, &mut OpenBatch)> {
         let (_, partition) = self.newest.filter(|(newest, _)| *newest == send)?;
         Some((partition, self.queues.get_mut(partition)?.batches.back_mut()?.open.as_deref_mut()?))
     }
 
-    /// A batch that is to be sent again, first in its queue, but for those with a smaller sequence number.
+    /// Puts a batch back for a retry: at the front of its queue, but after batches with a lower sequence number.
     pub fn reenqueue(&mut self, batch: ProducerBatch) {
         self.held += held_by(&batch);
         let queue = self.fill(batch.partition);
@@ -215,23 +217,23 @@ impl Accumulator {
         queue.batches.insert(place, batch);
     }
 
-    /// Takes everything, in order of partition and age.
+    /// Removes and returns all batches, by partition and oldest first.
     pub fn take_all(&mut self) -> Vec<ProducerBatch> {
         self.held = 0;
         let mut taken = Vec::new();
         for partition in self.filled.drain(..) {
-            let queue = self.queues.get_mut(partition).expect("it is filled");
+            let queue = self.queues.get_mut(partition).expect("every partition in `filled` has a queue");
             queue.retries = 0;
             taken.extend(queue.batches.drain(..));
         }
         taken
     }
 
-    /// Takes the batches that were never sent by an idempotent producer, in order of partition and age.
+    /// Removes and returns the batches that have no sequence number yet, by partition and oldest first.
     pub fn take_unnumbered(&mut self) -> Vec<ProducerBatch> {
         let mut taken = Vec::new();
         for partition in &self.filled {
-            let queue = self.queues.get_mut(*partition).expect("it is filled");
+            let queue = self.queues.get_mut(*partition).expect("every partition in `filled` has a queue");
             let (numbered, others) =
                 queue.batches.drain(..).partition::<VecDeque<_>, _>(|batch| batch.identity().is_some());
             queue.batches = numbered;
@@ -242,7 +244,7 @@ impl Accumulator {
         taken
     }
 
-    /// The batches of a partition that wait to be sent again, to be numbered anew.
+    /// Returns a partition's batches that are waiting for a retry, so that their sequence numbers can be changed.
     pub fn retries_mut(&mut self, partition: TopicPartition) -> impl Iterator<Item = &mut ProducerBatch> {
         self.queues
             .get_mut(partition)
@@ -262,26 +264,26 @@ impl Accumulator {
         self.queues.get(partition).into_iter().flat_map(|queue| &queue.batches)
     }
 
-    /// The batches in the queue of a partition, oldest first, to be changed.
+    /// Returns mutable references to the batches in the queue of a partition, oldest first.
     #[deprecated(since = "0.1.1", note = "use `retries_mut`")]
     pub fn waiting_mut(&mut self, partition: TopicPartition) -> impl Iterator<Item = &mut ProducerBatch> {
         self.queues.get_mut(partition).into_iter().flat_map(|queue| &mut queue.batches)
     }
 
-    /// While a partition is muted nothing of it is drained.
+    /// Mutes or unmutes a partition. No batch of a muted partition is drained.
     pub fn mute(&mut self, partition: TopicPartition, muted: bool) {
         if let Some(queue) = self.queues.get_mut(partition) {
             queue.muted = muted;
         }
     }
 
-    /// The first batch of a partition that waits.
+    /// Returns the first queued batch of a partition.
     pub fn first(&self, partition: TopicPartition) -> Option<&ProducerBatch> {
         self.queues.get(partition)?.batches.front()
     }
 
-    /// The batches of a partition that wait to be sent again. They stand first, or nearly so: however many wait behind
-    /// them, nobody looks at those.
+    /// Returns a partition's batches that are waiting for a retry. They are at or near the front of the queue, so the
+    /// rest of the queue is not scanned.
     pub fn retries(&self, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
         self.queues
             .get(partition)
@@ -289,22 +291,22 @@ impl Accumulator {
             .flat_map(|queue| queue.batches.iter().filter(|batch| batch.attempts > 0).take(queue.retries))
     }
 
-    /// How many batches of a partition wait; `None` if it never had one.
+    /// Returns the number of queued batches of a partition, or `None` if the partition never had a batch.
     pub fn queue_length(&self, partition: TopicPartition) -> Option<u32> {
         self.queues.get(partition).map(|queue| queue.batches.len() as u32)
     }
 
-    /// All batches that wait.
+    /// Returns all queued batches.
     pub fn all(&self) -> impl Iterator<Item = &ProducerBatch> {
         self.filled().flat_map(|(_, queue)| &queue.batches)
     }
 
-    /// The partitions that have a batch, whatever it waits for.
+    /// Returns the partitions that have a queued batch, whether or not it is ready.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         self.filled().map(|(partition, _)| partition)
     }
 
-    /// The partitions that have a batch to be sent now.
+    /// Returns the partitions that have a batch that is ready to be sent.
     pub fn ready(&self, now: Time) -> impl Iterator<Item = TopicPartition> {
         let linger = if self.is_exhausted || self.is_flushing { Micros::ZERO } else { self.linger };
         self.filled()
@@ -312,13 +314,13 @@ impl Accumulator {
             .map(|(partition, _)| partition)
     }
 
-    /// These, and the partitions whose batch only waits for more records.
+    /// Like [`Self::ready`], but also returns the partitions whose first batch is only waiting for `linger.ms`.
     pub fn sendable(&self, now: Time) -> impl Iterator<Item = TopicPartition> {
         self.filled().filter(move |(_, queue)| queue.sendable(now).is_some()).map(|(partition, _)| partition)
     }
 
-    /// Takes one batch of each partition that `belongs` and has one that may be sent now, as many as fit into a request of
-    /// `max_size` bytes and at least one.
+    /// Removes the first batch of each partition that satisfies `belongs` and may be sent now. Takes as many batches as
+    /// fit into a request of `max_size` bytes, even if the first one alone is larger.
     pub fn drain(
         &mut self,
         now: Time,
@@ -328,7 +330,7 @@ impl Accumulator {
         let mut drained = Vec::new();
         let mut size = 0;
         let mut full_at = None;
-        // From where the last one stopped, and round.
+        // Start where the last drain stopped, and wrap around.
         let from = self.drain_from.map_or(0, |from| self.filled.partition_point(|known| *known < from));
         for partition in self.filled[from..].iter().chain(&self.filled[..from]) {
             let Some(queue) = self.queues.get_mut(*partition) else { continue };
@@ -356,11 +358,11 @@ impl Accumulator {
         drained
     }
 
-    /// Takes the batches that have waited too long, in order of partition and age.
+    /// Removes and returns the expired batches, by partition and oldest first.
     pub fn expired(&mut self, now: Time) -> Vec<ProducerBatch> {
         let mut expired = Vec::new();
         for partition in &self.filled {
-            let queue = self.queues.get_mut(*partition).expect("it is filled");
+            let queue = self.queues.get_mut(*partition).expect("every partition in `filled` has a queue");
             while let Some(batch) = queue.batches.front()
                 && expires_at(self.delivery_timeout, self.request_timeout, queue.muted, batch) <= now
             {
@@ -374,8 +376,7 @@ impl Accumulator {
         expired
     }
 
-    /// When a batch expires, a back-off ends, or a batch has waited long enough for more records: whichever is first and still
-    /// to come.
+    /// Returns the next time at which a queued batch expires, finishes its back-off, or reaches `linger.ms`.
     pub fn next_event(&self, now: Time) -> Time {
         let first = |queue: &Queue| {
             let Some(batch) = queue.batches.front() else { return Time::NEVER };
@@ -387,7 +388,7 @@ impl Accumulator {
     }
 }
 
-/// When a waiting batch expires.
+/// Returns the time at which a queued batch expires.
 fn expires_at(
     delivery_timeout: Option<Micros>,
     request_timeout: Micros,

@@ -1,10 +1,11 @@
-//! Batches of a producer: what one is, and how the records of one send become some (`ProducerBatch`).
+//! A producer's batches, and how the records of a send are divided among them (`ProducerBatch`).
 //!
-//! A batch holds the records of all sends that came while it waited ([`super::open_batch`]). A send that does not fit into
-//! `batch.size` becomes several, of which each has at least one record. All records of a send have the wall clock's time when
-//! they were handed over (`CreateTime`). A batch is a message set in the format of the producer's release.
+//! A batch holds the records of all sends that arrive while it is open ([`super::open_batch`]). A send that does not
+//! fit into `batch.size` is spread over several batches, each with at least one record. All records of a send get the
+//! wall-clock time at which they are appended (`CreateTime`). A batch uses the message format of the producer's
+//! release.
 //!
-//! A batch that a broker finds too large is split (`split.rs`).
+//! A batch that a broker rejects as too large is split (`split.rs`).
 
 use super::open_batch::OpenBatch;
 use crate::command::{ProducerRecord, SendId};
@@ -17,53 +18,54 @@ use crate::log::records::{TRANSACTIONAL, numbered, seal};
 use crate::log::varint;
 use crate::time::{Time, Timestamp};
 
-/// What a batch has of one send.
+/// The records that one send contributes to a batch.
 #[derive(Copy, Clone, Debug)]
 pub struct Part {
-    /// The send.
+    /// The send that the records belong to.
     pub send: SendId,
-    /// Which of that send's batches this is, and how many there are.
+    /// The index of this batch among the send's batches, and the number of those batches.
     pub piece: (u32, u32),
-    /// Its first record: how many stand before it in the batch.
+    /// The index of the part's first record in the batch.
     pub first: u32,
 }
 
-/// One batch on its way.
+/// A batch that is queued or in flight.
 #[derive(Clone, Debug)]
 pub struct ProducerBatch {
-    /// The send whose records it begins with.
+    /// The send that contributed the first records of the batch.
     pub part: Part,
-    /// The sends whose records follow.
+    /// The sends that contributed the later records of the batch.
     pub others: Vec<Part>,
-    /// Its records, as long as it takes more.
+    /// The records, while the batch is still open for appends.
     pub open: Option<Box<OpenBatch>>,
-    /// Where it goes.
+    /// The partition that the batch is sent to.
     pub partition: TopicPartition,
-    /// Its bytes; none while it is open. Producer id, epoch and sequence are -1 unless an idempotent producer has numbered it
-    /// (`sequences.rs`).
+    /// The encoded records, empty while the batch is open. Producer id, epoch and sequence are -1 until an idempotent
+    /// producer assigns them (`sequences.rs`).
     pub records: RecordSet,
-    /// When its records were handed over and their topic was known.
+    /// The time at which the batch was created, which is after the metadata of its topic became available.
     pub created: Time,
-    /// Failed attempts so far.
+    /// The number of failed attempts to send the batch.
     pub attempts: u32,
-    /// When the last attempt failed; `created` before.
+    /// The time of the last failed attempt, or `created` if none has failed.
     pub last_attempt: Time,
-    /// Not sent before this time: the back-off of a retry.
+    /// The end of the retry back-off. The batch is not sent earlier.
     pub not_before: Time,
-    /// Whether an attempt was made whose outcome is open.
+    /// Whether an attempt had an unknown outcome, so that the batch may be in the log.
     pub may_have_been_appended: bool,
-    /// Whether it was given another sequence number since it was last sent.
+    /// Whether the batch has been given a new sequence number since it was last sent.
     pub is_renumbered: bool,
-    /// How often its records were in a batch that was split. A part begins with one attempt, which uses up no retry.
+    /// How many times these records were split off a larger batch. A batch that results from a split starts with one
+    /// attempt, which does not count against `retries`.
     pub splits: u16,
-    /// Whether its producer has lost track of its number (rule `same-sequence`).
+    /// Whether the producer has stopped tracking the batch's sequence number (rule `same-sequence`).
     pub is_forgotten: bool,
-    /// The CRCs that it had before it was renumbered: a log may know it by them.
+    /// The CRCs that the batch had before its sequence number changed. A log may contain it with one of these.
     pub earlier_crcs: Vec<u32>,
 }
 
 impl ProducerBatch {
-    /// A batch that takes records, for the first of a send.
+    /// Creates an open batch whose first records come from `part`.
     pub fn begin(part: Part, partition: TopicPartition, open: OpenBatch, now: Time) -> ProducerBatch {
         let records = RecordSet::Messages(Vec::new());
         ProducerBatch { open: Some(Box::new(open)), ..ProducerBatch::new(part, partition, records, now) }
@@ -88,40 +90,40 @@ impl ProducerBatch {
         }
     }
 
-    /// What it has of each send, in order.
+    /// Returns the part of each send in the batch, in order.
     pub fn parts(&self) -> impl Iterator<Item = &Part> {
         std::iter::once(&self.part).chain(&self.others)
     }
 
-    /// It takes no more records. Returns how small compression has made them.
+    /// Closes the batch for appends. Returns the compression ratio, if this call compressed the batch.
     pub fn close(&mut self) -> Option<f32> {
         let (records, ratio) = self.open.take()?.build();
         self.records = records;
         ratio
     }
 
-    /// Length in bytes.
+    /// Returns the size of the batch in bytes.
     pub fn size(&self) -> u64 {
         self.open.as_ref().map_or_else(|| self.records.size(), |open| open.size())
     }
 
-    /// The producer's id and epoch under which it is numbered, if it is.
+    /// Returns the producer id and epoch of the batch, if they have been assigned.
     pub fn identity(&self) -> Option<(i64, i16)> {
         let header = self.records.entries().first()?.header;
         (header.producer_id >= 0).then_some((header.producer_id, header.producer_epoch))
     }
 
-    /// The sequence number of its first record, or -1.
+    /// Returns the sequence number of the batch's first record, or -1 if it has none.
     pub fn sequence(&self) -> i32 {
         self.records.entries().first().map_or(-1, |batch| batch.header.base_sequence)
     }
 
-    /// The sequence number after its last.
+    /// Returns the sequence number that follows the batch's last record.
     pub fn sequence_after(&self) -> i32 {
         sequence_after(self.sequence(), self.records.count() as i32)
     }
 
-    /// Its records belong to a transaction.
+    /// Sets the transactional flag of the batch.
     pub fn make_transactional(&mut self) {
         if let RecordSet::Batch(batch) = &self.records {
             let attributes = batch.header.attributes | TRANSACTIONAL;
@@ -130,7 +132,7 @@ impl ProducerBatch {
         }
     }
 
-    /// Gives it another sequence number.
+    /// Sets the producer id, epoch and base sequence of the batch.
     pub fn renumber(&mut self, identity: (i64, i16), sequence: i32) {
         if let RecordSet::Batch(batch) = &self.records {
             if batch.header.producer_id >= 0 {
@@ -173,20 +175,20 @@ pub fn batches_of(
     })
 }
 
-/// Whether a record makes a batch larger than `most` bytes all by itself.
+/// Whether a batch that contains only this record would be larger than `most` bytes.
 #[inline]
 pub fn is_larger_than(most: u64, record: &ProducerRecord, format: MessageFormat) -> bool {
     let header = HEADER_LENGTH as u64;
     match format {
         MessageFormat::V1 => message_set::entry_size(record) > most,
-        // Nearly every record is far from it, and its exact size takes a while.
+        // Check the cheap upper bound first: nearly every record is far below the limit.
         MessageFormat::V2 => {
             header + record_size_at_most(record) > most && header + record_size(record, 0, 0) > most
         }
     }
 }
 
-/// No record takes more bytes than this, wherever it stands in its batch.
+/// Returns an upper bound of a record's size in bytes, at any position in a batch.
 #[inline]
 pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
     let length = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, |bytes| bytes.len() as u64);
@@ -194,7 +196,7 @@ pub(super) fn record_size_at_most(record: &ProducerRecord) -> u64 {
     40 + length(&record.key) + length(&record.value) + headers.sum::<u64>()
 }
 
-/// A record's bytes in a batch: so many milliseconds and so many records after its first (`DefaultRecord.sizeInBytes`).
+/// Returns the size in bytes of a record with these deltas from the start of its batch (`DefaultRecord.sizeInBytes`).
 #[inline]
 pub(super) fn record_size(record: &ProducerRecord, timestamp_delta: i64, offset_delta: i64) -> u64 {
     let bytes = |bytes: Option<usize>| match bytes {
@@ -235,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn sizes_are_those_of_the_bytes() {
+    fn computed_sizes_match_the_encoded_sizes() {
         for count in [1usize, 2, 70] {
             for length in [0usize, 1, 63, 64, 200, 9000] {
                 let given: Vec<_> = (0..count).map(|_| (Timestamp(7), record(length))).collect();

@@ -1,15 +1,15 @@
-//! `KafkaProducer.close`, without a time-out (`Sender.run`).
+//! `KafkaProducer.close`, without a timeout (`Sender.run`).
 //!
-//! 1. The application calls it when its last `send()` or call has returned. What it sends afterwards throws.
-//! 2. No batch waits for more records any more, and the sender goes on until each is acknowledged or has failed.
-//! 3. A transaction that is open is aborted (rule `closing-producer`).
-//! 4. The process ends.
+//! 1. The application calls `close()` after its last `send()` or transactional call has returned. Later sends fail.
+//! 2. `linger.ms` is ignored, and the sender runs until every batch is acknowledged or has failed.
+//! 3. An open transaction is aborted (rule `closing-producer`).
+//! 4. The process exits.
 
 use super::Producer;
 use crate::node::{Effect, Env, ExitReason};
 
 impl Producer {
-    /// The application closes it.
+    /// Handles the application's call to `close()`.
     pub(super) fn close(&mut self) {
         self.is_closing = true;
     }
@@ -19,13 +19,13 @@ impl Producer {
         self.is_closing && self.blocked.is_empty() && !self.hangs
     }
 
-    /// Ends the process if nothing is left to do. Returns whether something new is to be done first.
-    pub(super) fn go_on_closing(&mut self, env: &mut Env<'_>) -> bool {
+    /// Exits the process if no work is left. Returns whether it started an abort, so that the sender must run again.
+    pub(super) fn continue_closing(&mut self, env: &mut Env<'_>) -> bool {
         if self.has_sender && self.has_batches() {
             return false;
         }
         match self.end_before_closing(env) {
-            Ending::Begun => true,
+            Ending::AbortStarted => true,
             Ending::UnderWay => false,
             Ending::Over => {
                 env.push(Effect::Exit(ExitReason::ShutDown));
@@ -35,12 +35,12 @@ impl Producer {
     }
 }
 
-/// How far a producer that closes is with its transaction.
+/// The progress of a closing producer in ending its transaction.
 pub(super) enum Ending {
-    /// It has just begun to abort.
-    Begun,
-    /// It waits for its coordinator.
+    /// The producer has just started to abort the transaction.
+    AbortStarted,
+    /// The producer is waiting for the transaction coordinator.
     UnderWay,
-    /// There is none, or nothing is done about it.
+    /// There is no open transaction, or the producer leaves it open.
     Over,
 }

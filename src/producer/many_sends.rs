@@ -1,7 +1,7 @@
-//! An application calls `send()` for many records in a loop, before the sender has its next turn ([`Command::ProduceEach`]).
+//! An application calls `send()` for many records in a loop, before the sender runs again ([`Command::ProduceEach`]).
 //!
-//! Each record goes where it would go if it were handed over alone. Records that follow each other into one batch share their fate,
-//! so they are one send from then on, under the handle of the first ([`Delivery::Taken`]).
+//! Each record goes to the same partition and batch as if it were sent alone. Consecutive records in one batch succeed
+//! or fail together, so they are tracked as one send, under the id of the first ([`Delivery::Taken`]).
 //!
 //! [`Command::ProduceEach`]: crate::command::Command::ProduceEach
 
@@ -27,24 +27,24 @@ impl Producer {
         while let Some(record) = records.next() {
             let (key, value) = (record.key.clone(), record.value.clone());
             let (effects, left) = (env.effects.len(), records.len());
-            self.on_send_in_turn(send, to, vec![record], env);
+            self.enqueue_send(send, to, vec![record], env);
             // No memory is released during the loop, so all later records wait behind the first one that has to.
             if !self.accumulator.is_exhausted {
                 self.admit(env);
             }
-            // In the old format each record is an entry of the log, which can be lost by itself.
+            // In message format v1 each record is a separate log entry that can be lost alone, so sends are not merged.
             if self.format == MessageFormat::V2 {
-                self.add_followers(send, to, key, &mut records, env);
+                self.append_following_records(send, to, key, &mut records, env);
             }
             let count = 1 + left - records.len();
-            // Before whatever has been said of it.
+            // `Taken` must precede any other delivery for this send.
             env.effects.insert(effects, Effect::Deliver(Delivery::Taken { send, topic, value, count }));
             send.0 += count as u64;
         }
     }
 
-    /// If a send has just gone into a batch, takes the records that would go there, too.
-    fn add_followers(
+    /// If `send` has just been appended to a batch, also appends the following records that would go to that batch.
+    fn append_following_records(
         &mut self,
         send: SendId,
         to: TopicPartition,
@@ -53,7 +53,7 @@ impl Producer {
         env: &Env<'_>,
     ) {
         let most = self.largest_record();
-        let Some((partition, batch)) = self.accumulator.just_gathered(send) else { return };
+        let Some((partition, batch)) = self.accumulator.last_appended_batch(send) else { return };
         let before = batch.size();
         let is_free = self.partitioner.is_free(to, key.as_deref());
         let stays = self.partitioner.stays_after(to.topic);
@@ -63,8 +63,8 @@ impl Producer {
             && batch.has_room(next, env.wall)
             && (!is_free || stays(batch.size() - before))
         {
-            batch.expect(records.len());
-            batch.push(records.next().expect("it was just looked at"), env.wall);
+            batch.reserve(records.len());
+            batch.push(records.next().expect("the loop condition found a next record"), env.wall);
         }
         self.partitioner.appended(partition, !is_free, batch.size() - before, false);
     }

@@ -1,25 +1,29 @@
-//! A producer (`KafkaProducer`): an application's sends become batches, and batches go to the leaders of their partitions.
+//! A producer (`KafkaProducer`): collects an application's sends into batches, and sends them to the partition leaders.
 //!
-//! 1. A send whose topic is unknown waits for metadata, up to `max.block.ms` ([`Producer`]).
-//! 2. If it names no partition, one is chosen ([`partitioner`]). Its records become a batch, or several ([`batches`]), and
-//!    wait in the queue of their partition ([`accumulator`]).
-//!    Each takes `batch.size` bytes of `buffer.memory`, or more if it is larger, until it is done. If there is too little
-//!    left the application waits in `send()`, up to `max.block.ms`, and so does what it sends next.
-//!    A record that is larger than `buffer.memory` or `max.request.size` is rejected.
-//! 3. The sender sends what can be sent and takes what comes of it (`sender`): acknowledged, sent again, or failed.
-//! 4. The application is told once (`sends`); of a failed send also whether it may be in the log ([`outcome`]).
+//! 1. A send to an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]).
+//! 2. If the send names no partition, the [`partitioner`] chooses one. The records are appended to one or more
+//!    [`batches`], which wait in the queue of their partition ([`accumulator`]). Each batch uses `batch.size` bytes of
+//!    `buffer.memory`, or its own size if that is larger, until it completes. If too little memory is free, `send()`
+//!    blocks for up to `max.block.ms`, and later sends wait too. A record that is larger than `buffer.memory` or
+//!    `max.request.size` is rejected.
+//! 3. The sender sends the ready batches and handles the responses (`sender`). A batch is acknowledged, is retried, or
+//!    fails.
+//! 4. The application gets one result per send (`sends`). A failure also says whether the records may be in the log
+//!    ([`outcome`]).
 //!
-//! With idempotence, the default from 3.0.1 on, batches are numbered, so that none is appended twice (`sequences`).
+//! With idempotence, the default from 3.0.1 on, batches have sequence numbers, so that none is appended twice
+//! (`sequences`).
 //!
 //! A producer with a `transactional.id` has transactions (`transactions`).
 //!
-//! One that is closed sends what it has, and ends (`closing`).
+//! A producer that is closed sends its remaining batches and exits (`closing`).
 
 pub mod accumulator;
 pub mod batches;
-mod closing;
 #[cfg(test)]
-mod gathering_tests;
+mod batching_tests;
+mod closing;
+mod drain_order;
 mod many_sends;
 pub mod open_batch;
 pub mod outcome;
@@ -33,7 +37,6 @@ mod split;
 #[cfg(test)]
 mod tests;
 mod transactions;
-mod turns;
 
 use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
@@ -53,83 +56,83 @@ use crate::rules::planted::Planted;
 use crate::time::{Time, Timestamp};
 use accumulator::Accumulator;
 use batches::{ProducerBatch, is_larger_than, record_size_at_most};
+use drain_order::DrainOrder;
 use partitioner::{Choice, Partitioner};
 use sender::InFlightProduce;
 use sends::Sends;
 use sequences::Sequences;
 use std::collections::VecDeque;
 use transactions::Transactions;
-use turns::Turns;
 
 /// One producer process.
 #[derive(Clone, Debug)]
 pub struct Producer {
     config: ProducerConfig,
     retry: ExponentialBackoff,
-    /// The message format of its release.
+    /// The message format of the producer's release.
     format: MessageFormat,
-    /// Whether its release knows a version of Produce that carries format v2.
+    /// Whether the producer's release has a Produce version that supports message format v2.
     speaks_v2: bool,
     /// Rule `planted`.
     planted: Planted,
     new_partition: NewPartition,
     empty_batch_size: EmptyBatchSize,
-    /// Its application is inside a `send()` that never returns.
+    /// Whether the application is blocked in a `send()` that never returns.
     hangs: bool,
-    /// Whether its sender thread is alive.
+    /// Whether the sender thread is alive.
     has_sender: bool,
-    /// Whether its application has called `close()`, or will when `send()` returns.
+    /// Whether the application has called `close()`, or will call it when `send()` returns.
     is_closing: bool,
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
-    /// Sends whose partition is not known yet, in order.
+    /// The sends that are waiting for metadata or for buffer memory, oldest first.
     blocked: VecDeque<BlockedSend>,
-    /// About how much memory they take.
+    /// The approximate memory use of the `blocked` sends, in bytes.
     held_by_blocked: u64,
-    /// How many of them, from the first, were looked at with the metadata of this version.
-    looked_at: (usize, u64),
+    /// The number of leading `blocked` sends that have been checked, and the metadata version used for the check.
+    checked_sends: (usize, u64),
     /// An upper bound of how much of `buffer.memory` is in use. It is exact while a send waits for memory.
     memory_in_use: u64,
-    /// When the last send returned that had waited for memory. The application has one thread, so the `max.block.ms` of
-    /// the sends behind it starts only then.
+    /// The time at which the last `send()` that waited for memory returned. The application has one thread, so the
+    /// `max.block.ms` of later sends starts only then.
     resumed_at: Time,
     in_flight: Vec<InFlightProduce>,
-    /// When the first batch in flight expires.
+    /// The earliest time at which an in-flight batch expires.
     in_flight_expires: Time,
     sends: Sends,
-    turns: Turns,
-    /// What makes it idempotent.
+    drain_order: DrainOrder,
+    /// The producer id and sequence numbers, if the producer is idempotent.
     sequences: Option<Box<Sequences>>,
-    /// What makes it transactional.
+    /// The transaction state, if the producer has a `transactional.id`.
     transactions: Option<Box<Transactions>>,
-    /// Whether its release has transactions.
+    /// Whether the producer's release supports transactions.
     knows_transactions: bool,
     wake_at: Time,
-    /// Kept for its memory only: the leaders to send to in one step.
+    /// The leaders to send to in the current step. This is a field only to reuse the allocation.
     leaders: Vec<(NodeId, BrokerId)>,
 }
 
-/// A send that waits for metadata (`KafkaProducer.waitOnMetadata`).
+/// A send that is waiting for metadata (`KafkaProducer.waitOnMetadata`) or for buffer memory.
 #[derive(Clone, Debug)]
 struct BlockedSend {
     send: SendId,
     partition: TopicPartition,
     records: Vec<ProducerRecord>,
     gives_up_at: Time,
-    /// The metadata that there was when it began to wait.
+    /// The metadata version at the time when the send started to wait.
     since: u64,
-    /// Whether it waits for memory, and that was noted.
+    /// Whether the send is waiting for buffer memory. The note about it is recorded only once.
     waits_for_memory: bool,
 }
 
 impl Producer {
-    /// Its metadata are older than they seem.
+    /// Shifts the producer's periodic metadata refresh by `phase`.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         self.client.metadata.shift_phases(now, phase);
     }
 
-    /// A producer that knows these brokers to begin with (`bootstrap.servers`).
+    /// Creates a producer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
     pub fn new(config: ProducerConfig, era: Era, bootstrap: Vec<NodeId>) -> Producer {
         let settings =
             ClientSettings { max_in_flight: config.max_in_flight as usize, ..ClientSettings::from(&config) };
@@ -154,36 +157,36 @@ impl Producer {
             is_closing: false,
             sequences: Sequences::new(&config, &era),
             transactions: Transactions::new(&config, &era),
-            knows_transactions: transactions::known_in(&era),
+            knows_transactions: transactions::has_transactions(&era),
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::new(&config, MessageFormat::of(&era)),
             client,
             blocked: VecDeque::new(),
             held_by_blocked: 0,
-            looked_at: (0, 0),
+            checked_sends: (0, 0),
             memory_in_use: 0,
             resumed_at: Time::ZERO,
             in_flight: Vec::new(),
             in_flight_expires: Time::NEVER,
             sends: Sends::default(),
-            turns: Turns::default(),
+            drain_order: DrainOrder::default(),
             wake_at: Time::NEVER,
             leaders: Vec::new(),
             config,
         }
     }
 
-    /// The brokers that its last metadata named; before the first, those it was told to begin with.
+    /// Returns the brokers of the last Metadata response, or `bootstrap.servers` before the first response.
     pub fn known_brokers(&self) -> &[NodeId] {
         self.client.metadata.nodes()
     }
 
-    /// Whether no broker has answered it yet.
+    /// Whether the producer has not yet received any metadata.
     pub fn is_bootstrapping(&self) -> bool {
         self.client.metadata.version() == 0
     }
 
-    /// What it waits for.
+    /// Returns what the producer is waiting for, for use in stories.
     pub fn awaits(&self) -> Vec<Awaited> {
         let answer = |(from, call)| {
             let sent = self.in_flight.iter().find(|sent| sent.call() == call);
@@ -204,7 +207,7 @@ impl Producer {
         all
     }
 
-    /// The batches of a partition that it has sent and not done with, and how often each was sent.
+    /// Returns a partition's batches that have been sent but are not complete, each with its number of attempts.
     pub fn unfinished(&self, partition: TopicPartition) -> impl Iterator<Item = (&ProducerBatch, u32)> {
         let sent = self.in_flight.iter().flat_map(InFlightProduce::batches).map(|batch| (batch, 1));
         let waiting = self.accumulator.retries(partition).map(|batch| (batch, 0));
@@ -212,18 +215,18 @@ impl Producer {
         all.map(|(batch, now)| (batch, batch.attempts + now))
     }
 
-    /// About how much memory takes what waits to be sent.
+    /// Returns the approximate memory use of the records that are waiting to be sent, in bytes.
     pub fn held(&self) -> u64 {
         self.accumulator.held + self.held_by_blocked
     }
 
-    /// Whether a batch is neither acked nor failed.
+    /// Whether any batch is still queued or in flight.
     fn has_batches(&self) -> bool {
         self.accumulator.all().next().is_some()
             || self.in_flight.iter().any(|request| request.batches().next().is_some())
     }
 
-    /// The application sends.
+    /// Handles the application's call to `send()`.
     fn on_send(
         &mut self,
         send: SendId,
@@ -231,7 +234,7 @@ impl Producer {
         records: Vec<ProducerRecord>,
         env: &mut Env<'_>,
     ) {
-        assert!(!records.is_empty(), "an application sends at least one record");
+        assert!(!records.is_empty(), "a send must contain at least one record");
         if self.is_closing {
             let (error, may_have_been_appended) = (ClientError::IllegalState, false);
             return env.push(Effect::Deliver(Delivery::Failed {
@@ -268,24 +271,24 @@ impl Producer {
         u64::from(self.config.max_request_size).min(self.config.buffer_memory.unwrap_or(u64::MAX))
     }
 
-    /// When a blocked send has waited for `max.block.ms`.
+    /// Returns the time at which a blocked send reaches `max.block.ms`.
     fn gives_up_at(&self, blocked: &BlockedSend) -> Time {
         blocked.gives_up_at.max(self.resumed_at + self.config.max_block)
     }
 
-    /// Whether `send()` never returns from this.
+    /// Whether `send()` would never return for these records (rule `empty-batch-size`).
     fn never_returns(&self, to: TopicPartition, records: &[ProducerRecord]) -> bool {
         let hangs = self.empty_batch_size.never_returns(self.config.batch_size);
         hangs && self.partitioner.is_free(to, records[0].key.as_deref())
     }
 
-    /// Lets in the sends whose partition is known by now, and gives up on those that have waited too long.
+    /// Appends the blocked sends that now have metadata and buffer memory, and fails those that have timed out.
     ///
-    /// Those that were looked at before are passed over as soon as nothing can have changed for them: metadata is the same,
-    /// there is no memory yet, and who waits behind another gives up after him.
+    /// Sends that were checked before are skipped when nothing can have changed for them: the metadata is the same,
+    /// there is still no memory, and a later send times out after an earlier one.
     fn admit(&mut self, env: &mut Env<'_>) {
         let version = self.client.metadata.version();
-        let mut known = if self.looked_at.1 == version { self.looked_at.0 } else { 0 };
+        let mut known = if self.checked_sends.1 == version { self.checked_sends.0 } else { 0 };
         let waits_for_memory = self.accumulator.is_exhausted;
         let (mut place, mut is_full) = (0, false);
         while let Some(blocked) = self.blocked.get(place) {
@@ -314,7 +317,8 @@ impl Producer {
                 continue;
             }
             known -= usize::from(place < known);
-            let blocked = self.blocked.remove(place).expect("it was just looked at");
+            let blocked =
+                self.blocked.remove(place).expect("the loop condition found a blocked send at this index");
             if goes.is_some() && blocked.waits_for_memory {
                 self.resumed_at = env.now;
             }
@@ -336,11 +340,11 @@ impl Producer {
                 self.on_refused_send(error, env);
             }
         }
-        self.looked_at = (self.blocked.len(), version);
+        self.checked_sends = (self.blocked.len(), version);
         self.accumulator.is_exhausted = is_full;
     }
 
-    /// Puts a send into the queue of its partition. `had_to`: it could not go anywhere else.
+    /// Appends a send to its partition's queue. `had_to` is true if the application or the key fixed the partition.
     fn append(
         &mut self,
         send: SendId,
@@ -366,7 +370,7 @@ impl Producer {
         self.partitioner.appended(partition, had_to, size, !before);
     }
 
-    /// Where a send goes that names the partition, or only its topic.
+    /// Returns the partition for a send: the one that `to` names, or else the partitioner's choice.
     fn place(
         &mut self,
         to: TopicPartition,
@@ -417,8 +421,8 @@ impl Producer {
         in_flight.chain(self.accumulator.all()).map(|batch| batch.size().max(batch_size)).sum()
     }
 
-    /// Something came over the network.
-    fn hear(&mut self, input: Input, env: &mut Env<'_>) -> Option<(CallId, Response)> {
+    /// Passes a network input to the network client. Returns the response, if the input is one.
+    fn on_network_input(&mut self, input: Input, env: &mut Env<'_>) -> Option<(CallId, Response)> {
         if let (Some(transactions), Input::Channel { event, .. }) = (&mut self.transactions, &input)
             && let ChannelEvent::Connected { transaction_version, .. } = event
         {
@@ -427,7 +431,7 @@ impl Producer {
         self.client.handle(input, env)
     }
 
-    /// One turn of the sender: all that can be done now.
+    /// Runs one iteration of the sender loop (`Sender.runOnce`), and computes the next wake-up time.
     fn run(&mut self, env: &mut Env<'_>) {
         if !self.has_sender {
             self.admit(env);
@@ -439,12 +443,12 @@ impl Producer {
         }
         self.client.poll(env);
         while let Some((call, timed_out)) = self.client.next_loss() {
-            if self.transactions.as_ref().is_some_and(|transactions| transactions.asks_by(call)) {
+            if self.transactions.as_ref().is_some_and(|transactions| transactions.is_waiting_for(call)) {
                 self.on_coordinator_lost();
                 continue;
             }
             match &self.sequences {
-                Some(sequences) if sequences.asks_by(call) => self.on_producer_id(None, env),
+                Some(sequences) if sequences.is_waiting_for(call) => self.on_producer_id(None, env),
                 _ => self.on_produce_lost(call, timed_out, env),
             }
         }
@@ -460,7 +464,7 @@ impl Producer {
         };
         let call_ends =
             self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
-        // Who came first gives up first.
+        // The oldest blocked send times out first.
         let gives_up = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
         self.wake_at = retry_at
             .min(gives_up)
@@ -479,29 +483,36 @@ impl Node for Producer {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match input {
             Input::Command(Command::Produce { send, partition, records }) => {
-                self.on_send_in_turn(send, partition, records, env);
+                self.enqueue_send(send, partition, records, env);
             }
             Input::Command(Command::ProduceEach { first, topic, records }) => {
                 self.on_many_sends(first, topic, records, env)
             }
             Input::Command(Command::Transaction(command)) => self.on_transaction(command, env),
-            Input::Command(Command::ShutDown) => self.on_close_in_turn(),
-            Input::Command(other) => unreachable!("no command for a producer: {other:?}"),
+            Input::Command(Command::ShutDown) => self.enqueue_close(),
+            Input::Command(other) => {
+                unreachable!("a producer received a command that it does not support: {other:?}")
+            }
             _ if !self.has_sender => {}
-            input => match self.hear(input, env) {
+            input => match self.on_network_input(input, env) {
                 None => {}
                 Some((call, response))
-                    if self.transactions.as_ref().is_some_and(|transactions| transactions.asks_by(call)) =>
+                    if self
+                        .transactions
+                        .as_ref()
+                        .is_some_and(|transactions| transactions.is_waiting_for(call)) =>
                 {
                     self.on_coordinator(response, env);
                 }
                 Some((call, Response::Produce(response))) => self.on_produce_response(call, response, env),
                 Some((_, Response::InitProducerId(answer))) => self.on_producer_id(Some(answer), env),
-                Some((_, other)) => unreachable!("a producer asks for nothing of the kind: {other:?}"),
+                Some((_, other)) => {
+                    unreachable!("a producer received a response to a request that it never sends: {other:?}")
+                }
             },
         }
         self.run(env);
-        while self.has_released_memory() || self.is_in_close() && self.go_on_closing(env) {
+        while self.has_released_memory() || self.is_in_close() && self.continue_closing(env) {
             self.run(env);
         }
     }

@@ -1,15 +1,14 @@
-//! A batch that still takes records (`MemoryRecordsBuilder`), of a producer whose sends share batches: with `linger.ms` or
-//! `compression.type`.
+//! A producer batch that is still open for appends (`MemoryRecordsBuilder`).
 //!
-//! 1. Every send of a partition goes into its last batch, if there is room: up to `batch.size` bytes, and always for the
-//!    first record.
-//! 2. It is closed when the next record does not fit, or when it is sent. Then its records are compressed, if
-//!    `compression.type` says so.
-//! 3. How small they will get is guessed from the batches of the same topic before ([`CompressionRatios`]), so that about
-//!    `batch.size` compressed bytes go into one.
+//! 1. Every send is appended to the last batch of its partition, if that batch has room. A batch holds up to
+//!    `batch.size` bytes, and its first record always fits.
+//! 2. A batch is closed when the next record does not fit, or when the batch is sent. Its records are then compressed
+//!    according to `compression.type`.
+//! 3. The compressed size is estimated from earlier batches of the same topic ([`CompressionRatios`]), so that a batch
+//!    holds about `batch.size` compressed bytes.
 //!
-//! Left out: before 0.11 Kafka guesses for all topics together, by another mean (KAFKA-3995); up to 2.4 its guess may fall
-//! below what it has seen (KAFKA-9700).
+//! Left out: before 0.11 Kafka keeps one estimate for all topics, and averages it differently (KAFKA-3995). Up to 2.4
+//! the estimate can fall below the observed ratio (KAFKA-9700).
 
 use super::batches::{record_size, record_size_at_most};
 use crate::command::ProducerRecord;
@@ -21,7 +20,7 @@ use crate::log::message_set;
 use crate::time::Timestamp;
 use std::collections::BTreeMap;
 
-/// What batches of a producer are like.
+/// The settings that determine the format and size of a producer's batches.
 #[derive(Copy, Clone, Debug)]
 pub struct Shape {
     /// The message format.
@@ -32,23 +31,24 @@ pub struct Shape {
     pub compression: CompressionType,
 }
 
-/// How small compression makes the records of each topic, as far as it was seen: compressed by uncompressed bytes
+/// The estimated compression ratio of each topic: compressed bytes divided by uncompressed bytes
 /// (`CompressionRatioEstimator`).
 #[derive(Clone, Default, Debug)]
 pub struct CompressionRatios(BTreeMap<Topic, f32>);
 
 impl CompressionRatios {
-    /// What to expect of the next batch.
+    /// Returns the estimated compression ratio for the next batch of a topic.
     pub fn expected(&self, topic: Topic) -> f32 {
         self.0.get(&topic).copied().unwrap_or(1.0)
     }
 
-    /// A batch was too large: the next ones of its topic do not count on compression.
+    /// Resets a topic's estimate to 1 (no compression). Called after a batch was rejected as too large.
     pub fn forget(&mut self, topic: Topic) {
         self.0.remove(&topic);
     }
 
-    /// A batch was compressed. The guess gets better slowly and worse at once: too large a batch is refused.
+    /// Updates a topic's estimate from a compressed batch. The estimate falls slowly but rises at once, because an
+    /// estimate that is too low produces batches that the broker rejects.
     pub fn observe(&mut self, topic: Topic, observed: Option<f32>) {
         let Some(observed) = observed else { return };
         let expected = self.0.entry(topic).or_insert(1.0);
@@ -60,24 +60,24 @@ impl CompressionRatios {
     }
 }
 
-/// Records, and how many bytes they will take.
+/// The records of a batch that is still open for appends, and their size.
 #[derive(Clone, Debug)]
 pub struct OpenBatch {
     shape: Shape,
-    /// What compression is expected to leave of its records.
+    /// The estimated compression ratio of the records.
     ratio: f32,
     records: Vec<(Timestamp, ProducerRecord)>,
-    /// Header and records, uncompressed.
+    /// The uncompressed size of the header and the records, in bytes.
     uncompressed: u64,
 }
 
 impl OpenBatch {
-    /// No records yet.
+    /// Creates an empty batch with the estimated compression ratio `ratio`.
     pub fn new(shape: Shape, ratio: f32) -> OpenBatch {
         OpenBatch { shape, ratio, records: Vec::new(), uncompressed: header_length(shape) }
     }
 
-    /// What a record would add to it now.
+    /// Returns the number of bytes that appending `record` would add to the batch.
     fn added_by(&self, record: &ProducerRecord, wall: Timestamp) -> u64 {
         match self.shape.format {
             MessageFormat::V1 => message_set::entry_size(record),
@@ -88,42 +88,42 @@ impl OpenBatch {
         }
     }
 
-    /// Whether it has no room for any record.
+    /// Whether the batch has reached `batch.size`.
     pub fn is_full(&self) -> bool {
         !self.records.is_empty() && self.size() >= self.shape.batch_size
     }
 
-    /// Whether it takes this record.
+    /// Whether `record` fits into the batch.
     #[inline]
     pub fn has_room(&self, record: &ProducerRecord, wall: Timestamp) -> bool {
         let room = self.shape.batch_size.saturating_sub(self.size());
         self.records.is_empty() || record_size_at_most(record) <= room || self.added_by(record, wall) <= room
     }
 
-    /// Up to so many records are about to come.
+    /// Reserves capacity for up to `records` more records.
     #[inline]
-    pub(super) fn expect(&mut self, records: usize) {
-        /// More may well go into other batches.
+    pub(super) fn reserve(&mut self, records: usize) {
+        /// The most records to reserve capacity for. Further records probably go into other batches.
         const LIKELY: usize = 128;
         if self.records.len() == self.records.capacity() {
             self.records.reserve(records.min(LIKELY));
         }
     }
 
-    /// Takes a record.
+    /// Appends a record to the batch.
     #[inline]
     pub fn push(&mut self, record: ProducerRecord, wall: Timestamp) {
         self.uncompressed += self.added_by(&record, wall);
         self.records.push((wall, record));
     }
 
-    /// How many records it has.
+    /// Returns the number of records in the batch.
     pub fn count(&self) -> u32 {
         self.records.len() as u32
     }
 
-    /// Its bytes, if it were closed now; of a compressed one a guess, five per cent too large
-    /// (`MemoryRecordsBuilder.estimatedBytesWritten`).
+    /// Returns the size in bytes that the batch would have if it were closed now. With compression this is an estimate
+    /// with a margin of 5% (`MemoryRecordsBuilder.estimatedBytesWritten`).
     pub fn size(&self) -> u64 {
         if self.shape.compression == CompressionType::None {
             return self.uncompressed;
@@ -132,7 +132,7 @@ impl OpenBatch {
         header + ((self.uncompressed - header) as f32 * self.ratio * 1.05) as u64
     }
 
-    /// Closes it. Also returns how small compression has made its records.
+    /// Encodes the records. Also returns the compression ratio, if they are compressed.
     pub fn build(&self) -> (RecordSet, Option<f32>) {
         let records = RecordSet::build(self.shape.format, &self.records);
         if self.shape.compression == CompressionType::None {
@@ -145,12 +145,12 @@ impl OpenBatch {
     }
 }
 
-/// The bytes of a batch, or of the entry around compressed ones, that hold no record.
+/// Returns the size of the batch header or, in format v1, of the wrapper message around compressed records.
 fn header_length(shape: Shape) -> u64 {
     match (shape.format, shape.compression) {
         (MessageFormat::V2, _) => HEADER_LENGTH as u64,
         (MessageFormat::V1, CompressionType::None) => 0,
-        // Behind its header stand the lengths of no key and of its value.
+        // The wrapper's header is followed by two 4-byte lengths, for its null key and its value.
         (MessageFormat::V1, _) => message_set::V1_HEADER_LENGTH as u64 + 8,
     }
 }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn it_counts_the_bytes_that_it_will_have() {
+    fn the_size_of_an_open_batch_matches_its_encoded_size() {
         for format in [MessageFormat::V1, MessageFormat::V2] {
             let shape = Shape { format, batch_size: 1000, compression: CompressionType::None };
             let mut open = OpenBatch::new(shape, 1.0);

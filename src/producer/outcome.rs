@@ -1,32 +1,33 @@
-//! What a broker's refusal says of the log: was the batch appended or not?
+//! What a Produce error says about the log: was the batch appended or not?
 //!
-//! A retry after an open outcome may duplicate, and an application that is told of an error cannot know. Only a refusal
-//! that every release decides *before* the append is definite:
+//! If the outcome is unknown, a retry may write a duplicate, and an application that gets the error cannot tell whether
+//! its records were written. Only an error that every release raises *before* the append is definite:
 //!
-//! | refusal                                | acks=1        | acks=all  | because                                         |
-//! |----------------------------------------|---------------|-----------|-------------------------------------------------|
-//! | CORRUPT_MESSAGE, MESSAGE_TOO_LARGE,    | not appended  | the same  | validation of the batch                         |
-//! | RECORD_LIST_TOO_LARGE, INVALID_*, ...  |               |           |                                                 |
-//! | OUT_OF_ORDER_SEQUENCE_NUMBER,          |               | not app-  | sequence numbers are compared before the append |
-//! | UNKNOWN_PRODUCER_ID, INVALID_PRODUCER_*|               | ended     |                                                 |
-//! | NOT_ENOUGH_REPLICAS                    | not appended  | the same  | the ISR is counted before the append            |
-//! | NOT_LEADER_OR_FOLLOWER,                | not appended  | **open**  | also the answer to a request that waited for the|
-//! | UNKNOWN_TOPIC_OR_PARTITION             |               |           | ISR when its leader was deposed (KAFKA-13574)   |
-//! | NOT_ENOUGH_REPLICAS_AFTER_APPEND       | -             | **open**  | as it says                                      |
-//! | REQUEST_TIMED_OUT                      | -             | **open**  | the ISR has not answered yet                    |
-//! | KAFKA_STORAGE_ERROR, UNKNOWN_*_ERROR   | **open**      | **open**  | anything may have happened                      |
-//! | disconnected, no answer in time        | **open**      | **open**  | the request may arrive later still              |
+//! | error | acks=1 | acks=all | reason |
+//! |---|---|---|---|
+//! | CORRUPT_MESSAGE, MESSAGE_TOO_LARGE | not appended | not appended | the batch is validated first |
+//! | RECORD_LIST_TOO_LARGE, INVALID_*, ... | not appended | not appended | the batch is validated first |
+//! | OUT_OF_ORDER_SEQUENCE_NUMBER | - | not appended | sequence numbers are checked first |
+//! | UNKNOWN_PRODUCER_ID, INVALID_PRODUCER_* | - | not appended | the producer state is checked first |
+//! | NOT_ENOUGH_REPLICAS | not appended | not appended | the ISR size is checked first |
+//! | NOT_LEADER_OR_FOLLOWER | not appended | **unknown** | also sent if leadership moves during the wait (KAFKA-13574) |
+//! | UNKNOWN_TOPIC_OR_PARTITION | not appended | **unknown** | also sent if the partition is removed during the wait |
+//! | NOT_ENOUGH_REPLICAS_AFTER_APPEND | - | **unknown** | the ISR shrank after the append |
+//! | REQUEST_TIMED_OUT | - | **unknown** | the ISR has not replicated the batch yet |
+//! | KAFKA_STORAGE_ERROR, UNKNOWN_*_ERROR | **unknown** | **unknown** | the failure can occur at any point |
+//! | disconnect, request timeout | **unknown** | **unknown** | the request may still reach the broker |
 //!
-//! The same in every era. What is decided before the append: `Partition.appendRecordsToLeader` counts the ISR and asks
-//! who leads; `Log.append` validates. What is decided after it: `Partition.checkEnoughReplicasReachOffset` says
-//! NOT_LEADER when it no longer leads and NOT_ENOUGH_REPLICAS_AFTER_APPEND, and `DelayedProduce.tryComplete` says
-//! UNKNOWN_TOPIC_OR_PARTITION of a partition that is gone, and from 1.0 on (KIP-112) KAFKA_STORAGE_ERROR of one whose disk
-//! is; before, that ended the process. From 2.6 on both come out of `getPartitionOrError`, with NOT_LEADER beside them.
+//! The table holds for every release. Before the append, `Partition.appendRecordsToLeader` checks the ISR size and the
+//! leadership, and `Log.append` validates the batch. After the append, while the request waits for the ISR,
+//! `Partition.checkEnoughReplicasReachOffset` returns NOT_LEADER if the broker is no longer the leader, or
+//! NOT_ENOUGH_REPLICAS_AFTER_APPEND. `DelayedProduce.tryComplete` returns UNKNOWN_TOPIC_OR_PARTITION if the partition
+//! was removed, and from 1.0 on (KIP-112) KAFKA_STORAGE_ERROR if its disk failed; before 1.0 a disk failure stopped the
+//! broker. From 2.6 on both errors come from `getPartitionOrError`, which can also return NOT_LEADER.
 
 use crate::error::KafkaError;
 use crate::messages::produce::Acks;
 
-/// Whether this refusal proves that the batch was not appended.
+/// Whether a Produce error proves that the batch was not appended.
 pub fn refused_before_append(error: KafkaError, acks: Acks) -> bool {
     match error {
         KafkaError::CorruptMessage
@@ -53,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_decided_before_the_append_is_definite() {
+    fn only_errors_raised_before_the_append_are_definite() {
         let definite = |acks| -> Vec<i16> {
             let all = KafkaError::ALL.iter().filter(|error| refused_before_append(**error, acks));
             all.map(|error| error.code()).collect()

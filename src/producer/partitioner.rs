@@ -1,16 +1,16 @@
-//! Which partition a record goes to (`DefaultPartitioner`; from 3.3 on `BuiltInPartitioner`).
+//! Chooses the partition of a record (`DefaultPartitioner`; from 3.3 on `BuiltInPartitioner`).
 //!
-//! 1. A send may name its partition. Nobody is asked then.
-//! 2. A record with a key goes where murmur2 of the key's bytes points, modulo the number of partitions: the same key
-//!    always to the same partition, until somebody adds partitions.
-//! 3. Records without a key are spread over the partitions that have a leader: rule `keyless-records` says when they go on
-//!    to another one.
-//! 4. From 3.3 on the next one is drawn rather among short queues than among long ones, as soon as every partition has had
-//!    a batch (`partitioner.adaptive.partitioning.enable`).
+//! 1. If a send names its partition, the partitioner is not used.
+//! 2. A record with a key goes to the murmur2 hash of the key modulo the number of partitions. A key therefore always
+//!    goes to the same partition, until partitions are added.
+//! 3. Records without a key are spread over the partitions that have a leader. Rule `keyless-records` decides when the
+//!    partitioner switches to another partition.
+//! 4. From 3.3 on, once every partition has had a batch, partitions with short queues are more likely to be chosen
+//!    (`partitioner.adaptive.partitioning.enable`).
 //!
-//! Left out: partitioners of one's own and the others that Kafka has (`partitioner.class`), and
-//! `partitioner.availability.timeout.ms`, which is off by default. Partitions are counted through in the order of their
-//! numbers, where Kafka's lists follow a hash map.
+//! Left out: custom partitioners and Kafka's other partitioners (`partitioner.class`), and
+//! `partitioner.availability.timeout.ms`, which is off by default. Partitions are listed in the order of their numbers,
+//! whereas Kafka's order comes from a hash map.
 
 use crate::config::ProducerConfig;
 use crate::era::Era;
@@ -19,7 +19,7 @@ use crate::node::{Entropy, Purpose};
 use crate::rules::keyless_records::{KeylessRecords, SoFar};
 use std::collections::BTreeMap;
 
-/// Chooses partitions.
+/// Chooses the partition for records whose send does not name one.
 #[derive(Clone, Debug)]
 pub struct Partitioner {
     rule: KeylessRecords,
@@ -28,42 +28,42 @@ pub struct Partitioner {
     /// `partitioner.adaptive.partitioning.enable`.
     adapts: bool,
     batch_size: u64,
-    topics: BTreeMap<Topic, Spread>,
+    topics: BTreeMap<Topic, KeylessState>,
 }
 
-/// Where records of a topic go that have no key.
+/// The partitioner's state for the records of one topic that have no key.
 #[derive(Copy, Clone, Debug)]
-struct Spread {
-    /// The partition that has its turn.
+struct KeylessState {
+    /// The current partition for records without a key.
     partition: i32,
-    /// Bytes that it has got since.
+    /// The bytes appended to the current partition since it was chosen.
     bytes: u64,
-    /// Counts turns.
+    /// The round-robin counter, or the random number with which the current partition was chosen.
     turn: u32,
-    /// Whether a record that had to go there has begun another batch.
+    /// Whether a record with a key or an explicit partition has started a new batch in the current partition.
     is_left: bool,
 }
 
-/// What is known of a topic when a partition is chosen.
+/// The information about a topic that the partitioner needs to choose a partition.
 #[derive(Clone, Debug)]
 pub struct Choice {
-    /// How many partitions it has.
+    /// The number of partitions of the topic.
     pub count: i32,
-    /// Those that have a leader, each with how many batches wait for it; `None` if it never had one.
+    /// The partitions that have a leader, each with its number of queued batches (`None` if it never had a batch).
     pub queues: Vec<(i32, Option<u32>)>,
 }
 
-/// The last batch of a partition that waits.
+/// The state of the last queued batch of a partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct LastBatch {
-    /// Whether there is one that is not full.
+    /// Whether the partition has an open batch that is not full.
     pub is_open: bool,
-    /// Whether the next record fits into it.
+    /// Whether the next record fits into the last batch.
     pub has_room: bool,
 }
 
 impl Partitioner {
-    /// As a producer with these settings chooses.
+    /// Creates the partitioner for a producer with these settings and this release.
     pub fn new(config: &ProducerConfig, era: &Era) -> Partitioner {
         Partitioner {
             rule: era.rules.keyless_records,
@@ -74,7 +74,7 @@ impl Partitioner {
         }
     }
 
-    /// The partition of a record. `last_batch` looks at that of a partition.
+    /// Returns the partition for a record. `last_batch` returns the state of a partition's last batch.
     pub fn choose(
         &mut self,
         topic: Topic,
@@ -87,14 +87,14 @@ impl Partitioner {
             return partition_for_key(key, choice().count);
         }
         let former = self.topics.get(&topic).copied();
-        if let Some(Spread { partition, bytes, is_left, .. }) = former {
+        if let Some(KeylessState { partition, bytes, is_left, .. }) = former {
             let LastBatch { is_open, has_room } = last_batch(partition);
             let so_far = SoFar { bytes, needs_a_batch: !has_room || is_left, is_open };
             if !self.rule.goes_on(so_far, self.batch_size) {
                 return partition;
             }
         }
-        // Turns begin anywhere.
+        // Round-robin starts at a random partition.
         let turn = match former {
             Some(spread) if self.rule.takes_turns() => spread.turn.wrapping_add(1),
             _ => entropy.draw(Purpose::Partitioner) as u32,
@@ -106,22 +106,23 @@ impl Partitioner {
             available.retain(|partition| former.is_none_or(|former| former.partition != *partition));
         }
         let partition = next_partition(&available, count, load.as_ref(), turn as i32);
-        self.topics.insert(topic, Spread { partition, bytes: 0, turn, is_left: false });
+        self.topics.insert(topic, KeylessState { partition, bytes: 0, turn, is_left: false });
         partition
     }
 
-    /// Whether the partition that has its turn keeps it after so many bytes more, for a record that fits into its last batch.
+    /// Returns a function that says whether the topic's current partition stays current after a given number of further
+    /// bytes, for a record that fits into its last batch.
     pub(super) fn stays_after(&self, topic: Topic) -> impl Fn(u64) -> bool + use<> {
         let (spread, rule, batch_size) = (self.topics.get(&topic).copied(), self.rule, self.batch_size);
         move |more| {
-            spread.is_some_and(|Spread { bytes, is_left, .. }| {
+            spread.is_some_and(|KeylessState { bytes, is_left, .. }| {
                 !rule
                     .goes_on(SoFar { bytes: bytes + more, needs_a_batch: is_left, is_open: true }, batch_size)
             })
         }
     }
 
-    /// Counts what was appended: to a partition that was chosen for want of a key, or where it had to go.
+    /// Records an append to `to`. `had_to` is true if the application or the key fixed the partition.
     pub fn appended(&mut self, to: TopicPartition, had_to: bool, bytes: u64, begins_a_batch: bool) {
         let spread = self.topics.get_mut(&to.topic).filter(|spread| spread.partition == to.partition);
         let Some(spread) = spread else { return };
@@ -131,7 +132,7 @@ impl Partitioner {
         }
     }
 
-    /// Whether this record goes wherever the producer likes.
+    /// Whether the producer may choose any partition: the send names none, and there is no key or keys are ignored.
     pub fn is_free(&self, to: TopicPartition, key: Option<&[u8]>) -> bool {
         !to.is_known() && (key.is_none() || self.ignores_keys)
     }
@@ -142,12 +143,12 @@ pub fn partition_for_key(key: &[u8], partitions: i32) -> i32 {
     (murmur2(key) & i32::MAX) % partitions
 }
 
-/// The next partition for records without a key (`BuiltInPartitioner.nextPartition`): one of those that have a leader, or
-/// of all if none has.
+/// Returns the next partition for records without a key (`BuiltInPartitioner.nextPartition`): one that has a leader, or
+/// any partition if none has.
 pub fn next_partition(available: &[i32], count: i32, load: Option<&Load>, random: i32) -> i32 {
     let random = random & i32::MAX;
     if let Some(load) = load {
-        let weighed = random as u32 % load.0.last().expect("it has partitions").1;
+        let weighed = random as u32 % load.0.last().expect("load statistics cover at least one partition").1;
         let next = load.0.partition_point(|(_, sum)| *sum <= weighed);
         return load.0[next].0;
     }
@@ -157,13 +158,13 @@ pub fn next_partition(available: &[i32], count: i32, load: Option<&Load>, random
     }
 }
 
-/// How likely each partition is drawn (`PartitionLoadStats`): its number, and the sum of all weights up to its own.
+/// The weights for choosing a partition (`PartitionLoadStats`): each partition with its cumulative weight.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Load(pub Vec<(i32, u32)>);
 
 impl Load {
-    /// From how many batches wait for each partition that has a leader. `None`: all are as likely, because all queues are
-    /// equally long, or one is not known yet.
+    /// Computes the weights from the queue length of each partition that has a leader. Returns `None` if all partitions
+    /// are equally likely, because all queues have the same length or one length is not known yet.
     pub fn of(queues: &[(i32, Option<u32>)], count: i32) -> Option<Load> {
         let lengths: Vec<(i32, u32)> =
             queues.iter().map(|(partition, length)| Some((*partition, (*length)?))).collect::<Option<_>>()?;
@@ -188,7 +189,8 @@ pub fn murmur2(bytes: &[u8]) -> i32 {
     let mut hash = SEED ^ bytes.len() as u32;
     let mut words = bytes.chunks_exact(4);
     for word in &mut words {
-        let mut word = u32::from_le_bytes(word.try_into().expect("four bytes")).wrapping_mul(M);
+        let mut word =
+            u32::from_le_bytes(word.try_into().expect("each chunk has four bytes")).wrapping_mul(M);
         word ^= word >> 24;
         hash = hash.wrapping_mul(M) ^ word.wrapping_mul(M);
     }

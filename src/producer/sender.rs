@@ -1,20 +1,20 @@
-//! Sends batches and takes what comes of them (`Sender`).
+//! Sends a producer's batches and handles the responses (`Sender`).
 //!
-//! 1. Of every partition that has a batch to send, the leader is looked up; if one is unknown, metadata is asked for.
-//! 2. For each leader that is connected and has fewer than `max.in.flight.requests.per.connection` requests in flight,
-//!    one batch of each of its partitions goes into one request, up to `max.request.size`; again, until nothing goes. Where
-//!    one of them is to go, those that could wait for more records go with it.
-//!    For a broker that knows message format v1 alone, what is in v2 is converted ([`crate::log::conversion`]).
-//! 3. With `acks=0` a batch is done when it is sent. Otherwise each partition of the answer says what became of its
-//!    batch.
-//! 4. A retriable refusal, or a lost connection, sends the batch again after `retry.backoff.ms`, if `retries` (0 before
-//!    2.1) and the delivery time-out (from 2.1 on) allow; any other refusal fails it.
-//! 5. A refusal that says that metadata is out of date makes the producer ask for it.
-//! 6. An idempotent producer also looks at sequence numbers (`sequences.rs`).
-//!    Batches compressed with zstd fail at once where a broker does not know it (KIP-110; Kafka's own sender throws and
-//!    forgets them until their delivery time is over).
-//! 7. From 2.1 on a batch in flight whose delivery time is over fails at once; its answer, if it ever comes, only
-//!    unmutes its partition.
+//! 1. The sender looks up the leader of every partition that has a ready batch. If a leader is unknown, it requests
+//!    metadata.
+//! 2. For each connected leader with fewer than `max.in.flight.requests.per.connection` requests in flight, the sender
+//!    builds a request with one batch per partition, up to `max.request.size`, and repeats this until no batch is
+//!    ready. Lingering batches are sent along with a ready batch for the same leader. For a broker that supports only
+//!    message format v1, v2 batches are down-converted ([`crate::log::conversion`]).
+//! 3. With `acks=0` a batch is complete when it is sent. Otherwise the response has a result for each partition.
+//! 4. After a retriable error or a lost connection, the batch is retried after `retry.backoff.ms`, if `retries` (by
+//!    default 0 before 2.1) and the delivery timeout (from 2.1 on) allow it. Any other error fails the batch.
+//! 5. An error that indicates stale metadata triggers a metadata update.
+//! 6. An idempotent producer also checks sequence numbers (`sequences.rs`).
+//! 7. A batch that is compressed with zstd fails at once if the broker does not support zstd (KIP-110). Kafka's sender
+//!    throws instead, and ignores the batch until its delivery timeout.
+//! 8. From 2.1 on, an in-flight batch fails as soon as its delivery timeout expires. A late response only unmutes its
+//!    partition.
 
 use super::Producer;
 use super::batches::ProducerBatch;
@@ -32,7 +32,7 @@ use crate::node::Env;
 use crate::note::{ClientNote, Note};
 use crate::time::Time;
 
-/// Stands for the request of a batch that counts as in flight although nobody will answer.
+/// A placeholder call id for a batch that counts as in flight although no response will arrive.
 const NO_CALL: CallId = CallId(u64::MAX);
 
 /// A produce request in flight.
@@ -40,33 +40,33 @@ const NO_CALL: CallId = CallId(u64::MAX);
 pub(super) struct InFlightProduce {
     call: CallId,
     broker: BrokerId,
-    /// In the order of the request; a batch that has expired meanwhile is gone.
+    /// The batches in request order. A batch that has expired in flight is `None`.
     batches: Vec<(TopicPartition, Option<ProducerBatch>)>,
-    /// The sequence numbers of those that have expired.
+    /// The partition and sequence number of each batch that has expired in flight.
     expired: Vec<(TopicPartition, i32)>,
 }
 
 impl InFlightProduce {
-    /// The request.
+    /// Returns the id of the request.
     pub(super) fn call(&self) -> CallId {
         self.call
     }
 
-    /// Its batches, but for those that have expired.
+    /// Returns the batches of the request that have not expired.
     pub(super) fn batches(&self) -> impl Iterator<Item = &ProducerBatch> {
         self.batches.iter().filter_map(|(_, batch)| batch.as_ref())
     }
 
-    /// The same, to be numbered anew.
+    /// Like [`Self::batches`], but mutable, so that sequence numbers can be changed.
     pub(super) fn batches_mut(&mut self) -> impl Iterator<Item = &mut ProducerBatch> {
         self.batches.iter_mut().filter_map(|(_, batch)| batch.as_mut())
     }
 }
 
 impl Producer {
-    /// Sends all that can be sent now. Returns when it must look again without an event, because of a back-off.
+    /// Sends all ready batches. Returns the time at which a back-off ends and the sender must try again.
     pub(super) fn send_ready(&mut self, env: &mut Env<'_>) -> Time {
-        if let Err(later) = self.prepare_numbers(env) {
+        if let Err(later) = self.prepare_sequences(env) {
             return later;
         }
         let mut retry_at = Time::NEVER;
@@ -83,7 +83,7 @@ impl Producer {
                         break;
                     }
                 }
-                let first = self.begin_turn(node);
+                let first = self.first_partition_to_drain(node);
                 self.accumulator.drain_from = first;
                 let metadata = &self.client.metadata;
                 let of_node =
@@ -102,7 +102,7 @@ impl Producer {
                     break;
                 }
                 if let Some(full_at) = self.accumulator.drain_from.filter(|at| Some(*at) != first) {
-                    self.end_turn(node, full_at, env);
+                    self.on_request_full(node, full_at, env);
                 }
                 self.number(&mut batches);
                 self.send_produce(node, broker, batches, env);
@@ -112,8 +112,8 @@ impl Producer {
         retry_at
     }
 
-    /// Connects to the leaders of batches that are ready. Kafka's sender does so before it looks for a broker to ask for
-    /// metadata, and then waits for that connection. That matters when both back-offs end together.
+    /// Connects to the leaders of ready batches. Kafka's sender does this before it chooses a broker for a Metadata
+    /// request, and then waits for that connection. The order matters when both back-offs end at the same time.
     pub(super) fn connect_to_leaders(&mut self, env: &mut Env<'_>) {
         for partition in self.accumulator.ready(env.now) {
             if let Some(leader) = self.client.metadata.leader(partition) {
@@ -122,7 +122,7 @@ impl Producer {
         }
     }
 
-    /// Collects the leaders to send to; asks for metadata if one is unknown.
+    /// Collects the leaders of ready batches in `self.leaders`, and requests metadata if a leader is unknown.
     fn find_leaders(&mut self, env: &mut Env<'_>) {
         let mut unknown = false;
         for partition in self.accumulator.ready(env.now) {
@@ -152,7 +152,8 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         let acks = self.config.acks;
-        let version = self.client.version(node, ApiKey::Produce).expect("every release knows Produce");
+        let version =
+            self.client.version(node, ApiKey::Produce).expect("every release supports the Produce API");
         let version = self.produce_version(version);
         if version < CARRIES_ZSTD && self.config.compression == CompressionType::Zstd {
             for batch in batches {
@@ -187,35 +188,43 @@ impl Producer {
         self.in_flight_expires = self.next_in_flight_expiry();
     }
 
-    /// `guaranteeMessageOrder`: one request in flight, and partitions muted meanwhile.
+    /// Whether partitions are muted while they have a batch in flight (`guaranteeMessageOrder`).
     fn keeps_order(&self) -> bool {
         self.config.max_in_flight == 1 && !self.planted.mutes_nothing()
     }
 
     fn take_in_flight(&mut self, call: CallId, env: &mut Env<'_>) -> InFlightProduce {
         let index = self.in_flight.iter().position(|request| request.call == call);
-        let request = self.in_flight.remove(index.expect("an answer belongs to a request in flight"));
+        let request =
+            self.in_flight.remove(index.expect("a Produce response must belong to an in-flight request"));
         for (partition, sequence) in &request.expired {
-            self.strike_out(*partition, *sequence, env);
+            self.remove_expired_sequence(*partition, *sequence, env);
         }
         self.in_flight_expires = self.next_in_flight_expiry();
         request
     }
 
-    /// A request was answered.
+    /// Handles a Produce response: completes, splits, retries or fails each batch.
     pub(super) fn on_produce_response(&mut self, call: CallId, response: ProduceResponse, env: &mut Env<'_>) {
         let request = self.take_in_flight(call, env);
-        assert_eq!(response.partitions.len(), request.batches.len(), "one outcome for each batch");
+        assert_eq!(
+            response.partitions.len(),
+            request.batches.len(),
+            "a Produce response must have one result for each batch"
+        );
         for ((partition, batch), outcome) in request.batches.into_iter().zip(response.partitions) {
-            assert_eq!(outcome.partition, partition, "outcomes come in the order of the request");
+            assert_eq!(
+                outcome.partition, partition,
+                "a Produce response must list partitions in request order"
+            );
             if let Some(batch) = batch {
                 match outcome.result {
                     Ok(offset) => {
-                        self.count_acked(&batch, offset);
+                        self.on_batch_acked(&batch, offset);
                         self.deliver_acked(&batch, Some(offset), request.broker, env);
                     }
                     Err(KafkaError::DuplicateSequenceNumber) => {
-                        self.count_acked(&batch, Offset::NONE);
+                        self.on_batch_acked(&batch, Offset::NONE);
                         self.deliver_acked(&batch, None, request.broker, env);
                     }
                     Err(KafkaError::MessageTooLarge) if self.split(&batch, env) => {}
@@ -229,7 +238,7 @@ impl Producer {
         }
     }
 
-    /// A request's connection was lost.
+    /// Retries or fails the batches of a Produce request whose connection was lost.
     pub(super) fn on_produce_lost(&mut self, call: CallId, timed_out: bool, env: &mut Env<'_>) {
         let error = match self.client.rules().unanswered_batch.tells_time_out(timed_out) {
             true => ClientError::TimedOut,
@@ -284,11 +293,12 @@ impl Producer {
             | ClientError::IllegalState
             | ClientError::TransactionAborted => false,
         };
-        let may_retry =
-            in_time && has_retries && self.may_number_again(&batch, error, log_start).unwrap_or(is_retriable);
+        let may_retry = in_time
+            && has_retries
+            && self.sequence_allows_retry(&batch, error, log_start).unwrap_or(is_retriable);
         if !may_retry {
-            self.count_failed(&batch, error, has_retries, env);
-            let error = self.told(error);
+            self.on_batch_failed(&batch, error, has_retries, env);
+            let error = self.error_for_application(error);
             self.deliver_failed(&batch, error, env);
             return self.fail_transaction_of_batch(error, env);
         }
@@ -315,7 +325,7 @@ impl Producer {
         }
     }
 
-    /// Fails every batch whose time is over, waiting or in flight.
+    /// Fails every queued or in-flight batch that has expired.
     pub(super) fn expire(&mut self, env: &mut Env<'_>) {
         let mut expired = Vec::new();
         let open = !self.planted.calls_expiry_definite();
@@ -337,13 +347,13 @@ impl Producer {
                 self.deliver_acked(&batch, None, BrokerId::NONE, env);
                 continue;
             }
-            self.count_expired(&batch, env);
+            self.on_batch_expired(&batch, env);
             self.deliver_failed(&batch, ClientError::TimedOut, env);
             self.fail_transaction_of_batch(ClientError::TimedOut, env);
         }
     }
 
-    /// Takes the batches out of the requests in flight; answers to them only unmute their partitions.
+    /// Removes and returns the batches of all in-flight requests. The responses will only unmute their partitions.
     pub(super) fn take_in_flight_batches(&mut self) -> Vec<ProducerBatch> {
         let slots = self.in_flight.iter_mut().flat_map(|request| &mut request.batches);
         let taken = slots.filter_map(|(_, slot)| slot.take());
@@ -352,7 +362,7 @@ impl Producer {
         taken
     }
 
-    /// When the next batch in flight expires. Computed when another request is in flight, or one less.
+    /// Returns the earliest expiry time of an in-flight batch. Called whenever the set of in-flight requests changes.
     fn next_in_flight_expiry(&self) -> Time {
         let Some(timeout) = self.config.delivery_timeout else { return Time::NEVER };
         let batches = self.in_flight.iter().flat_map(|request| &request.batches);
@@ -360,7 +370,7 @@ impl Producer {
         created.min().map_or(Time::NEVER, |created| created + timeout)
     }
 
-    /// A batch is in the log as far as `acks` asks: tells the application, if it was the last of its send.
+    /// Completes a batch successfully, and reports each send for which this was the last batch.
     fn deliver_acked(
         &mut self,
         batch: &ProducerBatch,
@@ -371,7 +381,7 @@ impl Producer {
         self.sends.finish(batch, Ok((base_offset, broker)), env);
     }
 
-    /// A batch failed: tells the application, if it was the last of its send.
+    /// Fails a batch, and reports each send for which this was the last batch.
     pub(super) fn deliver_failed(&mut self, batch: &ProducerBatch, error: ClientError, env: &mut Env<'_>) {
         self.sends.finish(batch, Err(error), env);
     }

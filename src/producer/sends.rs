@@ -1,4 +1,4 @@
-//! Tells the application what became of its sends: once each, when the last of a send's batches is done.
+//! Reports the result of each send to the application, once, when the last of the send's batches completes.
 
 use super::batches::{Part, ProducerBatch};
 use crate::command::{ClientError, Delivery, SendId};
@@ -6,24 +6,24 @@ use crate::ids::{BrokerId, Offset};
 use crate::node::{Effect, Env};
 use std::collections::BTreeMap;
 
-/// Sends of several batches, of which some are done.
+/// The sends that span several batches and are partly complete.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Sends {
     unfinished: BTreeMap<SendId, Unfinished>,
 }
 
-/// What is known of a send whose batches are not all done.
+/// The result so far of a send that still has incomplete batches.
 #[derive(Clone, Debug)]
 struct Unfinished {
     left: u32,
     base_offset: Option<Offset>,
     error: Option<ClientError>,
-    /// Whether anything of it is, or may be, in the log.
+    /// Whether any record of the send is, or may be, in the log.
     may_have_been_appended: bool,
 }
 
 impl Sends {
-    /// A batch is done: acked by a broker at an offset, or failed.
+    /// Completes a batch. `outcome` is the base offset and the broker that acknowledged it, or an error.
     pub(super) fn finish(
         &mut self,
         batch: &ProducerBatch,
@@ -37,7 +37,7 @@ impl Sends {
         }
     }
 
-    /// The later records of a part go into a batch of their own. Returns the part that they are there.
+    /// Records that the later records of `part` move to a new batch. Returns their part in that batch.
     pub(super) fn divide(&mut self, part: &mut Part) -> Part {
         self.unfinished_of(part).left += 1;
         part.piece.1 += 1;
@@ -83,13 +83,13 @@ impl Sends {
         if unfinished.left > 0 {
             return;
         }
-        let done = self.unfinished.remove(&send).expect("found above");
+        let done = self.unfinished.remove(&send).expect("the send's entry was inserted above");
         env.push(Effect::Deliver(match (done.error, outcome) {
             (None, Ok((_, broker))) => {
                 Delivery::Acked { send, partition, base_offset: done.base_offset, broker }
             }
             (error, outcome) => {
-                let error = error.or(outcome.err()).expect("a send without an error is acked");
+                let error = error.or(outcome.err()).expect("a send that is not acknowledged has an error");
                 Delivery::Failed {
                     send,
                     partition,

@@ -1,20 +1,21 @@
-//! Idempotence (KIP-98): every batch carries the producer's id, its epoch and a sequence number, so that a leader knows what
-//! is sent to it again (`TransactionManager`, as far as it serves producers without transactions).
+//! Idempotence (KIP-98): every batch carries the producer id, the epoch and a sequence number, so that a leader can
+//! detect duplicates (the part of `TransactionManager` that producers without transactions use too).
 //!
-//! 1. When it starts, and whenever it has given up its id, the producer asks any broker for one
-//!    ([`crate::messages::init_producer_id`]). No batch is sent meanwhile.
-//! 2. A batch is *numbered* when it is first drained: with as many as its partition has sent before. It keeps its number
-//!    when it is sent again, and goes back into the queue in the order of numbers.
-//! 3. Of those that are sent again the oldest goes alone, and the next when it is through.
-//! 4. A leader may refuse a number, because it has forgotten the producer or misses something: rule `lost-sequence`.
-//! 5. A batch that is given up after it was sent again leaves its partition *unresolved*: nobody knows whether the leader
-//!    has its numbers. Nothing new of the partition is numbered until what is in flight has shown it, or the producer
-//!    has taken a new epoch, or, in old releases, a new id.
+//! 1. At startup, and whenever it has reset its producer id, the producer requests one from any broker
+//!    ([`crate::messages::init_producer_id`]). No batch is sent until the response arrives.
+//! 2. A batch gets its sequence number when it is first drained: the number of records sent to its partition before. A
+//!    retried batch keeps its sequence number, and is re-enqueued in sequence order.
+//! 3. Retried batches are sent one at a time, oldest first.
+//! 4. A leader may reject a sequence number, because it has lost the producer's state or sees a gap. Rule
+//!    `lost-sequence` decides how the producer reacts.
+//! 5. A batch that expires after a retry leaves its partition *unresolved*: the producer does not know whether the
+//!    leader appended it. No new batch of the partition is sent until the in-flight batches resolve this, or until the
+//!    producer bumps its epoch or, in old releases, gets a new producer id.
 //!
-//! Up to 0.11 a number is used up when its batch is acked and not when it is sent (rule `lost-sequence` again): the next
-//! batch after one that failed has the same number.
+//! Up to 0.11 the sequence number advances when a batch is acknowledged, not when it is sent (also rule
+//! `lost-sequence`). The batch after a failed batch therefore reuses its sequence number.
 //!
-//! A producer with transactions takes no id and no epoch by itself: it is given both by its coordinator (`transactions/`).
+//! A transactional producer never changes its own id or epoch. Its coordinator assigns both (`transactions/`).
 
 use super::Producer;
 use super::batches::ProducerBatch;
@@ -38,54 +39,54 @@ use crate::time::Time;
 /// Producer id and epoch.
 pub(super) type Identity = (i64, i16);
 
-/// What a producer knows of its numbers.
+/// The producer id, epoch and sequence numbers of an idempotent producer.
 #[derive(Clone, Debug)]
 pub(super) struct Sequences {
     rule: LostSequence,
     next_epoch: NextEpoch,
     refused_id: RefusedProducerId,
-    /// Whether its batches belong to transactions.
+    /// Whether the producer has a `transactional.id`.
     is_transactional: bool,
     id: ProducerId,
-    partitions: PartitionMap<Numbers>,
-    /// The sequence number of the first batch for a partition: `trial.first.sequence` until the id or epoch changes, then 0.
+    partitions: PartitionMap<PartitionSequences>,
+    /// The sequence number of a partition's first batch: `trial.first.sequence` until the id or epoch changes, then 0.
     first: i32,
-    /// Whether some of them may be unresolved: nearly always none is.
+    /// Whether any partition may have unresolved sequence numbers. Avoids a scan in the usual case that none has.
     any_unresolved: bool,
-    /// Partitions whose batches are to be numbered from 0 again.
+    /// The partitions whose sequence numbers must restart from 0.
     restarts: Vec<TopicPartition>,
 }
 
-/// How far the producer is with its id.
+/// The producer's progress in obtaining a producer id.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum ProducerId {
-    /// It has none, and does not ask before this time.
+    /// The producer has no id, and does not request one before this time.
     None(Time),
-    /// It has asked.
+    /// This InitProducerId request is in flight.
     Asked(CallId),
-    /// It has one.
+    /// The producer has an id and an epoch.
     Known(Identity),
-    /// It will never have one: nothing can be sent any more.
+    /// InitProducerId failed with this fatal error. The producer cannot send any more.
     Refused(KafkaError),
 }
 
-/// The numbers of one partition.
+/// The sequence state of one partition (`TxnPartitionEntry`).
 #[derive(Clone, Default, Debug)]
-struct Numbers {
-    /// Under which id and epoch they count.
+struct PartitionSequences {
+    /// The producer id and epoch that the sequence numbers belong to.
     identity: Option<Identity>,
-    /// The next batch's.
+    /// The sequence number of the next new batch.
     next: i32,
-    /// How many were acked, from 0 on.
+    /// The sequence number that follows the last acknowledged record.
     acked: i32,
-    /// The last record that was acked.
+    /// The offset of the last acknowledged record.
     last_offset: Option<Offset>,
-    /// The number after those that were given up and may be in the log.
+    /// The sequence number that follows the expired batches that may be in the log, if there are any.
     unresolved: Option<i32>,
 }
 
 impl Sequences {
-    /// Of an idempotent producer.
+    /// Returns the initial state for an idempotent producer, or `None` if idempotence is disabled.
     pub(super) fn new(config: &ProducerConfig, era: &Era) -> Option<Box<Sequences>> {
         let is_transactional = config.transactional_id.is_some();
         let rule = era.rules.lost_sequence;
@@ -111,12 +112,12 @@ impl Sequences {
         }
     }
 
-    /// Whether this call asks for an id.
-    pub(super) fn asks_by(&self, call: CallId) -> bool {
+    /// Whether `call` is the producer's in-flight InitProducerId request.
+    pub(super) fn is_waiting_for(&self, call: CallId) -> bool {
         self.id == ProducerId::Asked(call)
     }
 
-    /// Whether a batch has a number that still counts: under an old id it does not.
+    /// Whether a batch has a sequence number that the producer still tracks. Those of a discarded producer id are not.
     fn tracks(&self, batch: &ProducerBatch) -> bool {
         let id = |identity: Identity| identity.0;
         batch.identity().is_some_and(|own| {
@@ -124,13 +125,13 @@ impl Sequences {
         })
     }
 
-    fn numbers(&mut self, partition: TopicPartition) -> &mut Numbers {
-        self.partitions.get_or_insert_with(partition, Numbers::default)
+    fn numbers(&mut self, partition: TopicPartition) -> &mut PartitionSequences {
+        self.partitions.get_or_insert_with(partition, PartitionSequences::default)
     }
 
-    /// Gives a new batch its number.
+    /// Assigns the next sequence number to a batch, unless the batch already has one.
     fn number(&mut self, batch: &mut ProducerBatch) {
-        let identity = self.identity().expect("nothing is drained without an id");
+        let identity = self.identity().expect("batches are drained only when the producer has an id");
         batch.is_renumbered = false;
         if batch.identity().is_some() {
             return;
@@ -145,13 +146,14 @@ impl Sequences {
         }
         if numbers.identity != Some(identity) {
             let (identity, last_offset) = (Some(identity), numbers.last_offset);
-            *numbers = Numbers { identity, next: first, acked: first, last_offset, unresolved: None };
+            *numbers =
+                PartitionSequences { identity, next: first, acked: first, last_offset, unresolved: None };
         }
         batch.renumber(identity, numbers.next);
         numbers.next = sequence_after(numbers.next, batch.records.count() as i32);
     }
 
-    /// A batch was acked.
+    /// Updates the last acknowledged sequence number and offset of the batch's partition.
     fn on_acked(&mut self, batch: &ProducerBatch, offset: Offset) {
         let count = batch.records.count() as i64;
         let (tracked, after) = (self.tracks(batch), batch.sequence_after());
@@ -162,16 +164,16 @@ impl Sequences {
         }
     }
 
-    /// Its coordinator has given it id and epoch: every partition begins with 0.
-    fn begin_as(&mut self, identity: Identity) {
+    /// Adopts the id and epoch from the transaction coordinator, and resets the sequence numbers of all partitions.
+    fn reset_to(&mut self, identity: Identity) {
         self.id = ProducerId::Known(identity);
         self.partitions = PartitionMap::default();
         self.restarts.clear();
         self.any_unresolved = false;
     }
 
-    /// Forgets id and numbers: the next batches are those of another producer.
-    fn take_a_new_id(&mut self, now: Time, env: &mut Env<'_>) {
+    /// Discards the producer id and all sequence numbers. Later batches are sent under a new producer id.
+    fn reset_producer_id(&mut self, now: Time, env: &mut Env<'_>) {
         let decided = Decided::by(self.rule);
         env.note(|| Note::Client(ClientNote::ProducerIdGivenUp { decided }));
         (self.id, self.first) = (ProducerId::None(now), 0);
@@ -181,29 +183,29 @@ impl Sequences {
 }
 
 impl Producer {
-    /// Whether it is idempotent.
+    /// Whether the producer is idempotent.
     pub fn is_idempotent(&self) -> bool {
         self.sequences.is_some()
     }
 
-    /// Its id and epoch, if it has them.
+    /// Returns the producer id and epoch, if the producer has them.
     pub(super) fn identity(&self) -> Option<Identity> {
         self.sequences.as_ref()?.identity()
     }
 
-    /// Its coordinator has given it id and epoch.
+    /// Adopts the producer id and epoch that the transaction coordinator has assigned.
     pub(super) fn take_identity(&mut self, identity: Identity, env: &mut Env<'_>) {
         let (id, epoch) = identity;
         env.note(|| Note::Client(ClientNote::TransactionsReady { id, epoch }));
-        self.sequences.as_mut().expect("transactions need idempotence").begin_as(identity);
+        self.sequences.as_mut().expect("a transactional producer is idempotent").reset_to(identity);
     }
 
-    /// Whether it will never be given an id, after this answer.
-    pub(super) fn refuses_id_for_good(&self, error: KafkaError) -> bool {
+    /// Whether this InitProducerId error is fatal for the producer.
+    pub(super) fn is_fatal_producer_id_error(&self, error: KafkaError) -> bool {
         self.sequences.as_ref().is_some_and(|sequences| sequences.refused_id.is_final(error))
     }
 
-    /// The batches of a partition that have numbers and are not done with.
+    /// Returns a partition's in-flight and retrying batches whose sequence numbers the producer tracks.
     fn tracked(&self, partition: TopicPartition) -> impl Iterator<Item = &ProducerBatch> {
         let in_flight = self.in_flight.iter().flat_map(InFlightProduce::batches);
         let of_partition = in_flight.filter(move |batch| batch.partition == partition);
@@ -211,14 +213,15 @@ impl Producer {
         all.filter(|batch| self.sequences.as_ref().is_some_and(|sequences| sequences.tracks(batch)))
     }
 
-    /// Sees to it that batches can be numbered. Returns whether they can, and when to look again if not.
-    pub(super) fn prepare_numbers(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
+    /// Prepares to assign sequence numbers, and requests a producer id if necessary. If batches cannot be sent yet,
+    /// returns the time to try again as an error.
+    pub(super) fn prepare_sequences(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         if self.sequences.is_none() {
             return Ok(());
         }
         self.resolve(env);
         self.restart(env);
-        let sequences = self.sequences.as_ref().expect("asked above");
+        let sequences = self.sequences.as_ref().expect("the producer is idempotent, as checked above");
         match sequences.id {
             ProducerId::Known(_) => Ok(()),
             ProducerId::Refused(error) => {
@@ -230,30 +233,35 @@ impl Producer {
             ProducerId::Asked(_) => Err(Time::NEVER),
             ProducerId::None(_) if sequences.is_transactional => Err(Time::NEVER),
             ProducerId::None(not_before) if not_before > env.now => Err(not_before),
-            ProducerId::None(_) => self.ask_for_an_id(env),
+            ProducerId::None(_) => self.request_producer_id(env),
         }
     }
 
-    fn ask_for_an_id(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
+    fn request_producer_id(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         let Some(node) = self.client.least_loaded_node(env) else {
             return Err(env.now + self.config.retry_backoff);
         };
         let id = match self.client.version(node, ApiKey::InitProducerId) {
-            // There are brokers that give none.
+            // Brokers before 0.11 do not support InitProducerId.
             None => ProducerId::Refused(KafkaError::UnsupportedVersion),
             Some(version) => {
                 let request = InitProducerIdRequest::default().into();
                 ProducerId::Asked(self.client.send(node, version, request, true, env))
             }
         };
-        self.sequences.as_mut().expect("an idempotent producer asks").id = id;
-        if matches!(id, ProducerId::Refused(_)) { self.prepare_numbers(env) } else { Err(Time::NEVER) }
+        self.sequences.as_mut().expect("only an idempotent producer requests an id").id = id;
+        if matches!(id, ProducerId::Refused(_)) { self.prepare_sequences(env) } else { Err(Time::NEVER) }
     }
 
-    /// An answer, or `None` if the connection was lost before.
+    /// Handles an InitProducerId response. `None` means that the connection was lost.
     pub(super) fn on_producer_id(&mut self, answer: Option<InitProducerIdResponse>, env: &mut Env<'_>) {
         let again = ProducerId::None(env.now + self.config.retry_backoff);
-        let sequences = self.sequences.as_mut().expect("an idempotent producer has asked");
+        let sequences = self.sequences.as_mut().expect("only an idempotent producer requests an id");
+        assert!(
+            matches!(sequences.id, ProducerId::Asked(_)),
+            "a producer handled an InitProducerId result while its producer id state was {:?}",
+            sequences.id
+        );
         sequences.id = match answer.map(|answer| answer.producer) {
             Some(Ok((id, epoch))) => {
                 env.note(|| Note::Client(ClientNote::ProducerIdGiven { id, epoch }));
@@ -264,7 +272,7 @@ impl Producer {
         };
     }
 
-    /// The partitions that `belongs` of which nothing may be drained now, because of its numbers.
+    /// Returns the partitions that satisfy `belongs` and must not be drained now because of their sequence numbers.
     pub(super) fn held_back(
         &self,
         now: Time,
@@ -285,7 +293,8 @@ impl Producer {
         self.accumulator.sendable(now).filter(|partition| belongs(*partition)).filter(is_held).collect()
     }
 
-    /// Under which id and epoch the parts of a batch keep its numbers. Up to 0.11 each gets its number when it is sent.
+    /// Returns the producer id and epoch under which the parts of a split batch keep its sequence numbers. Returns
+    /// `None` up to 0.11, where each part gets its sequence number when it is sent.
     pub(super) fn identity_of_parts(&mut self, batch: &ProducerBatch) -> Option<Identity> {
         let sequences = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch))?;
         if sequences.rule.counts_what_is_acked() {
@@ -295,9 +304,15 @@ impl Producer {
         batch.identity()
     }
 
-    /// The request of a batch that had expired in flight is over, and the producer strikes out its number once more.
-    pub(super) fn strike_out(&mut self, partition: TopicPartition, sequence: i32, env: &mut Env<'_>) {
-        // The batches of an id that was given up are ignored.
+    /// Removes an expired batch's sequence number from the in-flight set a second time, when its request completes.
+    /// Under rule `same-sequence` this can remove another batch that has the same number.
+    pub(super) fn remove_expired_sequence(
+        &mut self,
+        partition: TopicPartition,
+        sequence: i32,
+        env: &mut Env<'_>,
+    ) {
+        // Releases that reset the producer id ignore the batches of the old id.
         if !self.sequences.as_ref().is_some_and(|sequences| sequences.rule.bumps_the_epoch()) {
             return;
         }
@@ -307,28 +322,28 @@ impl Producer {
         }
     }
 
-    /// Whether a batch cannot go back into its queue: the producer knows of no batch in flight, and throws.
+    /// Whether re-enqueueing a batch fails: Kafka's producer throws if it tracks no in-flight batch for the partition.
     pub(super) fn is_stranded(&self, batch: &ProducerBatch) -> bool {
         batch.is_forgotten && self.tracked(batch.partition).next().is_none()
     }
 
-    /// Numbers what was drained.
+    /// Assigns sequence numbers to drained batches, if the producer is idempotent.
     pub(super) fn number(&mut self, batches: &mut [ProducerBatch]) {
         if let Some(sequences) = &mut self.sequences {
             batches.iter_mut().for_each(|batch| sequences.number(batch));
         }
     }
 
-    /// A batch was acked.
-    pub(super) fn count_acked(&mut self, batch: &ProducerBatch, offset: Offset) {
+    /// Records an acknowledged batch in the sequence state, if the producer is idempotent.
+    pub(super) fn on_batch_acked(&mut self, batch: &ProducerBatch, offset: Offset) {
         if let Some(sequences) = &mut self.sequences {
             sequences.on_acked(batch, offset);
         }
     }
 
-    /// Whether a batch that was refused, or whose connection was lost, may be sent again as far as its number goes;
-    /// `None` if that does not matter. `log_start`: the leader's log start offset, if it was told.
-    pub(super) fn may_number_again(
+    /// Returns whether the sequence state allows a retry of a batch after `error`, or `None` if the sequence state does
+    /// not decide that. `log_start` is the leader's log start offset, if the response included it.
+    pub(super) fn sequence_allows_retry(
         &mut self,
         batch: &ProducerBatch,
         error: ClientError,
@@ -337,7 +352,7 @@ impl Producer {
         let partition = batch.partition;
         let sequences = self.sequences.as_mut()?;
         if !sequences.tracks(batch) {
-            // Its producer id was given up meanwhile.
+            // The producer has reset its id since the batch was sent.
             return Some(false);
         }
         let ClientError::Kafka(error) = error else { return None };
@@ -358,8 +373,9 @@ impl Producer {
         Some(then != Then::Fail)
     }
 
-    /// A batch has failed. `is_definite`: it was not given up, so that its number is certainly free.
-    pub(super) fn count_failed(
+    /// Updates the sequence state after a batch has failed. `is_definite` is true if the batch had retries left, so
+    /// that its sequence numbers count as unused.
+    pub(super) fn on_batch_failed(
         &mut self,
         batch: &ProducerBatch,
         error: ClientError,
@@ -379,7 +395,7 @@ impl Producer {
                 sequences.restarts.push(partition);
             }
         } else if is_gap && !sequences.is_transactional {
-            sequences.take_a_new_id(env.now, env);
+            sequences.reset_producer_id(env.now, env);
         } else if sequences.rule.counts_what_is_acked() {
             sequences.numbers(partition).next = first;
         } else if is_definite {
@@ -387,14 +403,14 @@ impl Producer {
             sequences.numbers(partition).next -= count;
             let later = |batch: &ProducerBatch| batch.sequence() > first;
             for batch in self.numbered(partition).into_iter().filter(|batch| later(batch)) {
-                let identity = batch.identity().expect("it is numbered");
+                let identity = batch.identity().expect("a tracked batch has a producer id");
                 batch.renumber(identity, batch.sequence() - count);
             }
         }
     }
 
-    /// A batch that may be in the log was given up because its time was over.
-    pub(super) fn count_expired(&mut self, batch: &ProducerBatch, env: &mut Env<'_>) {
+    /// Updates the sequence state after a batch has expired. If the batch was retried, it may be in the log.
+    pub(super) fn on_batch_expired(&mut self, batch: &ProducerBatch, env: &mut Env<'_>) {
         let Some(sequences) = self.sequences.as_mut().filter(|sequences| sequences.tracks(batch)) else {
             return;
         };
@@ -403,7 +419,7 @@ impl Producer {
         }
         if sequences.rule.counts_what_is_acked() {
             if !sequences.is_transactional {
-                sequences.take_a_new_id(env.now, env);
+                sequences.reset_producer_id(env.now, env);
             }
             return;
         }
@@ -413,21 +429,23 @@ impl Producer {
         numbers.unresolved = numbers.unresolved.max(after);
     }
 
-    /// Looks at the partitions of which a batch was given up, once nothing of them is in flight any more.
+    /// Resolves the sequence numbers of partitions with an expired batch, once they have no batch in flight.
     pub(super) fn resolve(&mut self, env: &mut Env<'_>) {
         let Some(sequences) = self.sequences.as_mut().filter(|sequences| sequences.any_unresolved) else {
             return;
         };
-        let open = |(partition, numbers): (TopicPartition, &Numbers)| numbers.unresolved.map(|_| partition);
+        let open = |(partition, numbers): (TopicPartition, &PartitionSequences)| {
+            numbers.unresolved.map(|_| partition)
+        };
         let open: Vec<TopicPartition> = sequences.partitions.iter().filter_map(open).collect();
         sequences.any_unresolved = !open.is_empty();
         for partition in open {
-            // Some releases do not wait for what is in flight.
+            // Transactional producers of some releases do not wait for the in-flight batches.
             let waits = self.transactions.is_none() || self.waits_to_resolve();
             if waits && self.tracked(partition).next().is_some() {
                 continue;
             }
-            let sequences = self.sequences.as_mut().expect("asked above");
+            let sequences = self.sequences.as_mut().expect("the producer is idempotent, as checked above");
             let numbers = sequences.numbers(partition);
             numbers.unresolved = None;
             if numbers.acked == numbers.next {
@@ -438,20 +456,20 @@ impl Producer {
                 continue;
             }
             if !sequences.rule.bumps_the_epoch() {
-                return sequences.take_a_new_id(env.now, env);
+                return sequences.reset_producer_id(env.now, env);
             }
             sequences.restarts.push(partition);
         }
     }
 
-    /// Numbers from 0 what is to be numbered from 0, in a new epoch if the rule says so.
+    /// Restarts the sequence numbers of the partitions in `restarts` from 0, in a new epoch if the rule says so.
     fn restart(&mut self, env: &mut Env<'_>) {
         let Some(sequences) = &mut self.sequences else { return };
         let restarts = std::mem::take(&mut sequences.restarts);
         let (Some((id, epoch)), false) = (sequences.identity(), restarts.is_empty()) else { return };
         let decided = Decided::by(sequences.rule);
         let identity = match sequences.rule.bumps_the_epoch() {
-            true if epoch == i16::MAX => return sequences.take_a_new_id(env.now, env),
+            true if epoch == i16::MAX => return sequences.reset_producer_id(env.now, env),
             true => (id, epoch + 1),
             false => (id, epoch),
         };
@@ -462,10 +480,15 @@ impl Producer {
                 batch.renumber(identity, next);
                 next = sequence_after(next, batch.records.count() as i32);
             }
-            let sequences = self.sequences.as_mut().expect("asked above");
+            let sequences = self.sequences.as_mut().expect("the producer is idempotent, as checked above");
             let numbers = sequences.numbers(partition);
             let last_offset = numbers.last_offset;
-            *numbers = Numbers { identity: Some(identity), next, last_offset, ..Numbers::default() };
+            *numbers = PartitionSequences {
+                identity: Some(identity),
+                next,
+                last_offset,
+                ..PartitionSequences::default()
+            };
             env.note(|| {
                 let epoch = identity.1;
                 Note::Client(ClientNote::NumbersFromZero { partition, epoch, decided })
@@ -473,9 +496,9 @@ impl Producer {
         }
     }
 
-    /// The batches of a partition that have numbers, in the order of these.
+    /// Returns a partition's tracked batches, sorted by sequence number.
     fn numbered(&mut self, partition: TopicPartition) -> Vec<&mut ProducerBatch> {
-        let sequences = self.sequences.as_ref().expect("an idempotent producer numbers");
+        let sequences = self.sequences.as_ref().expect("only an idempotent producer has sequence numbers");
         let in_flight = self.in_flight.iter_mut().flat_map(InFlightProduce::batches_mut);
         let of_partition = in_flight.filter(|batch| batch.partition == partition);
         let all = of_partition.chain(self.accumulator.retries_mut(partition));

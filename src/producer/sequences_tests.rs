@@ -1,4 +1,4 @@
-//! An idempotent producer among brokers that are played by hand: what it numbers, and what it makes of refusals.
+//! Tests of an idempotent producer's sequence numbers and error handling, against brokers that the test plays.
 
 use super::tests::{
     ProducerBench, acked, connected_with, failed, producer_among, respond, respond_from, send,
@@ -14,7 +14,7 @@ use crate::messages::{ApiKey, Request};
 
 const IDEMPOTENT: (&str, &str) = ("enable.idempotence", "true");
 
-/// A producer with id 7 that has sent number 0 to partition 0.
+/// Returns a producer with id 7 that has sent sequence number 0 to partition 0.
 fn producer(release: &str) -> ProducerBench {
     connected_with(release, &[IDEMPOTENT], |bench| give_id(bench, 7))
 }
@@ -32,7 +32,7 @@ fn numbers(sent: &Sent) -> (i64, i16, i32) {
     (batch.header.producer_id, batch.header.producer_epoch, batch.header.base_sequence)
 }
 
-/// Takes as many requests as there are, and says what they are numbered.
+/// Takes all pending Produce requests, and returns them with the producer id, epoch and sequence number of each.
 fn take_all(bench: &mut ProducerBench) -> (Vec<Sent>, Vec<(i64, i16, i32)>) {
     let sent: Vec<Sent> = (0..bench.waiting(ApiKey::Produce)).map(|_| bench.take(ApiKey::Produce)).collect();
     let numbers = sent.iter().map(numbers).collect();
@@ -41,7 +41,7 @@ fn take_all(bench: &mut ProducerBench) -> (Vec<Sent>, Vec<(i64, i16, i32)>) {
 
 #[test]
 fn nothing_is_sent_without_an_id() {
-    // With one request in flight it asks another broker for metadata.
+    // With one request in flight, the producer requests metadata from a different broker.
     let mut bench = super::tests::producer("0.11.0", &[IDEMPOTENT]);
     send(&mut bench, 1, 0);
     bench.answer_metadata(&[1, 2], &[(Some(1), 0), (Some(1), 0), (Some(2), 0)]);
@@ -62,7 +62,7 @@ fn batches_are_numbered_by_partition() {
 }
 
 #[test]
-fn lost_batches_come_again_one_by_one_with_their_numbers() {
+fn lost_batches_are_retried_one_by_one_with_their_sequence_numbers() {
     let mut bench = producer("2.8");
     (1..=3).for_each(|number| send(&mut bench, number, 0));
     assert_eq!(take_all(&mut bench).1.len(), 3);
@@ -85,7 +85,7 @@ fn lost_batches_come_again_one_by_one_with_their_numbers() {
 }
 
 #[test]
-fn a_gap_costs_the_id_or_the_epoch() {
+fn a_sequence_gap_resets_the_producer_id_or_bumps_the_epoch() {
     let gap = KafkaError::OutOfOrderSequenceNumber;
     for release in ["0.11.0", "1.0", "2.4"] {
         let mut bench = producer(release);
@@ -110,9 +110,9 @@ fn a_gap_costs_the_id_or_the_epoch() {
 }
 
 #[test]
-fn who_was_forgotten_with_all_his_records_begins_anew() {
+fn an_unknown_producer_whose_records_were_deleted_restarts_at_sequence_0() {
     let unknown = KafkaError::UnknownProducerId;
-    // The last record acked is at offset 0.
+    // The last acknowledged record is at offset 0.
     for (release, start, expected) in [
         ("1.0", 1, Some((7, 0, 0))),
         ("1.0", 0, None),
@@ -134,9 +134,9 @@ fn who_was_forgotten_with_all_his_records_begins_anew() {
 }
 
 #[test]
-fn a_refused_batch_leaves_no_gap() {
+fn a_rejected_batch_leaves_no_sequence_gap() {
     let too_large = KafkaError::MessageTooLarge;
-    // Up to 2.4 those after it move up; since then all begin anew in a new epoch.
+    // Up to 2.4 later batches get lower sequence numbers. From 2.5 on they restart from 0 in a new epoch.
     for (release, expected) in [("1.0", (7, 0, 1)), ("2.4", (7, 0, 1)), ("2.5", (7, 1, 0))] {
         let mut bench = producer(release);
         (1..=2).for_each(|number| send(&mut bench, number, 0));
@@ -150,7 +150,7 @@ fn a_refused_batch_leaves_no_gap() {
 }
 
 #[test]
-fn in_0_11_a_batch_that_failed_leaves_its_number_to_the_next() {
+fn in_0_11_the_next_batch_reuses_the_sequence_number_of_a_failed_batch() {
     let mut bench = connected_with("0.11.0", &[IDEMPOTENT, ("retries", "1")], |bench| give_id(bench, 7));
     send(&mut bench, 1, 0);
     for _ in 0..2 {
@@ -165,7 +165,7 @@ fn in_0_11_a_batch_that_failed_leaves_its_number_to_the_next() {
 }
 
 #[test]
-fn a_broker_without_producer_ids_ends_it() {
+fn sends_fail_if_the_broker_does_not_support_producer_ids() {
     let old = Era::parse("0.10.2").expect("a release");
     let mut bench = producer_among("2.8", old, &[IDEMPOTENT]);
     send(&mut bench, 1, 0);

@@ -1,9 +1,11 @@
-//! Splits a batch that a broker finds too large (KIP-126; `RecordAccumulator.splitAndReenqueue`, `ProducerBatch.split`).
+//! Splits a batch that a broker rejects as too large (KIP-126; `RecordAccumulator.splitAndReenqueue`,
+//! `ProducerBatch.split`).
 //!
-//! 1. Rule `large-batch` says how large the parts are. Nobody counts on compression for them.
-//! 2. They keep the age and the sequence numbers of the batch, stand first in their queue, and have all their retries.
-//! 3. Each split makes the chain of futures of a record longer, and Kafka walks it by recursion. In the end the stack overflows
-//!    and the sender thread dies: nothing is sent or answered any more (KAFKA-8350).
+//! 1. Rule `large-batch` decides the size of the parts. They are sized as if compression saved nothing.
+//! 2. The parts keep the creation time and the sequence numbers of the batch, go to the front of the queue, and get the
+//!    full number of retries.
+//! 3. Each split lengthens a record's chain of futures, which Kafka traverses recursively. Eventually the stack
+//!    overflows and the sender thread dies, after which nothing is sent or completed (KAFKA-8350).
 
 use super::Producer;
 use super::batches::{Part, ProducerBatch};
@@ -14,11 +16,12 @@ use crate::log::producer_state::sequence_after;
 use crate::node::Env;
 use crate::note::{ClientNote, Note};
 
-/// After so many splits the stack overflows. The real number depends on the JVM; this is its order with a stack of 1 MB.
-const DEEPEST: u16 = 10_000;
+/// The number of splits after which the sender's stack overflows. The real number depends on the JVM; this is its order
+/// of magnitude with a 1 MB stack.
+const MAX_SPLITS: u16 = 10_000;
 
 impl Producer {
-    /// Puts the parts of a batch into its queue. False if it is not split.
+    /// Splits a batch and re-enqueues the parts. Returns false if the batch is not split.
     pub(super) fn split(&mut self, batch: &ProducerBatch, env: &mut Env<'_>) -> bool {
         if batch.records.count() < 2 {
             return false;
@@ -33,7 +36,7 @@ impl Producer {
         let size =
             env.decide(self.client.rules().large_batch, |rule| rule.split_into(shape.batch_size, part));
         let Some(batch_size) = size else { return false };
-        if batch.splits == DEEPEST {
+        if batch.splits == MAX_SPLITS {
             env.note(|| Note::Client(ClientNote::SenderDies));
             self.has_sender = false;
             return true;
@@ -45,7 +48,7 @@ impl Producer {
         let identity = self.identity_of_parts(batch);
         let mut end = batch.records.count() as u32;
         let mut sends: Vec<Part> = batch.parts().copied().collect();
-        // The last part first: each goes to the front.
+        // Re-enqueue the last part first, because each part goes to the front of the queue.
         for open in filled.into_iter().rev() {
             let start = end - open.count();
             let mut own = sends.split_off(sends.partition_point(|send| send.first < start));
@@ -70,16 +73,16 @@ impl Producer {
     }
 }
 
-/// The same records in batches of this shape.
+/// Distributes the records of a batch over new batches of the given shape.
 fn fill(records: &RecordSet, shape: Shape) -> Vec<OpenBatch> {
     let mut filled: Vec<OpenBatch> = Vec::new();
     for read in records.entries().iter().flat_map(RecordBatch::records) {
-        let read = read.expect("a producer can read what it has written");
+        let read = read.expect("a producer can decode its own batches");
         let record = ProducerRecord { key: read.key, value: read.value, headers: read.headers };
         if !filled.last().is_some_and(|last| last.has_room(&record, read.timestamp)) {
             filled.push(OpenBatch::new(shape, 1.0));
         }
-        filled.last_mut().expect("there is one by now").push(record, read.timestamp);
+        filled.last_mut().expect("a batch was added above if there was none").push(record, read.timestamp);
     }
     filled
 }

@@ -1,4 +1,4 @@
-//! A producer among brokers that are played by hand.
+//! Tests of a producer against brokers that the test plays.
 
 use super::*;
 use crate::client::testing::{Bench, Sent, broker, orders};
@@ -16,7 +16,7 @@ pub(super) fn producer(release: &str, settings: &[(&str, &str)]) -> ProducerBenc
     producer_among(release, Era::parse(release).expect("a release"), settings)
 }
 
-/// The same among brokers of another release.
+/// Like `producer`, but the brokers run the release `brokers`.
 pub(super) fn producer_among(release: &str, brokers: Era, settings: &[(&str, &str)]) -> ProducerBench {
     let era = Era::parse(release).expect("a release");
     let given: Vec<_> = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
@@ -29,7 +29,7 @@ pub(super) fn connected(release: &str, settings: &[(&str, &str)]) -> ProducerBen
     connected_with(release, settings, |_| {})
 }
 
-/// The same, with something to do before the first record is sent.
+/// Like `connected`, but runs `first` before the first record is sent.
 pub(super) fn connected_with(
     release: &str,
     settings: &[(&str, &str)],
@@ -73,7 +73,7 @@ pub(super) fn respond(bench: &mut ProducerBench, sent: &Sent, results: &[Result<
     respond_from(bench, sent, results, None);
 }
 
-/// The same from a log that starts there.
+/// Like `respond`, but the response includes a log start offset.
 pub(super) fn respond_from(
     bench: &mut ProducerBench,
     sent: &Sent,
@@ -91,7 +91,7 @@ pub(super) fn respond_from(
     bench.answer(sent, ProduceResponse { partitions });
 }
 
-/// The sends acked since the last look, with their base offsets.
+/// Returns the sends that were acknowledged since the last call, with their base offsets.
 pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Acked { send, base_offset, .. } => (send.0, base_offset.map(|offset| offset.0)),
@@ -100,7 +100,7 @@ pub(super) fn acked(bench: &mut ProducerBench) -> Vec<(u64, Option<i64>)> {
     told.collect()
 }
 
-/// The sends failed since the last look: which, why, and whether they may be in the log.
+/// Returns the sends that failed since the last call: the id, the error, and whether the records may be in the log.
 pub(super) fn failed(bench: &mut ProducerBench) -> Vec<(u64, ClientError, bool)> {
     let told = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Failed { send, error, may_have_been_appended, .. } => {
@@ -138,7 +138,7 @@ fn a_send_asks_for_metadata_connects_to_the_leader_and_is_acked() {
 
 #[test]
 fn one_request_carries_one_batch_of_each_partition_of_a_broker() {
-    // One request in flight at a time, so that what follows must wait and goes together.
+    // With one request in flight at a time, the later sends must wait and then share a request.
     let mut bench = connected("2.8", &[("max.in.flight.requests.per.connection", "1")]);
     for (number, partition) in [(1, 0), (2, 0), (3, 1), (4, 2)] {
         send(&mut bench, number, partition);
@@ -220,7 +220,7 @@ fn before_2_1_the_first_error_is_final() {
 }
 
 #[test]
-fn an_attempt_whose_outcome_is_open_leaves_it_open() {
+fn a_send_may_have_been_appended_if_any_attempt_had_an_unknown_outcome() {
     let mut bench = connected("2.8", &[("acks", "all"), ("retries", "1")]);
     send(&mut bench, 1, 0);
     bench.break_connection(NodeId(1));
@@ -235,7 +235,7 @@ fn an_attempt_whose_outcome_is_open_leaves_it_open() {
 }
 
 #[test]
-fn a_refusal_before_the_append_is_definite() {
+fn an_error_before_the_append_is_definite() {
     let mut bench = connected("2.8", &[("acks", "all"), ("retries", "0")]);
     send(&mut bench, 1, 0);
     let sent = bench.take(ApiKey::Produce);
@@ -256,7 +256,7 @@ fn acks_0_is_done_when_it_is_sent() {
 }
 
 #[test]
-fn a_request_without_an_answer_costs_the_connection() {
+fn a_request_timeout_closes_the_connection() {
     let mut bench = connected("2.8", &[]);
     (1..=2).for_each(|number| send(&mut bench, number, 0));
     let first = bench.sent[0].clone();
@@ -270,16 +270,16 @@ fn a_request_without_an_answer_costs_the_connection() {
     assert_eq!(metadata.to, NodeId(2), "the broker that is connected");
     bench.answer(&metadata, crate::client::testing::metadata(&[2], &[(Some(2), 1)]));
     bench.advance(100);
-    // The last to fail is the first in the queue: both were in flight, and came back in order.
+    // Both batches were in flight. Each retry goes to the front of the queue, and both are sent again.
     assert_eq!(bench.waiting(ApiKey::Produce), 2);
     assert!(bench.sent.iter().all(|sent| sent.to == NodeId(2)));
-    // The old request's answer arrives after all.
+    // The response to the timed-out request arrives late.
     respond(&mut bench, &first, &[Ok(1)]);
     assert!(bench.delivered.is_empty());
 }
 
 #[test]
-fn from_2_1_a_batch_fails_when_its_delivery_time_is_over() {
+fn from_2_1_a_batch_fails_at_its_delivery_timeout() {
     let settings = [("delivery.timeout.ms", "1000"), ("request.timeout.ms", "700"), ("linger.ms", "0")];
     let mut bench = connected("2.8", &settings);
     send(&mut bench, 1, 0);
@@ -289,7 +289,7 @@ fn from_2_1_a_batch_fails_when_its_delivery_time_is_over() {
     assert!(bench.delivered.is_empty());
     bench.advance(1);
     assert_eq!(failed(&mut bench), [(1, ClientError::TimedOut, true)]);
-    // One that was never sent is definitely not in the log.
+    // A batch that was never sent is definitely not in the log.
     bench.break_connection(NodeId(1));
     bench.break_connection(NodeId(2));
     bench.down.extend([NodeId(1), NodeId(2)]);
@@ -299,7 +299,7 @@ fn from_2_1_a_batch_fails_when_its_delivery_time_is_over() {
 }
 
 #[test]
-fn a_batch_that_expires_in_flight_is_done_with() {
+fn a_batch_that_expires_in_flight_ignores_its_late_response() {
     let settings = [("delivery.timeout.ms", "1000"), ("request.timeout.ms", "1000")];
     let mut bench = connected("2.8", &settings);
     send(&mut bench, 1, 0);
@@ -315,7 +315,7 @@ fn a_batch_that_expires_in_flight_is_done_with() {
 }
 
 #[test]
-fn before_2_1_a_batch_waits_for_the_request_time_out() {
+fn before_2_1_a_queued_batch_expires_at_the_request_timeout() {
     let mut bench = connected("2.0", &[("request.timeout.ms", "1000")]);
     bench.down.extend([NodeId(1), NodeId(2)]);
     bench.break_connection(NodeId(1));
@@ -328,11 +328,11 @@ fn before_2_1_a_batch_waits_for_the_request_time_out() {
 }
 
 #[test]
-fn a_send_waits_for_its_topic_and_gives_up() {
+fn a_send_waits_for_metadata_until_max_block_ms() {
     let mut bench = producer("2.8", &[("max.block.ms", "500")]);
     send(&mut bench, 1, 0);
     send(&mut bench, 2, 1);
-    // One partition only: the second send's is not there.
+    // The topic has only one partition, so the partition of the second send does not exist.
     bench.answer_metadata(&[1], &[(Some(1), 0)]);
     let sent = bench.take(ApiKey::Produce);
     assert_eq!(partitions(&sent), [0]);
@@ -367,13 +367,13 @@ fn the_wait_before_a_reconnect_doubles_from_0_11_on() {
         bench.advance(10_000);
         bench.connects.len()
     };
-    // Two brokers: every 50 ms each, against 40, 80, 160, 320, 640 and then 800 ms with the smallest jitter.
+    // Each of two brokers is tried every 50 ms in 0.10.2, and after 40, 80, 160, 320, 640, then 800 ms in 2.8.
     assert_eq!(attempts("0.10.2"), 402);
     assert!((30..40).contains(&attempts("2.8")), "{}", attempts("2.8"));
 }
 
 #[test]
-fn a_send_of_several_batches_is_told_of_once() {
+fn a_send_of_several_batches_is_reported_once() {
     let mut bench = connected("2.8", &[("batch.size", "300"), ("acks", "all")]);
     send_records(&mut bench, 1, 0, &[200, 200]);
     let first = bench.take(ApiKey::Produce);
@@ -394,7 +394,7 @@ fn a_send_of_several_batches_is_told_of_once() {
 }
 
 #[test]
-fn older_metadata_is_believed_only_before_2_2() {
+fn older_metadata_is_accepted_only_before_2_2() {
     let leader_after = |release: &str| {
         let mut bench = connected(release, &[("retries", "0")]);
         let mut told_not_leader = |number: u64, leader: i32, epoch: i32| {
@@ -426,7 +426,7 @@ fn a_producer_without_work_refreshes_metadata_and_does_nothing_else() {
 }
 
 #[test]
-fn a_leaderless_partition_makes_the_producer_ask_every_back_off() {
+fn a_leaderless_partition_causes_a_metadata_request_after_every_back_off() {
     let mut bench = producer("2.8", &[]);
     send(&mut bench, 1, 0);
     for _ in 0..5 {

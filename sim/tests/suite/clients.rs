@@ -70,7 +70,11 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "order of their numbers",
         Effect::None("the first partition is random in both"),
     ),
-    ("producer/turns.rs", "order of their names", Effect::Timing("which batch waits for the next request")),
+    (
+        "producer/drain_order.rs",
+        "order of their names",
+        Effect::Timing("which batch waits for the next request"),
+    ),
     (
         "producer/transactions/mod.rs",
         "KIP-939",
@@ -98,7 +102,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ),
     (
         "producer/transactions/requests.rs",
-        "here once",
+        "only once",
         Effect::Timing("a new coordinator is found one back-off later"),
     ),
     (
@@ -115,7 +119,11 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     ),
     ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
     ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("does not call `poll` again")),
-    ("consumer/member.rs", "place of its own", Effect::None("the same requests are sent in the same order")),
+    (
+        "consumer/member.rs",
+        "separate blocking calls",
+        Effect::None("the same requests are sent in the same order"),
+    ),
     ("consumer/membership.rs", "KAFKA-9823", Effect::Documented("KAFKA-9823")),
     ("consumer/poll.rs", "timers", Effect::Timing("a heartbeat is sent up to retry.backoff.ms sooner")),
     ("consumer/protocol.rs", "user data", Effect::Unreachable("only Kafka's own assignors exist")),

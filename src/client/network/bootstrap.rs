@@ -103,7 +103,7 @@ impl NetworkClient {
             let connection = &self.connections[index];
             if connection.is_open() && self.is_for_data(&connection.route) {
                 env.push(Effect::Disconnect { to: connection.route.node, channel: Channel::Data });
-                self.lose(index, Loss::Rebootstrap, env);
+                self.on_disconnect(index, Loss::Rebootstrap, env);
             }
         }
         self.rebootstrap(env);

@@ -21,7 +21,7 @@ impl NetworkClient {
         }
     }
 
-    /// When the next connection has been idle for too long.
+    /// Returns the earliest time at which a connection reaches `connections.max.idle.ms`.
     #[inline]
     pub(super) fn next_idle(&self) -> Time {
         self.idle_at.iter().copied().min().unwrap_or(Time::NEVER)
@@ -33,7 +33,7 @@ impl NetworkClient {
         if self.idle_at[index] <= env.now {
             let route = self.connections[index].route;
             env.push(Effect::Disconnect { to: route.node, channel: route.channel });
-            self.lose(index, Loss::Idle, env);
+            self.on_disconnect(index, Loss::Idle, env);
         }
     }
 }

@@ -1,12 +1,15 @@
-//! The sticky assignment of members that all subscribe to the same (`constrainedAssign`), from 2.5.1 on (KAFKA-9987).
+//! The sticky assignment for members that all have the same subscription (`constrainedAssign`), from 2.5.1 on
+//! (KAFKA-9987).
 //!
-//! Everybody gets the same number, or one more. From 3.0 on (KAFKA-12464):
+//! Every member gets the minimum quota of partitions, or one more. From 3.0 on (KAFKA-12464):
 //!
-//! 1. Each member keeps what it has up to that number; only as many as there are partitions over keep one more.
-//! 2. What nobody has goes round among those who have less, by their racks first (from 3.5 on, KIP-881).
+//! 1. Each member keeps its partitions up to the minimum quota. Only as many members as there are remaining partitions
+//!    keep one more.
+//! 2. Unassigned partitions go round-robin to the members below their quota, preferring members in a rack with a
+//!    replica (from 3.5 on, KIP-881).
 //!
-//! Up to 2.8 members keep one more as long as they have it, and those who have less take from them in the end
-//! ([`assign_by_capacity`]).
+//! Up to 2.8 any member may keep one extra partition, and members below the quota take partitions from those members at
+//! the end ([`assign_by_capacity`]).
 
 use super::general::without;
 use super::java_map::{JavaMap, JavaSet};
@@ -15,16 +18,16 @@ use super::{Assigned, Group, Thrown};
 use crate::ids::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// What members claim that all subscribe to the same.
+/// The partitions that the members claim to own.
 pub(super) struct Claimed<'a> {
-    /// What each still owns.
+    /// The partitions that each member validly owns.
     pub(super) owned: Assigned<'a>,
-    /// What more than one claimed of one generation: nobody's.
+    /// The partitions that several members claim in the same generation. They count as unowned.
     pub(super) doubly: JavaSet<TopicPartition>,
 }
 
-/// An assignment, and what in it has to be given up by another member first.
-pub(super) struct Dealt<'a> {
+/// An assignment, and the partitions in it that another member must revoke first.
+pub(super) struct ConstrainedAssignment<'a> {
     pub(super) assigned: Assigned<'a>,
     pub(super) transferring: BTreeMap<TopicPartition, &'a str>,
 }
@@ -40,8 +43,11 @@ fn illegal<T>(message: impl Into<String>) -> Result<T, Thrown> {
     Err(Thrown::IllegalState(message.into()))
 }
 
-/// As of 2.5.1 to 2.8: by capacity.
-pub(super) fn assign_by_capacity<'a>(group: &Group<'a>, claimed: Claimed<'a>) -> Result<Dealt<'a>, Thrown> {
+/// Computes the constrained sticky assignment as releases 2.5.1 to 2.8 do, by member capacity.
+pub(super) fn assign_by_capacity<'a>(
+    group: &Group<'a>,
+    claimed: Claimed<'a>,
+) -> Result<ConstrainedAssignment<'a>, Thrown> {
     let total = group.total();
     let (min, max) = (total / claimed.owned.len(), total.div_ceil(claimed.owned.len()));
     let mut left: BTreeSet<TopicPartition> = all_sorted(group).into_iter().collect();
@@ -111,15 +117,15 @@ pub(super) fn assign_by_capacity<'a>(group: &Group<'a>, claimed: Claimed<'a>) ->
             transferring.insert(partition, member);
         }
     }
-    Ok(Dealt { assigned, transferring })
+    Ok(ConstrainedAssignment { assigned, transferring })
 }
 
-/// As of 3.0 on: by quota.
+/// Computes the constrained sticky assignment as releases from 3.0 on do, by quota.
 pub(super) fn assign_by_quota<'a>(
     group: &Group<'a>,
     racks: &RackInfo<'a>,
     claimed: Claimed<'a>,
-) -> Result<Dealt<'a>, Thrown> {
+) -> Result<ConstrainedAssignment<'a>, Thrown> {
     let (members, total) = (claimed.owned.len(), group.total());
     let mut quotas = Quotas {
         racks,
@@ -149,31 +155,32 @@ pub(super) fn assign_by_quota<'a>(
     }
     quotas.assign_round(left)?;
     quotas.verify()?;
-    Ok(Dealt { assigned: quotas.assigned, transferring: quotas.transferring })
+    Ok(ConstrainedAssignment { assigned: quotas.assigned, transferring: quotas.transferring })
 }
 
 struct Quotas<'r, 'a> {
     racks: &'r RackInfo<'a>,
     min: usize,
     max: usize,
-    /// How many members are to have more than the least; none if all have the same.
+    /// The number of members that must get more than the minimum quota. Zero if the partitions divide evenly.
     more_expected: usize,
-    /// How many have.
+    /// The number of members that have more than the minimum quota so far.
     more: usize,
-    /// Members with less than the least, and with exactly that, who may still get one.
+    /// The members below the minimum quota. `at_min` lists those exactly at it that may still get one more.
     under_min: Vec<&'a str>,
     at_min: VecDeque<&'a str>,
-    /// Whether dealing by racks counts who has more, and gaps of racks count as given up (KAFKA-15170).
+    /// Whether rack-aware assignment counts the members above the minimum quota, and partitions with a rack mismatch
+    /// count as revoked (KAFKA-15170).
     fixed_in_3_7_1: bool,
     assigned: Assigned<'a>,
-    /// What was given up, by whom.
+    /// The revoked partitions, each with its previous owner.
     revoked: BTreeMap<TopicPartition, &'a str>,
     doubly: JavaSet<TopicPartition>,
     transferring: BTreeMap<TopicPartition, &'a str>,
 }
 
 impl<'a> Quotas<'_, 'a> {
-    /// What a member keeps of what it owns.
+    /// Decides which of its `owned` partitions a member keeps, and returns them.
     fn keep(&mut self, member: &'a str, owned: &[TopicPartition]) -> Vec<TopicPartition> {
         let (mut owned, far): (Vec<_>, Vec<_>) =
             owned.iter().copied().partition(|partition| !self.racks.mismatch(member, *partition));
@@ -207,7 +214,7 @@ impl<'a> Quotas<'_, 'a> {
         self.assigned.get(member).map_or(0, Vec::len)
     }
 
-    /// Gives a partition to a member: how many it has then.
+    /// Assigns a partition to a member. Returns the member's new number of partitions.
     fn give(&mut self, partition: TopicPartition, member: &'a str) -> usize {
         let had_by = self.revoked.get(&partition);
         let given_up = had_by.is_some_and(|former| !(self.fixed_in_3_7_1 && *former == member));
@@ -219,7 +226,7 @@ impl<'a> Quotas<'_, 'a> {
         has.len()
     }
 
-    /// Gives partitions to members whose racks have a replica: what is left.
+    /// Assigns partitions to members whose rack has a replica. Returns the partitions that remain unassigned.
     fn assign_near(&mut self, partitions: Vec<TopicPartition>) -> Vec<TopicPartition> {
         let mut first = 0;
         let mut left = Vec::new();
@@ -260,7 +267,7 @@ impl<'a> Quotas<'_, 'a> {
         left
     }
 
-    /// Gives partitions to those who have less, round and round.
+    /// Assigns partitions round-robin to the members that are below their quota.
     fn assign_round(&mut self, partitions: Vec<TopicPartition>) -> Result<(), Thrown> {
         let mut next = 0;
         for partition in partitions {

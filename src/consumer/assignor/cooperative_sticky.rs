@@ -1,8 +1,8 @@
-//! `CooperativeStickyAssignor` (KIP-429): the sticky assignment, but what has to leave a member is given to nobody yet.
-//! The member that loses it gives it up and rejoins; the round after that gives it to its new owner.
+//! `CooperativeStickyAssignor` (KIP-429): the sticky assignment, except that a partition that changes owner is left
+//! unassigned at first. Its old owner revokes it and rejoins, and the next rebalance assigns it to the new owner.
 //!
-//! Members say themselves what they own. Of which generation that is they say from 2.8.1 on, in bytes of their
-//! assignor's own (KAFKA-13081), and from 3.4 on in a field of the subscription (KIP-792).
+//! Members report the partitions that they own. They also report the generation of that ownership: from 2.8.1 on in the
+//! assignor's user data (KAFKA-13081), and from 3.4 on in a field of the subscription (KIP-792).
 
 use super::sticky::{self, Claims, MemberData};
 use super::{Assigned, AssignorState, Group, NO_GENERATION, Subscription, Thrown, remove_first};
@@ -11,13 +11,13 @@ use crate::ids::TopicPartition;
 use bytes::{Buf, Bytes};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Deals partitions out, and holds back what another member still has.
+/// Computes the sticky assignment, and removes the partitions that another member still owns.
 pub(super) fn assign<'a>(group: &Group<'a>, state: &mut AssignorState) -> Result<Assigned<'a>, Thrown> {
     let outcome = sticky::assign(group, Claims::Owned, state)?;
     let mut assigned = outcome.assigned;
     let transferring = match outcome.transferring {
         Some(transferring) => transferring,
-        None => changes_hands(group, &assigned),
+        None => transferring_ownership(group, &assigned),
     };
     for (partition, member) in transferring {
         remove_first(assigned.get_mut(member).ok_or(Thrown::NullPointer)?, partition);
@@ -25,8 +25,12 @@ pub(super) fn assign<'a>(group: &Group<'a>, state: &mut AssignorState) -> Result
     Ok(assigned)
 }
 
-/// What one member is to get and another one has (`computePartitionsTransferringOwnership`).
-fn changes_hands<'a>(group: &Group<'a>, assigned: &Assigned<'a>) -> BTreeMap<TopicPartition, &'a str> {
+/// Returns the partitions that are assigned to one member but owned by another, each with its new owner
+/// (`computePartitionsTransferringOwnership`).
+fn transferring_ownership<'a>(
+    group: &Group<'a>,
+    assigned: &Assigned<'a>,
+) -> BTreeMap<TopicPartition, &'a str> {
     let mut added = BTreeMap::new();
     let mut revoked = BTreeSet::new();
     for (member, partitions) in assigned.iter() {
@@ -39,13 +43,13 @@ fn changes_hands<'a>(group: &Group<'a>, assigned: &Assigned<'a>) -> BTreeMap<Top
     added
 }
 
-/// The generation of what the member owns, in those releases that say it so.
+/// Encodes the generation of the member's owned partitions, in releases that send it as user data.
 pub(super) fn user_data(state: &AssignorState, era: &Era) -> Option<Bytes> {
     let says = era.rules.subscription_generation.in_user_data();
     says.then(|| Bytes::copy_from_slice(&state.generation.to_be_bytes()))
 }
 
-/// What a member claims. A leader reads whatever it is sent, in either form.
+/// Returns a member's owned partitions and their generation, from the subscription field or from the user data.
 pub(super) fn member_data(subscription: &Subscription) -> MemberData {
     let of_bytes = |data: &Bytes| data.clone().try_get_i32().unwrap_or(NO_GENERATION);
     let generation = subscription.generation.or(subscription.user_data.as_ref().map(of_bytes));

@@ -1,12 +1,13 @@
-//! The sticky assignment of members that do not all subscribe to the same (`generalAssign`), and up to 2.5.0 of all.
+//! The sticky assignment for members with different subscriptions (`generalAssign`). Up to 2.5.0 it is used for all
+//! groups.
 //!
-//! 1. Everybody keeps what is still theirs to have.
-//! 2. What nobody has goes to the member with the least that subscribes to it.
-//! 3. Partitions move from those with more to those with less, one at a time, until nothing is gained ([`Balancer`]).
-//! 4. If the moves made nothing better they are undone.
+//! 1. Every member keeps the partitions that it may still own.
+//! 2. Each unassigned partition goes to the least loaded member that subscribes to its topic.
+//! 3. Partitions move from more loaded to less loaded members, one at a time, until no move helps ([`Balancer`]).
+//! 4. If the moves did not improve the balance, they are undone.
 //!
-//! Releases differ in what the claims are worth, in the order in which partitions are looked at, and in whether those
-//! that were unassigned move first: the rule `sticky-assignor`.
+//! Releases differ in which ownership claims count, in the order in which partitions are considered, and in whether
+//! previously unassigned partitions move first (rule `sticky-assignor`).
 
 use super::java_map::{JavaMap, JavaSet};
 use super::movements::PartitionMovements;
@@ -15,13 +16,13 @@ use super::{Assigned, Group, Thrown, remove_first};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Who had a partition before the member that has it, by an older generation.
+/// For each partition, the member that claims it from an older generation than its owner, and that generation.
 pub(super) type Previous<'a> = JavaMap<TopicPartition, (&'a str, i32)>;
 
-/// Members by how much they have, then by name (`SubscriptionComparator`).
+/// Members sorted by their number of partitions, then by member id (`SubscriptionComparator`).
 type ByLoad<'a> = BTreeSet<(usize, &'a str)>;
 
-/// Deals partitions out: `current` is what members claim, `previous` what was claimed of older generations.
+/// Computes the general sticky assignment from the `current` claims and the `previous` claims of older generations.
 pub(super) fn assign<'a>(
     group: &Group<'a>,
     racks: &RackInfo<'a>,
@@ -48,15 +49,15 @@ struct Balancer<'g, 'a> {
     racks: &'g RackInfo<'a>,
     /// The members that subscribe to each topic.
     members: JavaMap<Topic, Vec<&'a str>>,
-    /// The topics of each member that exist.
+    /// The existing topics that each member subscribes to.
     topics: JavaMap<&'a str, Vec<Topic>>,
     current: Assigned<'a>,
     previous: Previous<'a>,
-    /// Who has a partition now.
+    /// The current owner of each partition.
     owner: BTreeMap<TopicPartition, &'a str>,
     by_load: ByLoad<'a>,
     movements: PartitionMovements<'a>,
-    /// Somebody had to give something up.
+    /// Whether any member had to give up a partition that it owned.
     revocation: bool,
 }
 
@@ -79,7 +80,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
             let known: Vec<Topic> =
                 subscription.topics.iter().copied().filter(|topic| group.count(*topic).is_some()).collect();
             for topic in &known {
-                members.get_mut(*topic).expect("it is known").push(*member);
+                members.get_mut(*topic).expect("every existing subscribed topic is in the map").push(*member);
             }
             topics.put(*member, known);
             if !current.contains(member) {
@@ -114,7 +115,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         self.members.get(topic).map_or(&[], Vec::as_slice)
     }
 
-    /// All partitions in the order of Java's map of partitions, which releases up to 2.8 have.
+    /// Returns all partitions in the iteration order of the Java `HashMap` that releases up to 2.8 use.
     fn in_map_order(&self) -> Vec<TopicPartition> {
         let mut all = JavaSet::default();
         for topic in self.group.partitions.keys() {
@@ -125,7 +126,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         all.keys().copied().collect()
     }
 
-    /// Whether every partition has the same members to go to, and every member the same partitions.
+    /// Whether all topics have the same subscribers, and all members have the same topics.
     fn all_alike(&self) -> bool {
         let mut members =
             self.members.values().map(|members| members.iter().copied().collect::<BTreeSet<&str>>());
@@ -136,7 +137,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
             && topics.all(|topics| Some(topics) == first_topics)
     }
 
-    /// One of the member that has most, and again, until all that somebody has is in; then what nobody has.
+    /// Orders partitions by repeatedly taking one from the most loaded member. Unassigned partitions come last.
     fn sort_by_load(&self) -> Vec<TopicPartition> {
         let mut left = self.current.clone();
         for (_, partitions) in left.iter_mut() {
@@ -145,7 +146,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         let mut by_load: ByLoad<'a> = left.iter().map(|(member, left)| (left.len(), *member)).collect();
         let mut sorted = Vec::new();
         while let Some((_, member)) = by_load.pop_last() {
-            let left = left.get_mut(member).expect("it is one of the members");
+            let left = left.get_mut(member).expect("every member in `by_load` is in the assignment");
             let moved_before = self.previous.keys().copied().find(|partition| left.contains(partition));
             let Some(partition) = moved_before.or(left.first().copied()) else { continue };
             remove_first(left, partition);
@@ -160,7 +161,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         sorted
     }
 
-    /// Those that the fewest members can have come first.
+    /// Orders partitions by their number of subscribers, fewest first.
     fn sort_by_members(&self) -> Vec<TopicPartition> {
         let topics = self.group.partitions.keys().copied();
         let mut all: Vec<TopicPartition> = topics.flat_map(|topic| self.group.partitions(topic)).collect();
@@ -172,14 +173,15 @@ impl<'g, 'a> Balancer<'g, 'a> {
         self.group.count(partition.topic).is_some_and(|count| partition.partition < count)
     }
 
-    /// Everybody keeps what is theirs to have: what is left over, in order.
+    /// Lets every member keep the partitions that it may still own. Returns the unassigned partitions, in order.
     fn keep_claims(&mut self, sorted: &[TopicPartition]) -> Vec<TopicPartition> {
         let rule = self.group.era.rules.sticky_assignor;
         let by_partition = rule.maps_partitions();
         let claimants: Vec<&str> = self.current.keys().copied().collect();
         let mut kept = Vec::new();
         for member in claimants {
-            let partitions = self.current.get_mut(member).expect("it is one of its keys");
+            let partitions =
+                self.current.get_mut(member).expect("the member is a key of the current assignment");
             let Some(subscription) = self.group.subscriptions.get(member) else {
                 for partition in partitions.iter() {
                     self.owner.remove(partition);
@@ -212,7 +214,8 @@ impl<'g, 'a> Balancer<'g, 'a> {
         without(sorted, &kept)
     }
 
-    /// The member with the least that subscribes to it takes a partition; with `near`, one in a rack that has it.
+    /// Assigns a partition to the least loaded subscriber; with `near`, only to one without a rack mismatch. Returns
+    /// whether there was such a member.
     fn assign_one(&mut self, partition: TopicPartition, near: bool) -> Result<bool, Thrown> {
         let fits = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
@@ -247,7 +250,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         for partition in left {
             self.assign_one(partition, false)?;
         }
-        // What only one member can have stays; so does a member that can neither give nor take.
+        // Exclude partitions with only one possible owner, and members that can neither give nor take a partition.
         let movable = |partition: &TopicPartition| self.members_of(partition.topic).len() >= 2;
         sorted.retain(movable);
         unassigned.retain(movable);
@@ -276,7 +279,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         Ok(())
     }
 
-    /// How many partitions a member could have at most.
+    /// Returns the number of partitions in all topics that a member subscribes to.
     fn most(&self, member: &str) -> usize {
         let topics = self.topics.get(member).map_or(&[][..], Vec::as_slice);
         topics.iter().map(|topic| self.group.count(*topic).unwrap_or(0) as usize).sum()
@@ -321,7 +324,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         Ok(true)
     }
 
-    /// Moves partitions until nothing moves any more (`performReassignments`): whether any did.
+    /// Moves partitions until no move is possible (`performReassignments`). Returns whether any partition moved.
     fn reassign_all(&mut self, partitions: &[TopicPartition]) -> Result<bool, Thrown> {
         let mut any = false;
         loop {
@@ -370,7 +373,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
         if !may_move {
             return Ok(false);
         }
-        // Whoever gives the reason, the member with the least that subscribes gets it.
+        // The partition goes to the least loaded subscriber, which need not be the member that justified the move.
         let takes = |(_, member): &&(usize, &'a str)| {
             self.topics.get(member).is_some_and(|topics| topics.contains(&partition.topic))
         };
@@ -399,7 +402,7 @@ impl<'g, 'a> Balancer<'g, 'a> {
     }
 }
 
-/// `deepCopy`: a new map, filled in the order of the old one.
+/// Copies an assignment into a new map, in the iteration order of the old map (`deepCopy`).
 fn copy<'a>(assigned: &Assigned<'a>) -> Assigned<'a> {
     let mut copy = JavaMap::default();
     for (member, partitions) in assigned.iter() {
@@ -408,7 +411,7 @@ fn copy<'a>(assigned: &Assigned<'a>) -> Assigned<'a> {
     copy
 }
 
-/// How far from even: the differences between all pairs of members, added up.
+/// Returns the imbalance of an assignment: the sum of the differences in partition count over all pairs of members.
 fn score(assigned: &Assigned<'_>) -> usize {
     let loads: Vec<usize> = assigned.values().map(Vec::len).collect();
     let pairs = loads
@@ -418,8 +421,8 @@ fn score(assigned: &Assigned<'_>) -> usize {
     pairs.sum()
 }
 
-/// What is in `all` and not in `assigned`, which is sorted alike. As Kafka walks them: side by side, so that one that
-/// `all` does not have, or one that stands twice, ends the comparing.
+/// Returns the partitions of `all` that are not in `assigned`. Both must be sorted in the same way. As in Kafka the
+/// lists are walked side by side, so matching stops at a duplicate in `assigned` or an entry that `all` lacks.
 pub(super) fn without(all: &[TopicPartition], assigned: &[TopicPartition]) -> Vec<TopicPartition> {
     let mut next = assigned.iter().peekable();
     let mut left = Vec::new();

@@ -1,17 +1,18 @@
-//! Who reads which partition of a group (`ConsumerPartitionAssignor`): pure functions, run by the member that leads it.
+//! Partition assignors (`ConsumerPartitionAssignor`): pure functions that the group leader runs to assign partitions to
+//! members.
 //!
-//! 1. Every member sends a [`Subscription`]: its topics, what it owns, and bytes of its assignor's own.
-//! 2. The leader's assignor deals the partitions of all topics out to all members ([`Assignor::assign`]).
-//! 3. Every member is told its part, and its own assignor remembers what it needs for the next time
+//! 1. Every member sends a [`Subscription`]: its topics, its owned partitions, and its assignor's user data.
+//! 2. The leader's assignor assigns the partitions of all topics to the members ([`Assignor::assign`]).
+//! 3. Every member receives its assignment, and its assignor stores what it needs for the next rebalance
 //!    ([`AssignorState`]).
 //!
-//! `range.rs` and `round_robin.rs` begin anew each time. `sticky.rs` keeps what members have, by one of two algorithms:
-//! `constrained.rs` where all subscribe to the same, `general.rs` otherwise; both have changed much, by the rule
-//! `sticky-assignor`. `cooperative_sticky.rs` holds back what another member must give up first (KIP-429). A scenario
-//! can give a [`CustomAssignor`] as data.
+//! `range.rs` and `round_robin.rs` ignore the previous assignment. `sticky.rs` preserves it, using `constrained.rs` if
+//! all members have the same subscription and `general.rs` otherwise. Both algorithms differ between releases (rule
+//! `sticky-assignor`). `cooperative_sticky.rs` withholds partitions that another member must revoke first (KIP-429). A
+//! scenario can define a [`CustomAssignor`] as data.
 //!
-//! Assignments equal Kafka's own to the order of each list, also where they follow Java's hashes ([`java_map`]).
-//! Where Kafka's code throws, there is no assignment but a [`Thrown`].
+//! Assignments equal Kafka's, including the order of each list, even where that depends on Java hash codes
+//! ([`java_map`]). Where Kafka's assignor throws an exception, the result is a [`Thrown`].
 
 mod constrained;
 mod cooperative_sticky;
@@ -33,18 +34,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-/// What a member says of itself when it joins (`ConsumerPartitionAssignor.Subscription`).
+/// The subscription that a member sends when it joins its group (`ConsumerPartitionAssignor.Subscription`).
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Subscription {
-    /// The topics it subscribes to, in the order it names them.
+    /// The topics that the member subscribes to, in the order in which it lists them.
     pub topics: Vec<Topic>,
-    /// Bytes of its assignor's own.
+    /// The user data of the member's assignor.
     pub user_data: Option<Bytes>,
-    /// What it owns (from 2.4 on, KIP-429).
+    /// The partitions that the member owns (from 2.4 on, KIP-429).
     pub owned: Vec<TopicPartition>,
-    /// The generation it owned that in (from 3.4 on, KIP-792).
+    /// The generation in which the member owned those partitions (from 3.4 on, KIP-792).
     pub generation: Option<i32>,
-    /// `group.instance.id`, known from the group and not from its own bytes (from 2.3 on, KIP-345).
+    /// `group.instance.id` (from 2.3 on, KIP-345). It comes from the JoinGroup response, not the encoded subscription.
     pub instance: Option<Arc<str>>,
     /// `client.rack` (from 3.5 on, KIP-881).
     pub rack: Option<Arc<str>>,
@@ -53,15 +54,15 @@ pub struct Subscription {
 /// The partitions of each topic, each with the racks of its replicas, the leader's first.
 pub type PartitionRacks = BTreeMap<Topic, Vec<Vec<Option<Arc<str>>>>>;
 
-/// What each member is to read, by member id.
+/// The partitions assigned to each member, by member id.
 pub type Assignment = BTreeMap<Arc<str>, Vec<TopicPartition>>;
 
-/// What Kafka's code threw instead of assigning.
+/// An exception that Kafka's assignor throws instead of returning an assignment.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Thrown {
-    /// `NullPointerException`: something was looked up that is not there.
+    /// `NullPointerException`: the assignor looked up an entry that does not exist.
     NullPointer,
-    /// `NoSuchElementException`: the first of none was asked for.
+    /// `NoSuchElementException`: the assignor took the first element of an empty collection.
     NoSuchElement,
     /// `IllegalStateException`, with its message.
     IllegalState(String),
@@ -77,27 +78,27 @@ impl fmt::Display for Thrown {
     }
 }
 
-/// How a rebalance goes about what members own (`RebalanceProtocol`, KIP-429).
+/// How members revoke partitions in a rebalance (`RebalanceProtocol`, KIP-429).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum RebalanceProtocol {
-    /// A member gives up all it has before it joins.
+    /// A member revokes all its partitions before it rejoins.
     Eager,
-    /// A member keeps what it has, and gives up what it is told to.
+    /// A member keeps its partitions while it rejoins, and revokes only those that its new assignment lacks.
     Cooperative,
 }
 
 /// What one member's assignor remembers from one rebalance to the next.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AssignorState {
-    /// What it was assigned last; none before its first assignment.
+    /// The member's last assignment, or `None` before the first.
     assigned: Option<Vec<TopicPartition>>,
-    /// The generation of that.
+    /// The generation of the last assignment.
     generation: i32,
-    /// The newest generation that it has seen members claim, as a leader.
+    /// The highest generation that any member has claimed in a rebalance that this member led.
     max_generation: i32,
 }
 
-/// "No generation", as Kafka writes it.
+/// The value that Kafka uses for "no generation".
 pub const NO_GENERATION: i32 = -1;
 
 impl Default for AssignorState {
@@ -107,7 +108,7 @@ impl Default for AssignorState {
 }
 
 impl AssignorState {
-    /// `onAssignment`: what the member was assigned, in which generation.
+    /// Records the member's new assignment and its generation (`onAssignment`).
     pub fn on_assignment(&mut self, assigned: &[TopicPartition], generation: i32) {
         self.assigned = Some(assigned.to_vec());
         self.generation = generation;
@@ -115,7 +116,7 @@ impl AssignorState {
 }
 
 impl Assignor {
-    /// Its name in the group's protocol.
+    /// Returns the assignor's protocol name, as sent in JoinGroup.
     pub fn name(&self) -> &str {
         match self {
             Assignor::Range => "range",
@@ -126,13 +127,13 @@ impl Assignor {
         }
     }
 
-    /// Kafka's own of this name.
+    /// Returns the built-in Kafka assignor with this protocol name.
     pub fn parse(name: &str) -> Option<Assignor> {
         let own = [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky, Assignor::CooperativeSticky];
         own.into_iter().find(|assignor| assignor.name() == name)
     }
 
-    /// The protocols it supports (`supportedProtocols`).
+    /// Returns the rebalance protocols that the assignor supports (`supportedProtocols`).
     pub fn protocols(&self) -> &'static [RebalanceProtocol] {
         match self {
             Assignor::CooperativeSticky => &[RebalanceProtocol::Eager, RebalanceProtocol::Cooperative],
@@ -140,7 +141,7 @@ impl Assignor {
         }
     }
 
-    /// The bytes a member's own assignor adds to its subscription (`subscriptionUserData`).
+    /// Returns the user data that the assignor adds to a member's subscription (`subscriptionUserData`).
     pub fn user_data(&self, state: &AssignorState, era: &Era) -> Option<Bytes> {
         match self {
             Assignor::Sticky => sticky::user_data(state, era),
@@ -149,11 +150,11 @@ impl Assignor {
         }
     }
 
-    /// Deals out the partitions of all topics. `members` stand in the order the coordinator named them; topics that
-    /// `topics` does not have are left out.
+    /// Assigns the partitions of all subscribed topics. `members` are in the order of the JoinGroup response.
+    /// Subscribed topics that are missing from `topics` are ignored.
     ///
     /// # Errors
-    /// What Kafka's code would throw.
+    /// Returns the exception that Kafka's assignor would throw.
     pub fn assign(
         &self,
         topics: &PartitionRacks,
@@ -175,7 +176,7 @@ impl Assignor {
 
 impl CustomAssignor {
     fn assign<'a>(&self, group: &Group<'a>) -> Assigned<'a> {
-        let mut assigned = group.nobody_has_anything();
+        let mut assigned = group.empty_assignment();
         for (member, partitions) in assigned.iter_mut() {
             let subscription = group.subscription(member);
             match &self.deals {
@@ -197,20 +198,20 @@ impl CustomAssignor {
     }
 }
 
-/// Whether a member id is one of this client id: the client id, a dash, and something unique.
+/// Whether a member id belongs to this client id. A member id is the client id, a dash, and a unique suffix.
 fn is_of_client(member: &str, client: &str) -> bool {
     member == client || member.strip_prefix(client).is_some_and(|rest| rest.starts_with('-'))
 }
 
-/// What each member gets, in the order Java has it in.
+/// The partitions assigned to each member, in the iteration order of a Java `HashMap`.
 type Assigned<'a> = JavaMap<&'a str, Vec<TopicPartition>>;
 
-/// The group as an assignor is given it (`Cluster` and `GroupSubscription`), with its maps in Java's order.
+/// The input of an assignor (`Cluster` and `GroupSubscription`), with maps in Java's iteration order.
 struct Group<'a> {
     era: &'a Era,
     topics: &'a PartitionRacks,
     subscriptions: JavaMap<&'a str, &'a Subscription>,
-    /// How many partitions each topic has that somebody subscribes to and that exists (`partitionsPerTopic`).
+    /// The partition count of each subscribed topic that exists (`partitionsPerTopic`).
     partitions: JavaMap<Topic, i32>,
 }
 
@@ -237,10 +238,10 @@ impl<'a> Group<'a> {
     }
 
     fn subscription(&self, member: &str) -> &'a Subscription {
-        self.subscriptions.get(member).expect("it is asked for members only")
+        self.subscriptions.get(member).expect("every member of the group has a subscription")
     }
 
-    /// How many partitions a topic has; none for one that does not exist.
+    /// Returns the partition count of a subscribed topic, or `None` if the topic does not exist.
     fn count(&self, topic: Topic) -> Option<i32> {
         self.partitions.get(topic).copied()
     }
@@ -250,12 +251,12 @@ impl<'a> Group<'a> {
         (0..self.count(topic).unwrap_or(0)).map(move |partition| TopicPartition { topic, partition })
     }
 
-    /// How many partitions there are.
+    /// Returns the total number of partitions of all subscribed topics.
     fn total(&self) -> usize {
         self.partitions.values().map(|count| *count as usize).sum()
     }
 
-    /// The racks of a partition's replicas, each once.
+    /// Returns the distinct racks of a partition's replicas.
     fn racks(&self, partition: TopicPartition) -> Vec<&'a str> {
         let replicas =
             self.topics.get(&partition.topic).and_then(|all| all.get(partition.partition as usize));
@@ -265,8 +266,8 @@ impl<'a> Group<'a> {
         racks
     }
 
-    /// A map with every member, and nothing for anybody yet.
-    fn nobody_has_anything(&self) -> Assigned<'a> {
+    /// Returns an assignment in which every member has no partitions.
+    fn empty_assignment(&self) -> Assigned<'a> {
         let mut assigned = JavaMap::default();
         for member in self.subscriptions.keys() {
             assigned.put(*member, Vec::new());
@@ -275,14 +276,14 @@ impl<'a> Group<'a> {
     }
 }
 
-/// Takes the first such partition out of a list, as `List.remove(Object)` does.
+/// Removes the first occurrence of a partition from a list, like Java's `List.remove(Object)`.
 fn remove_first(partitions: &mut Vec<TopicPartition>, partition: TopicPartition) {
     if let Some(at) = partitions.iter().position(|known| *known == partition) {
         partitions.remove(at);
     }
 }
 
-/// How a member with these assignors rebalances: the best way that all of them support.
+/// Returns the rebalance protocol of a member with these assignors: cooperative only if all of them support it.
 pub fn protocol_of(assignors: &[Assignor]) -> RebalanceProtocol {
     let all_know = |protocol| assignors.iter().all(|assignor| assignor.protocols().contains(&protocol));
     match !assignors.is_empty() && all_know(RebalanceProtocol::Cooperative) {
@@ -291,7 +292,7 @@ pub fn protocol_of(assignors: &[Assignor]) -> RebalanceProtocol {
     }
 }
 
-/// Nobody may be given what another still owns (`validateCooperativeAssignment`).
+/// Checks that no member is assigned a partition that another member still owns (`validateCooperativeAssignment`).
 pub fn validate_cooperative(
     subscriptions: &[(Arc<str>, Subscription)],
     assigned: &Assignment,

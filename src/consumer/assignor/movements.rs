@@ -1,12 +1,12 @@
-//! Which partitions a sticky assignor has moved so far, from whom to whom (`PartitionMovements`). Instead of moving a
-//! partition back and another one forth between two members, the first goes home.
+//! The partitions that a sticky assignor has moved between members so far (`PartitionMovements`). If a move would swap
+//! two partitions of a topic between two members, the earlier move is undone instead.
 
 use super::Thrown;
 use super::java_map::{JavaHash, JavaMap, JavaSet};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::BTreeMap;
 
-/// From one member to another (`ConsumerPair`).
+/// The source and the destination member of a partition move (`ConsumerPair`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Pair<'a> {
     from: &'a str,
@@ -20,7 +20,7 @@ impl JavaHash for Pair<'_> {
     }
 }
 
-/// The moves of one assignment.
+/// The partition moves made while computing one assignment.
 #[derive(Default)]
 pub(super) struct PartitionMovements<'a> {
     by_topic: BTreeMap<Topic, JavaMap<Pair<'a>, JavaSet<TopicPartition>>>,
@@ -48,10 +48,10 @@ impl<'a> PartitionMovements<'a> {
         if !of_topic.contains(pair) {
             of_topic.put(pair, JavaSet::default());
         }
-        of_topic.get_mut(pair).expect("it has just been put in").add(partition);
+        of_topic.get_mut(pair).expect("the pair was inserted above").add(partition);
     }
 
-    /// A partition goes from one member to another. Where it came from first is what counts.
+    /// Records a partition move. If the partition has moved before, its original owner is kept as the source.
     pub(super) fn moves(&mut self, partition: TopicPartition, from: &'a str, to: &'a str) {
         match self.forget(partition) {
             None => self.add(partition, Pair { from, to }),
@@ -60,7 +60,7 @@ impl<'a> PartitionMovements<'a> {
         }
     }
 
-    /// The partition that should move in the place of this one: one that came the other way, if there is any.
+    /// Returns the partition to move: one of the same topic that moved in the opposite direction, or else `partition`.
     pub(super) fn actual(
         &self,
         partition: TopicPartition,

@@ -1,10 +1,10 @@
-//! What a sticky assignor makes of racks, from 3.5 on (KIP-881; `RackInfo` of `AbstractStickyAssignor`).
+//! Rack awareness of the sticky assignors, from 3.5 on (KIP-881; `RackInfo` of `AbstractStickyAssignor`).
 
 use super::Group;
 use crate::ids::TopicPartition;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Whether racks are looked at: some member's rack has replicas, and not every partition is in all racks.
+/// Whether rack-aware assignment applies: some member's rack has a replica, and not every partition is in all racks.
 pub(super) fn is_rack_aware<'r, 'a: 'r>(
     consumer_racks: &BTreeSet<&str>,
     racks: impl Iterator<Item = &'r BTreeSet<&'a str>> + Clone,
@@ -13,18 +13,18 @@ pub(super) fn is_rack_aware<'r, 'a: 'r>(
     consumer_racks.iter().any(|rack| all.contains(rack)) && racks.clone().any(|racks| *racks != all)
 }
 
-/// Racks of members and partitions; both empty where racks are not looked at.
+/// The racks of members and partitions. Both maps are empty if rack-aware assignment does not apply.
 #[derive(Default)]
 pub(super) struct RackInfo<'a> {
     consumer_racks: BTreeMap<&'a str, &'a str>,
     partition_racks: BTreeMap<TopicPartition, BTreeSet<&'a str>>,
-    /// How many members are in the racks of a partition. Counted as soon as any member names a rack, also where racks
-    /// are not looked at further: the order of partitions follows it then too.
+    /// For each partition, the number of members in a rack with one of its replicas. If any member has a rack, this
+    /// affects the order of partitions, even if rack-aware assignment does not apply.
     members_near: BTreeMap<TopicPartition, usize>,
 }
 
 impl<'a> RackInfo<'a> {
-    /// What is known of racks; nothing in releases that do not look at them.
+    /// Collects the racks of a group. The result is empty in releases whose sticky assignor ignores racks.
     pub(super) fn new(group: &Group<'a>) -> RackInfo<'a> {
         if !group.era.rules.sticky_assignor.knows_racks() {
             return RackInfo::default();
@@ -53,7 +53,7 @@ impl<'a> RackInfo<'a> {
         }
     }
 
-    /// Whether racks are looked at.
+    /// Whether rack-aware assignment applies.
     pub(super) fn is_used(&self) -> bool {
         !self.consumer_racks.is_empty()
     }
@@ -68,19 +68,20 @@ impl<'a> RackInfo<'a> {
         self.partition_racks.get(&partition).is_some_and(|racks| racks.contains(rack))
     }
 
-    /// Whether a member has a rack, and no replica of the partition in it.
+    /// Whether a member has a rack, and that rack has no replica of the partition.
     pub(super) fn mismatch(&self, member: &str, partition: TopicPartition) -> bool {
         self.rack(member).is_some_and(|rack| !self.has_replica(rack, partition))
     }
 
-    /// Partitions that few members are near come first.
+    /// Sorts partitions by the number of members in their replicas' racks, fewest first.
     pub(super) fn sort_by_members_near(&self, partitions: &mut [TopicPartition]) {
         if !self.members_near.is_empty() {
             partitions.sort_by_key(|partition| self.members_near.get(partition).copied().unwrap_or(0));
         }
     }
 
-    /// The next member of a list, from an index on and round, whose rack has a replica of the partition.
+    /// Returns the index of the next member whose rack has a replica of the partition, starting at `first` and wrapping
+    /// around.
     pub(super) fn next_near(
         &self,
         partition: TopicPartition,

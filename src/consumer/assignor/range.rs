@@ -1,5 +1,5 @@
-//! `RangeAssignor`: each topic by itself, its partitions in ranges to its members in order; the first members carry the
-//! remainder. From 3.5 on a member prefers partitions with a replica in its rack (KIP-881).
+//! `RangeAssignor`: divides the partitions of each topic into consecutive ranges, one per member in order. The first
+//! members get the remainder. From 3.5 on, members prefer partitions with a replica in their rack (KIP-881).
 
 use super::java_map::{Grouping, JavaMap};
 use super::racks::is_rack_aware;
@@ -7,17 +7,17 @@ use super::{Assigned, Group};
 use crate::ids::{Topic, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Deals ranges out, topic by topic.
+/// Assigns ranges of partitions, topic by topic.
 pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
     let mut by_topic = members_by_topic(group);
     for (_, members) in by_topic.iter_mut() {
         group.era.rules.member_order.sort(members, |member| group.subscription(member).instance.clone());
     }
-    let mut assigned = group.nobody_has_anything();
+    let mut assigned = group.empty_assignment();
     if !group.era.rules.range_assignor.knows_racks() {
         let topics: Vec<Topic> = by_topic.keys().copied().collect();
         for topic in topics {
-            let members = by_topic.get(topic).expect("it is one of its keys");
+            let members = by_topic.get(topic).expect("the topic is a key of the map");
             let Some(count) = group.count(topic) else { continue };
             TopicState::new(group, topic, count, members).assign_ranges(|_, _| true, &mut assigned);
         }
@@ -25,7 +25,7 @@ pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
     }
     let mut states: Vec<TopicState<'a>> = Vec::new();
     for (topic, count) in group.partitions.iter() {
-        let members = by_topic.get(*topic).expect("a topic is known because somebody subscribes to it");
+        let members = by_topic.get(*topic).expect("every topic in `group.partitions` has a subscriber");
         states.push(TopicState::new(group, *topic, *count, members));
     }
     let use_racks = states.iter().any(|state| state.needs_racks);
@@ -43,7 +43,7 @@ pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
     assigned
 }
 
-/// Who subscribes to each topic, in the order of Java's map.
+/// Returns the subscribers of each topic, in the iteration order of a Java `HashMap`.
 fn members_by_topic<'a>(group: &Group<'a>) -> JavaMap<Topic, Vec<&'a str>> {
     let by = Grouping::of(group.era);
     let mut by_topic = JavaMap::default();
@@ -55,8 +55,8 @@ fn members_by_topic<'a>(group: &Group<'a>) -> JavaMap<Topic, Vec<&'a str>> {
     by_topic
 }
 
-/// Topics of the same members with as many partitions are dealt together: one partition number of all of them to one
-/// member that has a replica of each in its rack (KAFKA-14891).
+/// Assigns partitions by rack. Topics with the same subscribers and partition count stay co-partitioned: equal
+/// partition numbers go to one member whose rack has a replica of each (KAFKA-14891).
 fn assign_with_racks<'a>(states: &mut [TopicState<'a>], assigned: &mut Assigned<'a>) {
     let mut alike: BTreeMap<(Vec<&str>, usize), Vec<usize>> = BTreeMap::new();
     for (index, state) in states.iter().enumerate() {
@@ -101,10 +101,10 @@ fn assign_with_racks<'a>(states: &mut [TopicState<'a>], assigned: &mut Assigned<
     }
 }
 
-/// The racks of a topic's partitions; empty if none of its members names a rack.
+/// The replica racks of each partition of a topic. Empty if no subscriber has a rack.
 type Racks<'a> = BTreeMap<TopicPartition, BTreeSet<&'a str>>;
 
-/// Whether a member has no rack, or a replica of the partition in it.
+/// Whether a member has no rack, or its rack has a replica of the partition.
 fn matches(
     members: &[(&str, Option<&str>)],
     racks: &Racks<'_>,
@@ -115,18 +115,18 @@ fn matches(
     rack.is_none_or(|rack| racks.get(&partition).is_some_and(|racks| racks.contains(rack)))
 }
 
-/// One topic while it is dealt out (`TopicAssignmentState`).
+/// The state of one topic during range assignment (`TopicAssignmentState`).
 struct TopicState<'a> {
     topic: Topic,
-    /// Its members in order, with their racks.
+    /// The topic's subscribers in order, each with its rack.
     members: Vec<(&'a str, Option<&'a str>)>,
     racks: Racks<'a>,
     needs_racks: bool,
     unassigned: Vec<TopicPartition>,
     taken: Vec<i32>,
-    /// What every member gets at least.
+    /// The minimum number of partitions per member.
     each: i32,
-    /// How many may still get one more.
+    /// The number of members that may still get one extra partition.
     extra: i32,
 }
 
@@ -160,10 +160,13 @@ impl<'a> TopicState<'a> {
     }
 
     fn index(&self, member: &str) -> usize {
-        self.members.iter().position(|(known, _)| *known == member).expect("it is a member of this topic")
+        self.members
+            .iter()
+            .position(|(known, _)| *known == member)
+            .expect("the member subscribes to this topic")
     }
 
-    /// How many more a member may get.
+    /// Returns how many more partitions of the topic a member may get.
     fn may_take(&self, member: &str) -> i32 {
         (self.each + i32::from(self.extra > 0) - self.taken[self.index(member)]).max(0)
     }
@@ -178,7 +181,7 @@ impl<'a> TopicState<'a> {
         self.unassigned.retain(|partition| !partitions.contains(partition));
     }
 
-    /// A range of what is left to each member in order, of the partitions that it may have.
+    /// Assigns each member, in order, a range of the unassigned partitions that `may` allows for it.
     fn assign_ranges(&mut self, may: impl Fn(&str, TopicPartition) -> bool, assigned: &mut Assigned<'a>) {
         for index in 0..self.members.len() {
             let member = self.members[index].0;

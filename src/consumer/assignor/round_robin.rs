@@ -1,12 +1,12 @@
-//! `RoundRobinAssignor`: all partitions of all topics in order, one to each member in turn. Whoever does not subscribe
-//! to the topic is passed over.
+//! `RoundRobinAssignor`: assigns the sorted partitions of all topics to the members in turn, skipping members that do
+//! not subscribe to the topic.
 
 use super::{Assigned, Group};
 use std::collections::BTreeSet;
 
-/// Deals partitions out in turn.
+/// Assigns partitions to members round-robin.
 pub(super) fn assign<'a>(group: &Group<'a>) -> Assigned<'a> {
-    let mut assigned = group.nobody_has_anything();
+    let mut assigned = group.empty_assignment();
     let mut members: Vec<&str> = group.subscriptions.keys().copied().collect();
     group.era.rules.member_order.sort(&mut members, |member| group.subscription(member).instance.clone());
     let topics: BTreeSet<_> =

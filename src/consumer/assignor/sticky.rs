@@ -1,13 +1,13 @@
-//! `StickyAssignor` and what it shares with the cooperative one (`AbstractStickyAssignor`): members keep what they
-//! have as far as that is fair (KIP-54).
+//! `StickyAssignor`, and the code that it shares with the cooperative sticky assignor (`AbstractStickyAssignor`):
+//! members keep their partitions as long as the assignment stays balanced (KIP-54).
 //!
-//! 1. What does each member claim, and of which generation? An eager member has given everything up before it joins:
-//!    its assignor remembers it, in bytes of its own ([`Claims::UserData`]).
-//! 2. Do all subscribe to the same? Then `constrained.rs`, else `general.rs`.
+//! 1. The leader reads the partitions that each member claims, and their generation. An eager member revokes everything
+//!    before it joins, so it sends its last assignment as user data ([`Claims::UserData`]).
+//! 2. If all members have the same subscription, `constrained.rs` assigns the partitions. Otherwise `general.rs` does.
 //!
-//! Left out: nothing is logged.
+//! Left out: the messages that are logged by Kafka's assignor.
 
-use super::constrained::{Claimed, Dealt, assign_by_capacity, assign_by_quota};
+use super::constrained::{Claimed, ConstrainedAssignment, assign_by_capacity, assign_by_quota};
 use super::general::{self, Previous};
 use super::java_map::{Grouping, JavaMap, JavaSet};
 use super::racks::RackInfo;
@@ -17,23 +17,23 @@ use crate::ids::{Topic, TopicPartition};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where a member's claims stand.
+/// Where a sticky assignor reads the partitions that a member claims to own.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Claims {
-    /// In the bytes of its assignor (sticky).
+    /// From the assignor's user data (`StickyAssignor`).
     UserData,
-    /// In its subscription, as what it owns (cooperative-sticky).
+    /// From the subscription's owned partitions (`CooperativeStickyAssignor`).
     Owned,
 }
 
-/// What a member claims (`MemberData`).
+/// The partitions that a member claims to own, and their generation (`MemberData`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct MemberData {
     pub(super) partitions: Vec<TopicPartition>,
     pub(super) generation: Option<i32>,
 }
 
-/// What came out, and what of it moves from one member to another: none where nobody has looked (`general.rs`).
+/// A sticky assignment, and the partitions in it that change owner. `general.rs` does not compute those.
 pub(super) struct Outcome<'a> {
     pub(super) assigned: Assigned<'a>,
     pub(super) transferring: Option<BTreeMap<TopicPartition, &'a str>>,
@@ -47,7 +47,7 @@ impl Claims {
         }
     }
 
-    /// What is left of a member's claims when its bytes have been read to the end before.
+    /// Returns a member's claims as Kafka sees them after the user data buffer has already been consumed.
     fn of_read_bytes(self, subscription: &Subscription) -> MemberData {
         match self {
             Claims::UserData => MemberData { partitions: Vec::new(), generation: None },
@@ -59,7 +59,7 @@ impl Claims {
     }
 }
 
-/// Deals partitions out.
+/// Computes a sticky assignment with the algorithm that the release and the subscriptions select.
 pub(super) fn assign<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -67,7 +67,7 @@ pub(super) fn assign<'a>(
 ) -> Result<Outcome<'a>, Thrown> {
     let rule = group.era.rules.sticky_assignor;
     if rule.needs_all_topics() {
-        // Up to 2.2 the count of a topic that does not exist is looked up and not there.
+        // Up to 2.2 Kafka throws when it looks up the partition count of a topic that does not exist.
         let topics = group.subscriptions.values().flat_map(|subscription| &subscription.topics);
         if topics.into_iter().any(|topic| group.count(*topic).is_none()) {
             return Err(Thrown::NullPointer);
@@ -80,7 +80,7 @@ pub(super) fn assign<'a>(
         return Ok(Outcome { assigned, transferring: None });
     }
     let mut max_generation = if rule.remembers_generation() { state.max_generation } else { NO_GENERATION };
-    let (claimed, read) = what_is_claimed(group, claims, &mut max_generation);
+    let (claimed, read) = owned_partitions(group, claims, &mut max_generation);
     if rule.remembers_generation() {
         state.max_generation = max_generation;
     }
@@ -90,7 +90,7 @@ pub(super) fn assign<'a>(
         } else {
             assign_by_capacity(group, claimed)?
         };
-        let Dealt { assigned, transferring } = dealt;
+        let ConstrainedAssignment { assigned, transferring } = dealt;
         return Ok(Outcome { assigned, transferring: Some(transferring) });
     }
     let (current, previous) = if rule.remembers_generation() {
@@ -102,8 +102,8 @@ pub(super) fn assign<'a>(
     Ok(Outcome { assigned, transferring: None })
 }
 
-/// Of each partition the claim of the newest generation, and the one before (up to 2.8). Up to 2.2 all claims. The bytes
-/// of some may have been `read` before.
+/// Returns the newest and the second newest claim on each partition (up to 2.8). Up to 2.2 all claims count as current.
+/// `read` lists the members whose user data has already been consumed.
 fn claims_by_generation<'a>(
     group: &Group<'a>,
     claims: Claims,
@@ -130,9 +130,9 @@ fn claims_by_generation<'a>(
             if !by_partition.contains(partition) {
                 by_partition.put(partition, BTreeMap::new());
             }
-            let claimants = by_partition.get_mut(partition).expect("it has just been put in");
+            let claimants = by_partition.get_mut(partition).expect("the partition was inserted above");
             match data.generation {
-                // The second of one generation is passed over.
+                // A second claim from the same generation is ignored.
                 Some(generation) => _ = claimants.entry(generation).or_insert(*member),
                 None => _ = claimants.insert(NO_GENERATION, *member),
             }
@@ -150,10 +150,10 @@ fn claims_by_generation<'a>(
     (current, previous)
 }
 
-/// What each owns, and which members were looked at before the first that subscribes to something else: all of them, if
-/// all subscribe to the same (`allSubscriptionsEqual`). What a release does with claims of an older generation, and with
-/// two of one, differs.
-fn what_is_claimed<'a>(
+/// Returns the partitions that each member owns, and the members that come before the first one with a different
+/// subscription: all members, if the subscriptions are equal (`allSubscriptionsEqual`). Releases differ in how they
+/// treat claims from older generations and duplicate claims.
+fn owned_partitions<'a>(
     group: &Group<'a>,
     claims: Claims,
     max_generation: &mut i32,
@@ -166,7 +166,7 @@ fn what_is_claimed<'a>(
     let (mut read, mut all_equal) = (BTreeSet::new(), true);
     for (member, subscription) in group.subscriptions.iter() {
         if topics.is_empty() {
-            // Also after a first member that subscribes to nothing.
+            // As in Kafka, this also runs for the member after one that subscribes to nothing.
             topics.extend(&subscription.topics);
         } else if subscription.topics.len() != topics.len()
             || !subscription.topics.iter().all(|topic| topics.contains(topic))
@@ -210,7 +210,7 @@ fn what_is_claimed<'a>(
             continue;
         }
         if generation > *max_generation {
-            // All that was claimed of an older generation is void.
+            // A newer generation invalidates all claims from older generations.
             owners.clear();
             claimed.doubly.clear();
             for older in newest.drain(..) {
@@ -237,15 +237,18 @@ fn what_is_claimed<'a>(
 
 impl<'a> Claimed<'a> {
     fn give(&mut self, member: &'a str, partition: TopicPartition) {
-        self.owned.get_mut(member).expect("it was put in").push(partition);
+        self.owned.get_mut(member).expect("the member is in the map of owned partitions").push(partition);
     }
 
     fn take(&mut self, member: &'a str, partition: TopicPartition) {
-        super::remove_first(self.owned.get_mut(member).expect("it was put in"), partition);
+        super::remove_first(
+            self.owned.get_mut(member).expect("the member is in the map of owned partitions"),
+            partition,
+        );
     }
 }
 
-/// Who claimed what of a generation older than the newest (from 3.0 on).
+/// Returns the claims from generations older than `max_generation` (from 3.0 on).
 fn older_claims<'a>(group: &Group<'a>, claims: Claims, max_generation: i32) -> Previous<'a> {
     let mut previous: Previous<'a> = JavaMap::default();
     for (member, subscription) in group.subscriptions.iter() {
@@ -263,7 +266,7 @@ fn older_claims<'a>(group: &Group<'a>, claims: Claims, max_generation: i32) -> P
     previous
 }
 
-/// What a member's assignor remembers of its last assignment: partitions by topic, and from 2.3 on their generation
+/// Encodes a member's last assignment as sticky assignor user data: partitions by topic, and from 2.3 on the generation
 /// (KIP-341).
 pub(super) fn user_data(state: &AssignorState, era: &Era) -> Option<Bytes> {
     let by = Grouping::of(era);
@@ -287,7 +290,7 @@ pub(super) fn user_data(state: &AssignorState, era: &Era) -> Option<Bytes> {
     Some(bytes.freeze())
 }
 
-/// Reads [`user_data`], of either version; what cannot be read claims nothing.
+/// Decodes [`user_data`] of either version. Malformed data counts as a claim on no partitions.
 fn read_user_data(data: Option<&Bytes>) -> MemberData {
     let Some(data) = data.filter(|data| !data.is_empty()) else {
         return MemberData { partitions: Vec::new(), generation: None };

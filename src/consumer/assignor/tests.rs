@@ -1,4 +1,4 @@
-//! What assignors do in the cases that stories tell of. That they equal Kafka's is tested against Kafka's own.
+//! Tests of the assignors in the cases that stories show. Other tests compare them with Kafka's assignors.
 
 use super::*;
 
@@ -36,7 +36,7 @@ fn a_newcomer_moves_one_partition_under_cooperative_sticky_and_two_under_range()
     let with_third = [before[0].clone(), before[1].clone(), member("C3", &["p"], &[])];
     assert_eq!(assign(&Assignor::Range, &topics, &before), "C1: p-0 p-1, C2: p-2");
     assert_eq!(assign(&Assignor::Range, &topics, &with_third), "C1: p-0, C2: p-1, C3: p-2");
-    // What moves is given to nobody in the first round.
+    // The partition that changes owner stays unassigned in the first rebalance.
     assert_eq!(assign(&Assignor::CooperativeSticky, &topics, &with_third), "C1: p-0, C2: p-2, C3: ");
     let second = [member("C1", &["p"], &[p(0)]), with_third[1].clone(), with_third[2].clone()];
     assert_eq!(assign(&Assignor::CooperativeSticky, &topics, &second), "C1: p-0, C2: p-2, C3: p-1");
@@ -51,7 +51,7 @@ fn more_members_than_partitions_leave_one_idle() {
 }
 
 #[test]
-fn up_to_2_2_sticky_throws_where_somebody_owned_something_and_nobody_subscribes() {
+fn up_to_2_2_sticky_throws_if_a_member_owned_partitions_and_no_member_subscribes() {
     let mut state = AssignorState::default();
     state.on_assignment(&[p(0)], 1);
     for (release, expected) in [
@@ -69,7 +69,7 @@ fn up_to_2_2_sticky_throws_where_somebody_owned_something_and_nobody_subscribes(
 }
 
 #[test]
-fn an_application_can_bring_its_own() {
+fn an_application_can_use_a_custom_assignor() {
     let members = [member("one-1f", &["p"], &[]), member("two-2e", &["p"], &[])];
     let custom = |deals| Assignor::Custom(CustomAssignor { name: "own".into(), deals });
     let everything = custom(Deals::EverythingToEveryone);
@@ -79,7 +79,7 @@ fn an_application_can_bring_its_own() {
 }
 
 #[test]
-fn only_the_cooperative_one_is_cooperative() {
+fn only_cooperative_sticky_supports_the_cooperative_protocol() {
     for name in ["range", "roundrobin", "sticky"] {
         let assignor = Assignor::parse(name).expect("one of Kafka's own");
         assert_eq!((assignor.name(), assignor.protocols()), (name, &[RebalanceProtocol::Eager][..]));

@@ -1,11 +1,12 @@
-//! What the application of a transactional producer calls (`KafkaProducer`), and what it is told.
+//! The calls of a transactional producer's application (`KafkaProducer`), and their results.
 //!
-//! An application has one thread: while a call has not returned, what it does next waits. A call that has waited for `max.block.ms`
-//! ends, and what it has begun goes on: rules `blocking-calls` and `repeated-call`.
+//! The application has one thread, so its next action waits until the current call returns. A call times out after
+//! `max.block.ms`, but the operation that it started continues (rules `blocking-calls` and `repeated-call`).
 //!
-//! Left out: up to 3.1.0 a call that does not fit the state throws a plain KafkaException, here an IllegalStateException as later.
+//! Left out: up to 3.1.0 a call in the wrong state throws a plain KafkaException, but here it throws
+//! IllegalStateException as in later releases.
 
-use super::requests::{Ask, Job};
+use super::requests::{RequestBody, TxnRequest};
 use super::{Producer, State, Transactions};
 use crate::command::{ClientError, Delivery, ProducerRecord, SendId, TransactionCall, TransactionCommand};
 use crate::error::KafkaError;
@@ -16,57 +17,57 @@ use crate::producer::closing::Ending;
 use crate::time::Time;
 use std::collections::VecDeque;
 
-/// What an operation comes to.
+/// The result of a transactional operation.
 pub(super) type Outcome = Result<(), ClientError>;
 
-/// Something that a call has begun and that takes a while. Unique for each producer.
+/// The id of an asynchronous operation that a call has started. Unique within a producer.
 pub(super) type Operation = u32;
 
-/// What an application does next.
+/// A queued action of the application.
 #[derive(Clone, Debug)]
-enum Next {
+enum Action {
     Send(SendId, TopicPartition, Vec<ProducerRecord>),
     Call(TransactionCommand),
     Close,
 }
 
-/// Where the application is.
+/// The state of the application's thread: its current call and its queued actions.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Calls {
-    next: VecDeque<Next>,
+    next: VecDeque<Action>,
     /// The call that has not returned.
-    inside: Option<Inside>,
-    /// The last of the operations that lead to another state, until a call has returned what came of it.
-    open: Option<Open>,
+    blocked_call: Option<BlockedCall>,
+    /// The last init, commit or abort operation, until a call has returned its result (`pendingTransition`).
+    open: Option<PendingTransition>,
     operations: Operation,
 }
 
 #[derive(Copy, Clone, Debug)]
-struct Inside {
+struct BlockedCall {
     call: TransactionCall,
     operation: Operation,
     gives_up_at: Time,
 }
 
 #[derive(Copy, Clone, Debug)]
-struct Open {
+struct PendingTransition {
     call: TransactionCall,
     operation: Operation,
     outcome: Option<Outcome>,
 }
 
-/// How a call goes on.
-enum Begun {
-    /// It returns at once.
+/// Whether a call returns at once or blocks.
+enum CallProgress {
+    /// The call returns at once.
     Done,
-    /// It waits for this.
+    /// The call blocks until this operation completes.
     Waits(Operation),
 }
 
 impl Calls {
-    /// Until when the application waits.
+    /// Returns the time at which the application's current call times out.
     pub(super) fn gives_up_at(&self) -> Time {
-        self.inside.map_or(Time::NEVER, |inside| inside.gives_up_at)
+        self.blocked_call.map_or(Time::NEVER, |blocked_call| blocked_call.gives_up_at)
     }
 
     fn begin(&mut self) -> Operation {
@@ -76,31 +77,34 @@ impl Calls {
 }
 
 impl Transactions {
-    /// An operation has come to its end: tells the application, if it waits for it. What comes first counts.
+    /// Completes an operation, and returns its result to the application if a call is waiting for it. Only the first
+    /// result of an operation counts.
     pub(super) fn finish(&mut self, operation: Operation, outcome: Outcome, env: &mut Env<'_>) {
         let calls = &mut self.calls;
         let known = calls.open.filter(|open| open.operation == operation);
-        if let Some(inside) = calls.inside.filter(|inside| inside.operation == operation) {
-            calls.inside = None;
+        if let Some(blocked_call) =
+            calls.blocked_call.filter(|blocked_call| blocked_call.operation == operation)
+        {
+            calls.blocked_call = None;
             if known.is_some() {
                 calls.open = None;
             }
-            tell(inside.call, outcome, env);
+            deliver_result(blocked_call.call, outcome, env);
         } else if let Some(open) = known {
             let outcome = open.outcome.or(Some(outcome));
-            calls.open = Some(Open { outcome, ..open });
+            calls.open = Some(PendingTransition { outcome, ..open });
         }
     }
 
-    /// Nothing can be done any more: nor what was to lead to another state.
-    pub(super) fn fail_open(&mut self, error: ClientError, env: &mut Env<'_>) {
+    /// Fails the pending init, commit or abort operation after a fatal error.
+    pub(super) fn fail_pending_transition(&mut self, error: ClientError, env: &mut Env<'_>) {
         if let Some(open) = self.calls.open {
             self.finish(open.operation, Err(error), env);
         }
     }
 
-    /// Whether this call was made before and had given up: then it goes on where that one was.
-    fn repeats(&mut self, call: TransactionCall) -> Result<Option<Open>, ClientError> {
+    /// Returns the pending operation that `call` resumes, if an earlier call of the same kind timed out.
+    fn repeats(&mut self, call: TransactionCall) -> Result<Option<PendingTransition>, ClientError> {
         let Some(open) = self.calls.open else { return Ok(None) };
         if self.rules.repeated_call.keeps_the_answer() {
             return if open.call == call { Ok(Some(open)) } else { Err(ClientError::IllegalState) };
@@ -117,7 +121,7 @@ impl Transactions {
         Ok(self.calls.open)
     }
 
-    /// Throws what has gone wrong before.
+    /// Fails with the exception for an earlier error, if the producer is in an error state.
     fn check_error(&self) -> Outcome {
         match self.error {
             Some(error) if self.has_error() => Err(self.rules.earlier_error.thrown(error, false)),
@@ -125,78 +129,79 @@ impl Transactions {
         }
     }
 
-    fn expect(&self, states: &[State]) -> Outcome {
+    fn require_state(&self, states: &[State]) -> Outcome {
         if states.contains(&self.state) { Ok(()) } else { Err(ClientError::IllegalState) }
     }
 
-    fn start(&mut self, command: TransactionCommand) -> Result<Begun, ClientError> {
+    fn start(&mut self, command: TransactionCommand) -> Result<CallProgress, ClientError> {
         let call = command.call();
         if !(call == TransactionCall::Abort && self.state == State::AbortableError) {
             self.check_error()?;
         }
         let operation = match command {
             TransactionCommand::Begin => {
-                self.expect(&[State::Ready])?;
-                self.state = State::InTransaction;
-                return Ok(Begun::Done);
+                self.require_state(&[State::Ready])?;
+                self.transition_to(State::InTransaction);
+                return Ok(CallProgress::Done);
             }
             TransactionCommand::SendOffsets(group, offsets) => {
-                self.expect(&[State::InTransaction])?;
+                self.require_state(&[State::InTransaction])?;
                 let operation = self.calls.begin();
-                let ask = match self.level.is_second() {
-                    true => Ask::CommitOffsets(group, offsets),
-                    false => Ask::AddOffsets(group, offsets),
+                let body = match self.level.is_v2() {
+                    true => RequestBody::CommitOffsets(group, offsets),
+                    false => RequestBody::AddOffsets(group, offsets),
                 };
-                self.is_started |= self.level.is_second();
-                self.requests.add(Job::new(ask, Some(operation)));
-                return Ok(Begun::Waits(operation));
+                self.is_started |= self.level.is_v2();
+                self.requests.add(TxnRequest::new(body, Some(operation)));
+                return Ok(CallProgress::Waits(operation));
             }
             TransactionCommand::Init => {
-                self.expect(&[State::Uninitialized])?;
-                self.state = State::Initializing;
+                self.require_state(&[State::Uninitialized])?;
+                self.transition_to(State::Initializing);
                 let operation = self.calls.begin();
-                self.requests.add(Job::new(Ask::Init { raises: false }, Some(operation)));
+                self.requests.add(TxnRequest::new(RequestBody::Init { bumps_epoch: false }, Some(operation)));
                 operation
             }
             TransactionCommand::Commit => {
-                self.expect(&[State::InTransaction])?;
-                self.state = State::Committing;
+                self.require_state(&[State::InTransaction])?;
+                self.transition_to(State::Committing);
                 self.end(true)
             }
             TransactionCommand::Abort => {
-                self.expect(&[State::InTransaction, State::AbortableError])?;
-                self.state = State::Aborting;
+                self.require_state(&[State::InTransaction, State::AbortableError])?;
+                self.transition_to(State::Aborting);
                 self.error = None;
                 self.partitions.new.clear();
                 self.end(false)
             }
         };
-        self.calls.open = Some(Open { call, operation, outcome: None });
-        Ok(Begun::Waits(operation))
+        self.calls.open = Some(PendingTransition { call, operation, outcome: None });
+        Ok(CallProgress::Waits(operation))
     }
 
-    /// Asks for the end of a transaction, and for a new epoch if it needs one. The call waits for the last of them.
+    /// Queues EndTxn, followed by an epoch bump if one is needed. Returns the operation that the last of them
+    /// completes.
     fn end(&mut self, committed: bool) -> Operation {
         self.add_new_partitions();
-        let is_second = self.level.is_second();
-        self.take_level(false);
+        let is_v2 = self.level.is_v2();
+        self.adopt_transaction_version(false);
         let operation = self.calls.begin();
         let of_end = Some(operation).filter(|_| !self.needs_epoch);
-        self.requests.add(Job::new(Ask::End { committed, is_second }, of_end));
+        self.requests.add(TxnRequest::new(RequestBody::End { committed, is_v2 }, of_end));
         if self.needs_epoch {
-            self.requests.add(Job::new(Ask::Init { raises: true }, Some(operation)));
+            self.requests.add(TxnRequest::new(RequestBody::Init { bumps_epoch: true }, Some(operation)));
         }
         operation
     }
 }
 
-fn tell(call: TransactionCall, result: Outcome, env: &mut Env<'_>) {
+fn deliver_result(call: TransactionCall, result: Outcome, env: &mut Env<'_>) {
     env.push(Effect::Deliver(Delivery::Transaction { call, result }));
 }
 
 impl Producer {
-    /// The application sends, as soon as its last call has returned.
-    pub(in crate::producer) fn on_send_in_turn(
+    /// Handles `send()`. A transactional producer queues it until the application's previous call has returned.
+    pub(in crate::producer) fn enqueue_send(
         &mut self,
         send: SendId,
         partition: TopicPartition,
@@ -204,34 +209,34 @@ impl Producer {
         env: &mut Env<'_>,
     ) {
         match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Next::Send(send, partition, records)),
+            Some(transactions) => transactions.calls.next.push_back(Action::Send(send, partition, records)),
             None => self.on_send(send, partition, records, env),
         }
     }
 
-    /// The application makes a call about transactions, as soon as its last one has returned.
+    /// Queues a transactional call until the previous call has returned. Fails it if the producer is not transactional.
     pub(in crate::producer) fn on_transaction(&mut self, command: TransactionCommand, env: &mut Env<'_>) {
         match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Next::Call(command)),
+            Some(transactions) => transactions.calls.next.push_back(Action::Call(command)),
             None => {
                 let error = match self.knows_transactions {
                     true => ClientError::IllegalState,
                     false => ClientError::Kafka(KafkaError::UnsupportedVersion),
                 };
-                tell(command.call(), Err(error), env);
+                deliver_result(command.call(), Err(error), env);
             }
         }
     }
 
-    /// The application closes its producer, as soon as its last call has returned.
-    pub(in crate::producer) fn on_close_in_turn(&mut self) {
+    /// Handles `close()`. A transactional producer queues it until the application's previous call has returned.
+    pub(in crate::producer) fn enqueue_close(&mut self) {
         match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Next::Close),
+            Some(transactions) => transactions.calls.next.push_back(Action::Close),
             None => self.close(),
         }
     }
 
-    /// It is closed, and has no batches any more: sees to its transaction.
+    /// Aborts or awaits the open transaction of a closing producer that has no batches left.
     pub(in crate::producer) fn end_before_closing(&mut self, env: &mut Env<'_>) -> Ending {
         let Some(transactions) = self.transactions.as_mut().filter(|_| self.has_sender) else {
             return Ending::Over;
@@ -242,36 +247,36 @@ impl Producer {
             return Ending::Over;
         }
         match is_open && transactions.start(TransactionCommand::Abort).is_ok() {
-            true => Ending::Begun,
+            true => Ending::AbortStarted,
             false => Ending::UnderWay,
         }
     }
 
-    /// Whether the application has something to do and is in no call.
-    pub(super) fn application_may_go_on(&self) -> bool {
+    /// Whether the application has a queued action and is not blocked in a call.
+    pub(super) fn application_can_run(&self) -> bool {
         let Some(transactions) = self.transactions.as_ref().filter(|_| !self.hangs) else { return false };
         let calls = &transactions.calls;
-        calls.inside.is_none()
+        calls.blocked_call.is_none()
             && match calls.next.front() {
-                Some(Next::Send(..)) => true,
-                Some(Next::Call(_) | Next::Close) => self.blocked.is_empty(),
+                Some(Action::Send(..)) => true,
+                Some(Action::Call(_) | Action::Close) => self.blocked.is_empty(),
                 None => false,
             }
     }
 
-    /// Lets the application go on until it has to wait.
+    /// Runs the application's queued actions until one of them blocks.
     pub(super) fn run_application(&mut self, env: &mut Env<'_>) {
-        while self.application_may_go_on() {
+        while self.application_can_run() {
             match self.transactions_mut().calls.next.pop_front() {
-                Some(Next::Send(send, partition, records)) => {
+                Some(Action::Send(send, partition, records)) => {
                     self.on_send(send, partition, records, env);
                     self.admit(env);
                 }
-                Some(Next::Call(command)) if self.is_closing => {
-                    tell(command.call(), Err(ClientError::IllegalState), env);
+                Some(Action::Call(command)) if self.is_closing => {
+                    deliver_result(command.call(), Err(ClientError::IllegalState), env);
                 }
-                Some(Next::Call(command)) => self.call(command, env),
-                Some(Next::Close) => self.close(),
+                Some(Action::Call(command)) => self.call(command, env),
+                Some(Action::Close) => self.close(),
                 None => {}
             }
         }
@@ -284,40 +289,40 @@ impl Producer {
         if matches!(&command, TransactionCommand::SendOffsets(_, offsets) if offsets.is_empty())
             && env.decide(transactions.rules.empty_offsets, |rule| rule.returns_at_once())
         {
-            return tell(call, Ok(()), env);
+            return deliver_result(call, Ok(()), env);
         }
         let begun = match transactions.repeats(call) {
             Err(error) => Err(error),
-            Ok(Some(Open { outcome: Some(outcome), .. })) => {
+            Ok(Some(PendingTransition { outcome: Some(outcome), .. })) => {
                 transactions.calls.open = None;
-                outcome.map(|()| Begun::Done)
+                outcome.map(|()| CallProgress::Done)
             }
-            Ok(Some(open)) => Ok(Begun::Waits(open.operation)),
+            Ok(Some(open)) => Ok(CallProgress::Waits(open.operation)),
             Ok(None) => transactions.start(command),
         };
         match begun {
-            Ok(Begun::Done) => tell(call, Ok(()), env),
-            Err(error) => tell(call, Err(error), env),
-            Ok(Begun::Waits(operation)) => {
+            Ok(CallProgress::Done) => deliver_result(call, Ok(()), env),
+            Err(error) => deliver_result(call, Err(error), env),
+            Ok(CallProgress::Waits(operation)) => {
                 let ends = transactions.rules.blocking_calls.gives_up(call);
                 let gives_up_at = if ends { env.now + max_block } else { Time::NEVER };
-                transactions.calls.inside = Some(Inside { call, operation, gives_up_at });
+                transactions.calls.blocked_call = Some(BlockedCall { call, operation, gives_up_at });
             }
         }
     }
 
-    /// `max.block.ms` may be over.
-    pub(super) fn give_up_call(&mut self, env: &mut Env<'_>) {
+    /// Times out the application's current call if it has reached `max.block.ms`.
+    pub(super) fn time_out_call(&mut self, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
-        let over = transactions.calls.inside.filter(|inside| inside.gives_up_at <= env.now);
-        if let Some(inside) = over {
-            transactions.calls.inside = None;
-            tell(inside.call, Err(ClientError::TimedOut), env);
+        let over = transactions.calls.blocked_call.filter(|blocked_call| blocked_call.gives_up_at <= env.now);
+        if let Some(blocked_call) = over {
+            transactions.calls.blocked_call = None;
+            deliver_result(blocked_call.call, Err(ClientError::TimedOut), env);
         }
     }
 }
 
-/// Whether producers of a release know transactions.
-pub(in crate::producer) fn known_in(era: &crate::era::Era) -> bool {
+/// Whether the producer of a release supports transactions.
+pub(in crate::producer) fn has_transactions(era: &crate::era::Era) -> bool {
     ApiKey::EndTxn.newest_version(era.release).is_some()
 }

@@ -1,14 +1,15 @@
-//! What fails, and what becomes of the transaction and its batches: rules `transactional-errors`, `failed-batch`, `refused-send`.
+//! How errors affect a producer's transaction and batches (rules `transactional-errors`, `failed-batch` and
+//! `refused-send`).
 //!
-//! 1. While a transaction can only be aborted, and while it is, batches that were never sent fail at once. Those that were sent go on,
-//!    as a leader may have them.
-//! 2. When the producer is done for all fail, wherever they are.
-//! 3. From 2.5 on a producer asks for a new epoch after it has aborted because of a batch, so that nothing late counts for the next
-//!    transaction; not if the application had begun to abort by itself. With the second level of `transaction.version` each
-//!    transaction has one anyway.
+//! 1. After an abortable error, and during an abort, batches that were never sent fail at once. Batches that were sent
+//!    continue, because a leader may have appended them.
+//! 2. After a fatal error all batches fail, whether they are queued or in flight.
+//! 3. From 2.5 on, a producer bumps its epoch after an abort that a failed batch caused, so that no late request counts
+//!    towards the next transaction. It does not if the application had already started to abort. With
+//!    `transaction.version` 2, every transaction gets a new epoch anyway.
 //!
-//! Left out: up to 2.6 batches of an aborted transaction fail with a plain KafkaException; a CommitFailedException is told by the
-//! coordinator's own error.
+//! Left out: up to 2.6 the batches of an aborted transaction fail with a plain KafkaException. A CommitFailedException
+//! is reported as the coordinator's error code.
 
 use super::{Producer, State, Transactions};
 use crate::command::ClientError;
@@ -21,10 +22,10 @@ use crate::rules::earlier_error::cause;
 use crate::rules::lost_sequence::GivenUp;
 use crate::rules::transactional_errors::{TransactionalErrors, Verdict};
 
-/// What a call throws that a coordinator has refused for good.
+/// Returns the exception that a call throws for a non-retriable error from a coordinator.
 pub(super) fn as_thrown(error: KafkaError) -> ClientError {
     match error {
-        // Old coordinators know one code for both.
+        // Old coordinators use INVALID_PRODUCER_EPOCH for a fenced producer too.
         KafkaError::InvalidProducerEpoch => ClientError::Kafka(KafkaError::ProducerFenced),
         KafkaError::ProducerFenced
         | KafkaError::InvalidTxnState
@@ -34,27 +35,27 @@ pub(super) fn as_thrown(error: KafkaError) -> ClientError {
         | KafkaError::IllegalGeneration
         | KafkaError::FencedInstanceId
         | KafkaError::TransactionAbortable => ClientError::Kafka(error),
-        // "Unexpected error", and its cause.
+        // Kafka throws an "Unexpected error" KafkaException with this error as its cause.
         _ => ClientError::Because(error),
     }
 }
 
-/// The rule, for the note that tells of its decision, if another of its values would have decided otherwise.
-pub(super) fn telling<R: Rule, T: PartialEq>(rule: R, decision: impl Fn(R) -> T) -> Option<Decided> {
+/// Returns `rule` as the deciding rule for a note, if another value of the rule would have decided differently.
+pub(super) fn deciding_rule<R: Rule, T: PartialEq>(rule: R, decision: impl Fn(R) -> T) -> Option<Decided> {
     let own = decision(rule);
     R::VALUES.iter().any(|(other, _)| decision(*other) != own).then(|| Decided::by(rule))
 }
 
 impl Transactions {
-    /// Whether the producer has to ask for a new epoch when something of its transaction has failed.
+    /// Whether the producer must bump its epoch after a batch of its transaction has failed.
     fn wants_epoch(&self) -> bool {
-        let raises = self.raises && !self.level.is_second();
-        raises && self.rules.lost_sequence.given_up(true) == GivenUp::AbortsInNewEpoch
+        let bumps_epoch = self.bumps_epoch && !self.level.is_v2();
+        bumps_epoch && self.rules.lost_sequence.given_up(true) == GivenUp::AbortsInNewEpoch
     }
 }
 
 impl Producer {
-    /// Something has failed for good. What that means for the transaction is decided.
+    /// Moves the transaction to the abortable or the fatal error state, as `verdict` says.
     pub(super) fn fail_transaction(
         &mut self,
         verdict: Verdict,
@@ -68,7 +69,7 @@ impl Producer {
             Verdict::Ends => State::FatalError,
             Verdict::Abort | Verdict::AbortInNewEpoch => State::AbortableError,
         };
-        if verdict == Verdict::AbortInNewEpoch && !transactions.level.is_second() {
+        if verdict == Verdict::AbortInNewEpoch && !transactions.level.is_v2() {
             transactions.needs_epoch = true;
         }
         let is_over = transactions.state == State::FatalError;
@@ -85,22 +86,22 @@ impl Producer {
                 _ => Note::Client(ClientNote::CanOnlyAbort { error: why, decided }),
             });
         }
-        transactions.state = state;
+        transactions.transition_to(state);
         transactions.error = Some(error);
         if state == State::FatalError {
             transactions.requests.release_held();
-            transactions.fail_open(error, env);
+            transactions.fail_pending_transition(error, env);
         }
     }
 
-    /// A batch has failed for good.
+    /// Fails the transaction, if there is one, because a batch has failed permanently.
     pub(in crate::producer) fn fail_transaction_of_batch(&mut self, error: ClientError, env: &mut Env<'_>) {
         let Some(transactions) = &self.transactions else { return };
         let (rule, of_kafka) = (transactions.rules.transactional_errors, cause(error));
-        self.fail_transaction_because(error, telling(rule, |rule| rule.of_batch(of_kafka)), env);
+        self.fail_transaction_because(error, deciding_rule(rule, |rule| rule.of_batch(of_kafka)), env);
     }
 
-    /// Something was not sent, or not written, that the transaction must not miss.
+    /// Fails the transaction because one of its records was not sent or not written.
     fn fail_transaction_because(&mut self, error: ClientError, decided: Option<Decided>, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
         let verdict = transactions.rules.transactional_errors.of_batch(cause(error));
@@ -114,8 +115,8 @@ impl Producer {
         self.fail_transaction(verdict, remembered, decided, env);
     }
 
-    /// What the application is told of a batch that a leader has refused.
-    pub(in crate::producer) fn told(&self, error: ClientError) -> ClientError {
+    /// Returns the error that the application sees for a batch that a leader has rejected with `error`.
+    pub(in crate::producer) fn error_for_application(&self, error: ClientError) -> ClientError {
         let stale = ClientError::Kafka(KafkaError::InvalidProducerEpoch);
         let is_fenced = |transactions: &Transactions| {
             error == stale
@@ -127,7 +128,7 @@ impl Producer {
         }
     }
 
-    /// A `send()` was refused before its partition was known, or because it is too large.
+    /// Fails the transaction, if the rule says so, after a `send()` failed before its records were added to a batch.
     pub(in crate::producer) fn on_refused_send(&mut self, error: ClientError, env: &mut Env<'_>) {
         let Some(transactions) = &self.transactions else { return };
         let is_open = matches!(transactions.state, State::InTransaction | State::AbortableError);
@@ -137,16 +138,16 @@ impl Producer {
         }
     }
 
-    /// Whether batches in flight may still show that a batch is in the log which was given up.
+    /// Whether a transactional producer waits for in-flight batches to show if an expired batch is in the log.
     pub(in crate::producer) fn waits_to_resolve(&self) -> bool {
         let own = self.transactions.as_deref();
         own.is_some_and(|own| own.rules.lost_sequence.given_up(true) == GivenUp::AbortsInNewEpoch)
     }
 
-    /// Batches of a partition were given up, and nobody knows whether its leader has them.
+    /// Handles a partition whose expired batches may or may not be in the leader's log.
     pub(in crate::producer) fn on_unresolved(&mut self, env: &mut Env<'_>) {
         let transactions = self.transactions_mut();
-        let can_go_on = transactions.raises || transactions.level.is_second();
+        let can_go_on = transactions.bumps_epoch || transactions.level.is_v2();
         let error = ClientError::Because(KafkaError::RequestTimedOut);
         let rule = transactions.rules.lost_sequence;
         let verdict = match rule.given_up(can_go_on) {

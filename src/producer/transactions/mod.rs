@@ -1,5 +1,5 @@
-//! Transactions of a producer (KIP-98; `TransactionManager`): all that is sent between `beginTransaction()` and
-//! `commitTransaction()` counts, or nothing of it.
+//! A producer's transactions (KIP-98; `TransactionManager`): the records sent between `beginTransaction()` and
+//! `commitTransaction()` are either all committed or all aborted.
 //!
 //! ```text
 //! Uninitialized -> Initializing -> Ready -> InTransaction -> Committing -> Ready
@@ -9,21 +9,22 @@
 //!                       `------------------------------------------'   if it needs a new epoch
 //! ```
 //!
-//! 1. `initTransactions()` finds the coordinator of `transactional.id`, and is given a producer id and an epoch there ([`requests`]).
-//! 2. Before the first batch of a partition is sent the coordinator is told of it. One request to a coordinator is in flight at a
-//!    time, and no batch is sent meanwhile.
-//! 3. The end is asked for when every batch is acked or has failed, and not at all if nothing was sent.
-//! 4. Whatever fails costs the transaction, or ends the producer: rule `transactional-errors` ([`errors`]).
-//! 5. With `transaction.version` 2 (KIP-890) leaders tell the coordinator of their partitions themselves, and every end brings a new
-//!    epoch. The level may rise between two transactions; only new producers notice that it was lowered.
+//! 1. `initTransactions()` finds the coordinator of `transactional.id` and gets a producer id and an epoch from it
+//!    ([`requests`]).
+//! 2. The producer adds a partition to the transaction before it sends the partition's first batch. Only one
+//!    coordinator request is in flight at a time, and no batch is sent during that time.
+//! 3. EndTxn is sent once every batch is acknowledged or has failed. An empty transaction sends no EndTxn.
+//! 4. An error either forces an abort or is fatal for the producer: rule `transactional-errors` ([`errors`]).
+//! 5. With `transaction.version` 2 (KIP-890), leaders add their partitions to the transaction, and every EndTxn bumps
+//!    the epoch. A producer adopts a higher version between two transactions. Only new producers notice a downgrade.
 //!
 //! Left out: two-phase commits (KIP-939). Sharing one connection between Produce requests and requests to a
 //! coordinator.
 
-mod answers;
 mod calls;
 mod errors;
 mod requests;
+mod responses;
 #[cfg(test)]
 mod tests;
 
@@ -37,32 +38,50 @@ use crate::messages::end_txn::BUMPS_EPOCH;
 use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use calls::Calls;
-pub(super) use calls::known_in;
+pub(super) use calls::has_transactions;
 use requests::Requests;
 use std::sync::Arc;
 
-/// Where a transactional producer stands.
+/// The state of a transactional producer (`TransactionManager.State`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum State {
-    /// Nobody has called `initTransactions()`.
+    /// The application has not called `initTransactions()`.
     Uninitialized,
-    /// It waits for id and epoch.
+    /// The producer is waiting for its producer id and epoch.
     Initializing,
     /// A transaction may begin.
     Ready,
-    /// One has begun.
+    /// A transaction is open.
     InTransaction,
-    /// It is to be committed.
+    /// The application has called `commitTransaction()`.
     Committing,
-    /// It is to be aborted.
+    /// The transaction is being aborted.
     Aborting,
-    /// It can only be aborted.
+    /// An error has occurred, and the application must abort the transaction.
     AbortableError,
-    /// Nothing can be done any more.
+    /// A fatal error has occurred. Every later call fails.
     FatalError,
 }
 
-/// What makes a producer transactional.
+impl State {
+    /// Whether a producer may move from this state to `target` (`TransactionManager.State.isTransitionValid`).
+    ///
+    /// This allows more than Kafka does. A request of a call that timed out stays queued, so an EndTxn or
+    /// InitProducerId response can arrive in any state after `Uninitialized`, except `FatalError`.
+    fn is_transition_valid(self, target: State) -> bool {
+        match (self, target) {
+            (State::FatalError, _) | (_, State::Uninitialized) => false,
+            (State::Uninitialized, _) => target == State::Initializing,
+            (_, State::InTransaction) => self == State::Ready,
+            (_, State::Committing) => self == State::InTransaction,
+            (_, State::Aborting) => matches!(self, State::InTransaction | State::AbortableError),
+            (_, State::AbortableError) => self != State::Aborting,
+            (_, State::Initializing | State::Ready | State::FatalError) => true,
+        }
+    }
+}
+
+/// The transaction state of a producer that has a `transactional.id` (`TransactionManager`).
 #[derive(Clone, Debug)]
 pub(super) struct Transactions {
     /// `transactional.id`.
@@ -71,15 +90,15 @@ pub(super) struct Transactions {
     timeout: Micros,
     rules: Rules,
     state: State,
-    /// Why it can only abort, or do nothing.
+    /// The error that caused the abortable or fatal error state.
     error: Option<ClientError>,
     partitions: Partitions,
-    /// Whether there is something to end: a partition or offsets were added.
+    /// Whether a partition or offsets have been added to the transaction, so that ending it needs EndTxn.
     is_started: bool,
-    /// Whether it asks for a new epoch when the transaction has ended.
+    /// Whether the producer must bump its epoch when the transaction has ended.
     needs_epoch: bool,
-    /// Whether its coordinator gives new epochs to producers that have one (KIP-360).
-    raises: bool,
+    /// Whether the coordinator can bump the epoch of an existing producer id (KIP-360).
+    bumps_epoch: bool,
     level: Level,
     calls: Calls,
     requests: Requests,
@@ -88,34 +107,34 @@ pub(super) struct Transactions {
 /// The partitions of a transaction.
 #[derive(Clone, Default, Debug)]
 struct Partitions {
-    /// The coordinator is to be told of these.
+    /// The partitions that the producer has yet to add to the transaction.
     new: Vec<TopicPartition>,
-    /// It was told, and has not answered.
+    /// The partitions of a queued or in-flight AddPartitionsToTxn request.
     pending: Vec<TopicPartition>,
-    /// It knows these.
+    /// The partitions that are part of the transaction.
     added: Vec<TopicPartition>,
 }
 
 /// `transaction.version`, as a client sees it.
 #[derive(Copy, Clone, Default, Debug)]
 struct Level {
-    /// The one that the present transaction has.
+    /// The feature level that the current transaction uses.
     now: i16,
-    /// The highest that a broker has told it.
-    told: i16,
-    /// Whether its release knows of levels at all: an older one goes on as with level 0, whatever the cluster has.
+    /// The highest feature level that any broker has reported.
+    reported: i16,
+    /// Whether the producer's release supports the feature. Older producers always behave as with level 0.
     is_known: bool,
 }
 
 impl Level {
     /// Whether leaders add their partitions to the transaction, and each transaction has an epoch of its own.
-    fn is_second(&self) -> bool {
+    fn is_v2(&self) -> bool {
         self.now >= 2
     }
 }
 
 impl Transactions {
-    /// Of a producer that has a `transactional.id`.
+    /// Returns the initial transaction state, or `None` if the producer has no `transactional.id`.
     pub(super) fn new(config: &ProducerConfig, era: &Era) -> Option<Box<Transactions>> {
         let id = config.transactional_id.clone()?;
         Some(Box::new(Transactions {
@@ -127,7 +146,7 @@ impl Transactions {
             partitions: Partitions::default(),
             is_started: false,
             needs_epoch: false,
-            raises: false,
+            bumps_epoch: false,
             level: Level {
                 is_known: ApiKey::EndTxn.newest_version(era.release) >= Some(BUMPS_EPOCH),
                 ..Level::default()
@@ -137,27 +156,40 @@ impl Transactions {
         }))
     }
 
-    /// A broker was connected to.
+    /// Records the `transaction.version` that a newly connected broker reports.
     pub(super) fn on_connected(&mut self, transaction_version: i16) {
-        // A broker that has just started may not know the level yet. Kafka tells that by the epoch of the features.
+        // A broker that has just started may not know the level yet. Kafka detects that by the finalized features
+        // epoch.
         if self.level.is_known {
-            self.level.told = self.level.told.max(transaction_version);
+            self.level.reported = self.level.reported.max(transaction_version);
         }
     }
 
-    /// Whether this call asks a coordinator, or for one.
-    pub(super) fn asks_by(&self, call: CallId) -> bool {
+    /// Whether `call` is the in-flight request to a coordinator, or the in-flight FindCoordinator request.
+    pub(super) fn is_waiting_for(&self, call: CallId) -> bool {
         self.requests.in_flight.as_ref().is_some_and(|(known, _)| *known == call)
     }
 
-    /// Whether batches of a partition may be sent: its coordinator must know of it first.
+    /// Whether a partition has been added to the transaction, so that its batches may be sent.
     pub(super) fn has(&self, partition: TopicPartition) -> bool {
         self.partitions.added.contains(&partition)
     }
 
-    /// Until when the call lasts that its application has made.
+    /// Returns the time at which the application's current call times out.
     pub(super) fn deadline(&self) -> Time {
         self.calls.gives_up_at()
+    }
+
+    /// Changes the state of the producer. Panics if the transition is invalid, so callers must first reject an
+    /// application call that is not allowed in the current state.
+    fn transition_to(&mut self, target: State) {
+        assert!(
+            self.state.is_transition_valid(target),
+            "transactional producer {} made an invalid transition from {:?} to {target:?}",
+            self.id,
+            self.state
+        );
+        self.state = target;
     }
 
     fn has_error(&self) -> bool {
@@ -168,17 +200,17 @@ impl Transactions {
         matches!(self.state, State::Committing | State::Aborting)
     }
 
-    /// The next transaction may have another level than the one before.
-    fn take_level(&mut self, is_first: bool) {
-        let was_second = self.level.is_second();
-        self.level.now = self.level.told;
-        // The partitions of the last transaction must not be taken for those of the next.
-        self.needs_epoch |= !is_first && !was_second && self.level.is_second();
+    /// Adopts the highest reported `transaction.version` for the next transaction.
+    fn adopt_transaction_version(&mut self, is_first: bool) {
+        let was_v2 = self.level.is_v2();
+        self.level.now = self.level.reported;
+        // Bump the epoch on an upgrade to level 2, so that late writes of the last transaction cannot join the next.
+        self.needs_epoch |= !is_first && !was_v2 && self.level.is_v2();
     }
 
-    /// A transaction has ended.
+    /// Resets the state after a transaction has been committed or aborted.
     fn complete(&mut self) {
-        self.state = if self.needs_epoch { State::Initializing } else { State::Ready };
+        self.transition_to(if self.needs_epoch { State::Initializing } else { State::Ready });
         self.error = None;
         self.needs_epoch = false;
         self.is_started = false;
@@ -188,24 +220,25 @@ impl Transactions {
 
 impl Producer {
     fn transactions_mut(&mut self) -> &mut Transactions {
-        self.transactions.as_deref_mut().expect("only a transactional producer comes here")
+        self.transactions.as_deref_mut().expect("only a transactional producer has transaction state")
     }
 
-    /// `transactional.id`, which its produce requests name.
+    /// Returns the producer's `transactional.id`, which its Produce requests include.
     pub fn transactional_id(&self) -> Option<Arc<str>> {
         self.transactions.as_ref().map(|transactions| transactions.id.clone())
     }
 
-    /// The version of Produce that it uses where a broker knows this one: with the newest, leaders add partitions themselves.
+    /// Returns the Produce version to use, given the newest version that both sides support. The versions in which
+    /// leaders add partitions to the transaction need `transaction.version` 2.
     pub(super) fn produce_version(&self, known: i16) -> i16 {
         use crate::messages::produce::ADDS_PARTITIONS;
         match &self.transactions {
-            Some(transactions) if !transactions.level.is_second() => known.min(ADDS_PARTITIONS - 1),
+            Some(transactions) if !transactions.level.is_v2() => known.min(ADDS_PARTITIONS - 1),
             _ => known,
         }
     }
 
-    /// Why its application may not send now.
+    /// Returns the error that `send()` fails with in the current transaction state, if any.
     pub(super) fn refuses_send(&self) -> Option<ClientError> {
         let transactions = self.transactions.as_deref()?;
         match transactions.error {
@@ -216,7 +249,7 @@ impl Producer {
         }
     }
 
-    /// Its application sends to a partition.
+    /// Adds the partition of a send to the transaction, or queues it for AddPartitionsToTxn.
     pub(super) fn add_to_transaction(&mut self, partition: TopicPartition) {
         let Some(transactions) = &mut self.transactions else { return };
         let partitions = &mut transactions.partitions;
@@ -226,7 +259,7 @@ impl Producer {
         {
             return;
         }
-        if transactions.level.is_second() {
+        if transactions.level.is_v2() {
             partitions.added.push(partition);
             transactions.is_started = true;
         } else {
@@ -234,23 +267,24 @@ impl Producer {
         }
     }
 
-    /// Whether it cannot go on without a coordinator that it does not know.
+    /// Whether the producer is waiting to find a coordinator.
     pub(super) fn looks_for_coordinator(&self) -> bool {
         self.transactions.as_ref().is_some_and(|transactions| transactions.requests.looks_for_coordinator())
     }
 
-    /// Lets its application and its transaction go on. Returns whether batches may be sent, and when to look again if not.
+    /// Runs the application's queued calls and sends the next coordinator request. If batches must not be sent now,
+    /// returns the time to try again as an error.
     pub(super) fn run_transactions(&mut self, env: &mut crate::node::Env<'_>) -> Result<(), Time> {
         if self.transactions.is_none() {
             return Ok(());
         }
         self.resolve(env);
-        self.give_up_call(env);
+        self.time_out_call(env);
         loop {
             self.run_application(env);
-            let may_send = self.ask_next(env);
-            if !self.application_may_go_on() {
-                // It may have sent to a topic that is not known.
+            let may_send = self.send_next_request(env);
+            if !self.application_can_run() {
+                // The application may have sent to a topic that has no metadata yet.
                 self.client.maybe_update_metadata(env);
                 return may_send;
             }

@@ -1,11 +1,14 @@
-//! What a transactional producer asks coordinators, one request at a time (`TxnRequestHandler`, and `Sender` as far as it sends them).
+//! A transactional producer's requests to its coordinators, sent one at a time (`TxnRequestHandler`, and the part of
+//! `Sender` that sends them).
 //!
-//! 1. The order: FindCoordinator, InitProducerId, partitions and offsets, EndTxn, InitProducerId for a new epoch.
-//! 2. Who does not know the coordinator asks for it, and then again what he wanted.
-//! 3. What is asked again waits for `retry.backoff.ms` first, but 20 ms if the coordinator is still busy with the last transaction.
-//!    Nothing else is sent meanwhile: in Kafka the thread sleeps.
+//! 1. The priority order is FindCoordinator, InitProducerId, partitions and offsets, EndTxn, and InitProducerId for an
+//!    epoch bump.
+//! 2. If the coordinator is unknown, the producer sends FindCoordinator and then retries the original request.
+//! 3. A retry waits for `retry.backoff.ms`, or for 20 ms if the coordinator is still completing the previous
+//!    transaction. Nothing else is sent during the back-off, because Kafka's sender thread sleeps.
 //!
-//! Left out: while the connection to a coordinator cannot be opened again Kafka asks who he is as fast as it is answered, here once.
+//! Left out: during the reconnect back-off for a coordinator, Kafka repeats FindCoordinator without a pause, but this
+//! producer sends it only once.
 
 use super::calls::Operation;
 use super::{Producer, State, Transactions};
@@ -26,138 +29,140 @@ use crate::note::{ClientNote, Note};
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
-/// How long it waits for a coordinator that is busy with its last transaction (`ADD_PARTITIONS_RETRY_BACKOFF_MS`).
+/// The back-off while the coordinator completes the previous transaction (`ADD_PARTITIONS_RETRY_BACKOFF_MS`).
 const SHORT_BACKOFF: Micros = Micros(20_000);
 
-/// The first version of FindCoordinator that asks for coordinators of transactions.
+/// The first version of FindCoordinator that supports transaction coordinators.
 const OF_TRANSACTIONS: i16 = 1;
 
-/// What is asked.
+/// The kind and content of a coordinator request.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) enum Ask {
-    /// Who coordinates this.
+pub(super) enum RequestBody {
+    /// FindCoordinator for this group id or transactional id.
     Find(CoordinatorType, Arc<str>),
-    /// Id and epoch; `raises`: an epoch after the one that it has.
-    Init { raises: bool },
-    /// These belong to the transaction.
+    /// InitProducerId. `bumps_epoch` is true if the request bumps the epoch of the current producer id.
+    Init { bumps_epoch: bool },
+    /// AddPartitionsToTxn for these partitions.
     AddPartitions(Vec<TopicPartition>),
-    /// So do the offsets of this group. They are committed next.
+    /// AddOffsetsToTxn for this group. TxnOffsetCommit with these offsets follows.
     AddOffsets(ConsumerGroupMetadata, Vec<OffsetCommitPartition>),
-    /// Commit them with the transaction.
+    /// TxnOffsetCommit with these offsets.
     CommitOffsets(ConsumerGroupMetadata, Vec<OffsetCommitPartition>),
-    /// The end; `is_second`: by the second level of `transaction.version`.
-    End { committed: bool, is_second: bool },
+    /// EndTxn. `is_v2` is true if the transaction uses `transaction.version` 2.
+    End { committed: bool, is_v2: bool },
 }
 
-/// A request that is to be sent, or is in flight.
+/// A coordinator request that is queued or in flight.
 #[derive(Clone, Debug)]
-pub(super) struct Job {
-    pub(super) ask: Ask,
-    /// What ends with its answer.
+pub(super) struct TxnRequest {
+    pub(super) body: RequestBody,
+    /// The application's operation that the response completes, if any.
     pub(super) operation: Option<Operation>,
-    /// How long it rests before it is sent again.
-    rests: Option<Rest>,
-    /// Whether it was sent before.
+    /// The back-off to wait for before the request is retried.
+    backoff: Option<RetryBackoff>,
+    /// Whether the request has been sent before.
     is_repeated: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Rest {
+pub(super) enum RetryBackoff {
     /// `retry.backoff.ms`.
     Usual,
-    /// The coordinator will be free in a moment.
+    /// At most `SHORT_BACKOFF`, because the coordinator is about to complete the previous transaction.
     Short,
 }
 
-impl Job {
-    pub(super) fn new(ask: Ask, operation: Option<Operation>) -> Job {
-        Job { ask, operation, rests: None, is_repeated: false }
+impl TxnRequest {
+    pub(super) fn new(body: RequestBody, operation: Option<Operation>) -> TxnRequest {
+        TxnRequest { body, operation, backoff: None, is_repeated: false }
     }
 
-    /// The same, of what is left to ask.
-    pub(super) fn for_the_rest(self, ask: Ask) -> Job {
-        Job { ask, ..self }
+    /// Returns this request with its content replaced by `body`, the part that must be retried.
+    pub(super) fn with_body(self, body: RequestBody) -> TxnRequest {
+        TxnRequest { body, ..self }
     }
 
-    /// The smaller, the sooner.
+    /// Returns the priority of the request. Lower values are sent first.
     fn priority(&self) -> u8 {
-        match self.ask {
-            Ask::Find(..) => 0,
-            Ask::Init { raises: false } => 1,
-            Ask::AddPartitions(_) | Ask::AddOffsets(..) | Ask::CommitOffsets(..) => 2,
-            Ask::End { .. } => 3,
-            Ask::Init { raises: true } => 4,
+        match self.body {
+            RequestBody::Find(..) => 0,
+            RequestBody::Init { bumps_epoch: false } => 1,
+            RequestBody::AddPartitions(_) | RequestBody::AddOffsets(..) | RequestBody::CommitOffsets(..) => 2,
+            RequestBody::End { .. } => 3,
+            RequestBody::Init { bumps_epoch: true } => 4,
         }
     }
 
     fn api(&self) -> ApiKey {
-        match self.ask {
-            Ask::Find(..) => ApiKey::FindCoordinator,
-            Ask::Init { .. } => ApiKey::InitProducerId,
-            Ask::AddPartitions(_) => ApiKey::AddPartitionsToTxn,
-            Ask::AddOffsets(..) => ApiKey::AddOffsetsToTxn,
-            Ask::CommitOffsets(..) => ApiKey::TxnOffsetCommit,
-            Ask::End { .. } => ApiKey::EndTxn,
+        match self.body {
+            RequestBody::Find(..) => ApiKey::FindCoordinator,
+            RequestBody::Init { .. } => ApiKey::InitProducerId,
+            RequestBody::AddPartitions(_) => ApiKey::AddPartitionsToTxn,
+            RequestBody::AddOffsets(..) => ApiKey::AddOffsetsToTxn,
+            RequestBody::CommitOffsets(..) => ApiKey::TxnOffsetCommit,
+            RequestBody::End { .. } => ApiKey::EndTxn,
         }
     }
 
-    /// The version to use where both sides know this one; none if it does not say what is needed.
-    fn version(&self, known: i16, is_second: bool) -> Option<i16> {
-        Some(match self.ask {
-            Ask::Find(CoordinatorType::Transaction, _) => return (known >= OF_TRANSACTIONS).then_some(known),
-            Ask::AddPartitions(_) => known.min(add_partitions_to_txn::LAST_OF_PRODUCERS),
-            Ask::CommitOffsets(..) if !is_second => known.min(txn_offset_commit::ADDS_PARTITION - 1),
-            Ask::End { is_second: false, .. } => known.min(end_txn::BUMPS_EPOCH - 1),
+    /// Returns the API version to use, given the newest that both sides support, or `None` if that one is too old.
+    fn version(&self, known: i16, is_v2: bool) -> Option<i16> {
+        Some(match self.body {
+            RequestBody::Find(CoordinatorType::Transaction, _) => {
+                return (known >= OF_TRANSACTIONS).then_some(known);
+            }
+            RequestBody::AddPartitions(_) => known.min(add_partitions_to_txn::LAST_OF_PRODUCERS),
+            RequestBody::CommitOffsets(..) if !is_v2 => known.min(txn_offset_commit::ADDS_PARTITION - 1),
+            RequestBody::End { is_v2: false, .. } => known.min(end_txn::BUMPS_EPOCH - 1),
             _ => known,
         })
     }
 }
 
-/// What is to be asked, and of whom.
+/// A transactional producer's queue of coordinator requests, and the coordinators that it knows.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Requests {
-    waiting: Vec<Job>,
-    /// The next one, while it cannot be sent yet.
-    held: Option<Job>,
-    pub(super) in_flight: Option<(CallId, Job)>,
-    /// Nothing is asked before.
-    rests_until: Time,
+    waiting: Vec<TxnRequest>,
+    /// The next request, while it waits for a connection or a back-off.
+    held: Option<TxnRequest>,
+    pub(super) in_flight: Option<(CallId, TxnRequest)>,
+    /// The end of the current back-off. No request is sent earlier.
+    backoff_until: Time,
     /// The coordinator of the transactional id.
     pub(super) coordinator: Option<NodeId>,
-    /// That of the group whose offsets were sent last.
+    /// The group whose offsets were sent last, and its coordinator.
     pub(super) of_group: Option<(Arc<str>, NodeId)>,
 }
 
 impl Requests {
-    pub(super) fn add(&mut self, job: Job) {
+    pub(super) fn add(&mut self, job: TxnRequest) {
         self.waiting.push(job);
     }
 
-    /// Asks again after a rest.
-    pub(super) fn again(&mut self, job: Job, rest: Rest) {
-        self.waiting.push(Job { rests: Some(rest), ..job });
+    /// Queues a request for a retry after a back-off.
+    pub(super) fn retry(&mut self, job: TxnRequest, delay: RetryBackoff) {
+        self.waiting.push(TxnRequest { backoff: Some(delay), ..job });
     }
 
-    /// The next one, if it could not be sent yet, waits with the others again.
+    /// Moves the `held` request, if there is one, back into the queue.
     pub(super) fn release_held(&mut self) {
         self.waiting.extend(self.held.take());
     }
 
-    /// Whether it asks, or is to ask, who coordinates something.
+    /// Whether a FindCoordinator request is queued or in flight.
     pub(super) fn looks_for_coordinator(&self) -> bool {
         let in_flight = self.in_flight.as_ref().map(|(_, job)| job);
         let mut all = self.waiting.iter().chain(&self.held).chain(in_flight);
-        all.any(|job| matches!(job.ask, Ask::Find(..)))
+        all.any(|job| matches!(job.body, RequestBody::Find(..)))
     }
 
-    /// Where the first is that is to be sent; of several alike the oldest.
+    /// Returns the index of the next request to send: the oldest of those with the highest priority.
     fn first(&self) -> Option<usize> {
         (0..self.waiting.len()).min_by_key(|place| self.waiting[*place].priority())
     }
 
-    fn coordinator_of(&self, job: &Job) -> Option<NodeId> {
-        match &job.ask {
-            Ask::CommitOffsets(group, _) => {
+    fn coordinator_of(&self, job: &TxnRequest) -> Option<NodeId> {
+        match &job.body {
+            RequestBody::CommitOffsets(group, _) => {
                 self.of_group.as_ref().filter(|(known, _)| *known == group.group).map(|(_, node)| *node)
             }
             _ => self.coordinator,
@@ -166,7 +171,7 @@ impl Requests {
 }
 
 impl Transactions {
-    /// The coordinator is to be told of the partitions that were sent to for the first time.
+    /// Queues AddPartitionsToTxn for the partitions that are new in this transaction.
     pub(super) fn add_new_partitions(&mut self) {
         if self.partitions.new.is_empty() {
             return;
@@ -174,14 +179,14 @@ impl Transactions {
         let new = std::mem::take(&mut self.partitions.new);
         self.partitions.pending.extend(new);
         let all = self.partitions.pending.clone();
-        self.requests.add(Job::new(Ask::AddPartitions(all), None));
+        self.requests.add(TxnRequest::new(RequestBody::AddPartitions(all), None));
     }
 
-    /// The coordinator that answers this is not known, or not any more: asks for it first.
-    pub(super) fn look_up_for(&mut self, job: &Job) {
-        let (kind, key) = match &job.ask {
-            Ask::Find(..) => return,
-            Ask::CommitOffsets(group, _) => {
+    /// Forgets the coordinator that `job` goes to, and queues a FindCoordinator request for it.
+    pub(super) fn find_coordinator_for(&mut self, job: &TxnRequest) {
+        let (kind, key) = match &job.body {
+            RequestBody::Find(..) => return,
+            RequestBody::CommitOffsets(group, _) => {
                 self.requests.of_group = None;
                 (CoordinatorType::Group, group.group.clone())
             }
@@ -190,33 +195,33 @@ impl Transactions {
                 (CoordinatorType::Transaction, self.id.clone())
             }
         };
-        let find = Ask::Find(kind, key);
-        if !self.requests.waiting.iter().any(|job| job.ask == find) {
-            self.requests.add(Job::new(find, None));
+        let find = RequestBody::Find(kind, key);
+        if !self.requests.waiting.iter().any(|job| job.body == find) {
+            self.requests.add(TxnRequest::new(find, None));
         }
     }
 
-    fn request(&self, ask: &Ask, producer: Option<ProducerIdAndEpoch>) -> Request {
+    fn request(&self, body: &RequestBody, producer: Option<ProducerIdAndEpoch>) -> Request {
         let transactional_id = self.id.clone();
-        let identity = || producer.expect("it was given an id before");
-        match ask.clone() {
-            Ask::Find(key_type, key) => FindCoordinatorRequest { key, key_type }.into(),
-            Ask::Init { raises } => {
+        let identity = || producer.expect("a transactional producer has an id once it is initialized");
+        match body.clone() {
+            RequestBody::Find(key_type, key) => FindCoordinatorRequest { key, key_type }.into(),
+            RequestBody::Init { bumps_epoch } => {
                 let (transactional_id, timeout) = (Some(transactional_id), self.timeout);
-                let producer = producer.filter(|_| raises);
+                let producer = producer.filter(|_| bumps_epoch);
                 InitProducerIdRequest { transactional_id, timeout, producer }.into()
             }
-            Ask::AddPartitions(partitions) => {
+            RequestBody::AddPartitions(partitions) => {
                 let (producer, verify_only) = (identity(), false);
                 AddPartitionsToTxnRequest { transactional_id, producer, verify_only, partitions }.into()
             }
-            Ask::AddOffsets(group, _) => {
+            RequestBody::AddOffsets(group, _) => {
                 AddOffsetsToTxnRequest { transactional_id, producer: identity(), group: group.group }.into()
             }
-            Ask::CommitOffsets(group, partitions) => {
+            RequestBody::CommitOffsets(group, partitions) => {
                 TxnOffsetCommitRequest { transactional_id, producer: identity(), group, partitions }.into()
             }
-            Ask::End { committed, .. } => {
+            RequestBody::End { committed, .. } => {
                 EndTxnRequest { transactional_id, producer: identity(), committed }.into()
             }
         }
@@ -224,8 +229,9 @@ impl Transactions {
 }
 
 impl Producer {
-    /// Asks the next thing, if nothing is in flight. Returns whether batches may be sent, and when to look again if not.
-    pub(super) fn ask_next(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
+    /// Sends the next coordinator request, if none is in flight. If batches must not be sent now, returns the time to
+    /// try again as an error.
+    pub(super) fn send_next_request(&mut self, env: &mut Env<'_>) -> Result<(), Time> {
         loop {
             self.fail_batches(env);
             let transactions = self.transactions_mut();
@@ -233,24 +239,24 @@ impl Producer {
             if transactions.requests.in_flight.is_some() {
                 return Err(Time::NEVER);
             }
-            if transactions.requests.rests_until > env.now {
-                return Err(transactions.requests.rests_until);
+            if transactions.requests.backoff_until > env.now {
+                return Err(transactions.requests.backoff_until);
             }
             let rule = transactions.rules.transaction_flush;
             let has_batches = is_completing && self.has_batches();
             self.accumulator.is_flushing =
                 rule.flushes(self.accumulator.is_flushing, is_completing, has_batches);
-            let Some(job) = self.next_job(env) else {
+            let Some(job) = self.next_request(env) else {
                 let ends = self.transactions_mut().state == State::FatalError;
                 return if ends { Err(Time::NEVER) } else { Ok(()) };
             };
-            if let Some(later) = self.ask(job, env) {
+            if let Some(later) = self.dispatch(job, env) {
                 return Err(later);
             }
         }
     }
 
-    fn next_job(&mut self, env: &mut Env<'_>) -> Option<Job> {
+    fn next_request(&mut self, env: &mut Env<'_>) -> Option<TxnRequest> {
         let has_batches = self.has_batches();
         let transactions = self.transactions_mut();
         if let Some(held) = transactions.requests.held.take() {
@@ -259,12 +265,12 @@ impl Producer {
         transactions.add_new_partitions();
         loop {
             let first = transactions.requests.first()?;
-            let is_end = matches!(transactions.requests.waiting[first].ask, Ask::End { .. });
+            let is_end = matches!(transactions.requests.waiting[first].body, RequestBody::End { .. });
             if is_end && has_batches {
                 return None;
             }
             let job = transactions.requests.waiting.remove(first);
-            let is_find = matches!(job.ask, Ask::Find(..));
+            let is_find = matches!(job.body, RequestBody::Find(..));
             if let Some(error) = transactions.error.filter(|_| transactions.has_error())
                 && !(is_find && transactions.state == State::AbortableError)
             {
@@ -282,9 +288,10 @@ impl Producer {
         }
     }
 
-    /// Sends a request, or does first what it takes. Returns when to look again if it has to wait.
-    fn ask(&mut self, mut job: Job, env: &mut Env<'_>) -> Option<Time> {
-        let is_find = matches!(job.ask, Ask::Find(..));
+    /// Sends a coordinator request, or first finds the coordinator, connects or backs off. Returns when to try again if
+    /// the producer has to wait.
+    fn dispatch(&mut self, mut job: TxnRequest, env: &mut Env<'_>) -> Option<Time> {
+        let is_find = matches!(job.body, RequestBody::Find(..));
         let to = if is_find {
             let Some(node) = self.client.least_loaded_node(env) else {
                 self.transactions_mut().requests.held = Some(job);
@@ -295,8 +302,8 @@ impl Producer {
             Route { node, channel: Channel::Coordinator }
         } else {
             let transactions = self.transactions_mut();
-            transactions.look_up_for(&job);
-            transactions.requests.again(job, Rest::Usual);
+            transactions.find_coordinator_for(&job);
+            transactions.requests.retry(job, RetryBackoff::Usual);
             return None;
         };
         match self.client.ready(to, env) {
@@ -307,54 +314,62 @@ impl Producer {
             }
             Readiness::NotBefore(at) => {
                 let transactions = self.transactions_mut();
-                transactions.look_up_for(&job);
-                transactions.requests.again(job, Rest::Usual);
-                transactions.requests.rests_until = at;
+                transactions.find_coordinator_for(&job);
+                transactions.requests.retry(job, RetryBackoff::Usual);
+                transactions.requests.backoff_until = at;
                 return Some(at);
             }
         }
-        if let Some(rest) = job.rests.take() {
+        if let Some(delay) = job.backoff.take() {
             let usual = self.config.retry_backoff;
-            let rest = if rest == Rest::Short { usual.min(SHORT_BACKOFF) } else { usual };
-            if rest > Micros::ZERO {
+            let delay = if delay == RetryBackoff::Short { usual.min(SHORT_BACKOFF) } else { usual };
+            if delay > Micros::ZERO {
                 let requests = &mut self.transactions_mut().requests;
-                requests.rests_until = env.now + rest;
+                requests.backoff_until = env.now + delay;
                 requests.held = Some(job);
-                return Some(env.now + rest);
+                return Some(env.now + delay);
             }
         }
-        self.send_job(to, job, env)
+        self.send_request(to, job, env)
     }
 
-    fn send_job(&mut self, to: Route, job: Job, env: &mut Env<'_>) -> Option<Time> {
-        let raises =
+    fn send_request(&mut self, to: Route, job: TxnRequest, env: &mut Env<'_>) -> Option<Time> {
+        let bumps_epoch =
             self.client.version(to, ApiKey::InitProducerId) >= Some(init_producer_id::CARRIES_PRODUCER);
         let known = self.client.version(to, job.api());
         let producer = self.identity();
         let transactions = self.transactions_mut();
-        if to.channel == Channel::Coordinator && !matches!(job.ask, Ask::CommitOffsets(..)) {
-            transactions.raises = raises;
+        if to.channel == Channel::Coordinator && !matches!(job.body, RequestBody::CommitOffsets(..)) {
+            transactions.bumps_epoch = bumps_epoch;
         }
-        let is_second = transactions.level.is_second();
-        let Some(version) = known.and_then(|known| job.version(known, is_second)) else {
-            // There are brokers that know no transactions.
-            self.end_job(&job, ClientError::Kafka(KafkaError::UnsupportedVersion), env);
+        let is_v2 = transactions.level.is_v2();
+        let Some(version) = known.and_then(|known| job.version(known, is_v2)) else {
+            // Brokers before 0.11 do not support transactions.
+            self.fail_request_fatally(&job, ClientError::Kafka(KafkaError::UnsupportedVersion), env);
             return None;
         };
-        let request = transactions.request(&job.ask, producer);
-        match &job.ask {
-            Ask::Init { .. } if !job.is_repeated => {
+        let request = transactions.request(&job.body, producer);
+        match &job.body {
+            RequestBody::Init { .. } if !job.is_repeated => {
                 let transactional_id = transactions.id.clone();
                 env.note(|| Note::Client(ClientNote::AsksForEpoch { transactional_id }));
             }
-            Ask::AddPartitions(partitions) if !job.is_repeated => {
+            RequestBody::AddPartitions(partitions) if !job.is_repeated => {
                 let partitions = partitions.clone();
                 env.note(|| Note::Client(ClientNote::AddsToTransaction { partitions }));
             }
             _ => {}
         }
         let call = self.client.send(to, version, request, true, env);
-        self.transactions_mut().requests.in_flight = Some((call, Job { is_repeated: true, ..job }));
+        let previous = self
+            .transactions_mut()
+            .requests
+            .in_flight
+            .replace((call, TxnRequest { is_repeated: true, ..job }));
+        assert!(
+            previous.is_none(),
+            "a transactional producer must have at most one coordinator request in flight"
+        );
         Some(Time::NEVER)
     }
 }

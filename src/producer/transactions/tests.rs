@@ -1,4 +1,4 @@
-//! A transactional producer, and coordinators that are played by hand.
+//! Tests of a transactional producer against coordinators that the test plays.
 
 use crate::client::testing::{Sent, broker, orders};
 use crate::command::{ClientError, Command, Delivery, TransactionCall, TransactionCommand};
@@ -30,16 +30,16 @@ fn call(bench: &mut ProducerBench, command: TransactionCommand) {
     bench.command(Command::Transaction(command));
 }
 
-/// What the calls since the last look have come to.
-fn told(bench: &mut ProducerBench) -> Vec<(TransactionCall, Result<(), ClientError>)> {
-    let told = bench.delivered.drain(..).map(|delivery| match delivery {
+/// Returns the results of the transactional calls that have returned since this function was last called.
+fn call_results(bench: &mut ProducerBench) -> Vec<(TransactionCall, Result<(), ClientError>)> {
+    let call_results = bench.delivered.drain(..).map(|delivery| match delivery {
         Delivery::Transaction { call, result } => (call, result),
         other => panic!("no call: {other:?}"),
     });
-    told.collect()
+    call_results.collect()
 }
 
-/// Answers that this node is the coordinator, and lets the rest pass before it is asked.
+/// Responds to FindCoordinator with `node`, and advances time past the retry back-off.
 fn find(bench: &mut ProducerBench, node: i32) {
     let sent = bench.take(ApiKey::FindCoordinator);
     bench.answer(&sent, FindCoordinatorResponse { coordinator: Ok(broker(node)) });
@@ -51,7 +51,7 @@ fn give(bench: &mut ProducerBench, producer: ProducerIdAndEpoch) {
     bench.answer(&sent, InitProducerIdResponse { producer: Ok(producer) });
 }
 
-/// Answers AddPartitionsToTxn; returns what was added.
+/// Responds to AddPartitionsToTxn. Returns the partitions of the request.
 fn add(bench: &mut ProducerBench, error: Option<KafkaError>) -> Vec<i32> {
     let sent = bench.take(ApiKey::AddPartitionsToTxn);
     let Request::AddPartitionsToTxn(request) = &sent.request else { panic!("{sent:?}") };
@@ -62,7 +62,7 @@ fn add(bench: &mut ProducerBench, error: Option<KafkaError>) -> Vec<i32> {
     added
 }
 
-/// Answers EndTxn; returns whether it was to commit.
+/// Responds to EndTxn. Returns whether the request was a commit.
 fn end(bench: &mut ProducerBench, result: Result<Option<ProducerIdAndEpoch>, KafkaError>) -> bool {
     let sent = bench.take(ApiKey::EndTxn);
     let Request::EndTxn(request) = &sent.request else { panic!("{sent:?}") };
@@ -75,10 +75,10 @@ fn initialize(bench: &mut ProducerBench) {
     call(bench, TransactionCommand::Init);
     find(bench, 2);
     give(bench, (7, 0));
-    assert_eq!(told(bench), [(TransactionCall::Init, Ok(()))]);
+    assert_eq!(call_results(bench), [(TransactionCall::Init, Ok(()))]);
 }
 
-/// A producer in a transaction, of which one record is sent to partition 0 and added.
+/// Returns a producer in a transaction that has added partition 0 and sent one record to it.
 fn in_transaction(release: &str) -> ProducerBench {
     in_transaction_with(release, AT_ONCE)
 }
@@ -91,11 +91,11 @@ fn in_transaction_with(release: &str, settings: &[(&str, &str)]) -> ProducerBenc
     bench.answer_metadata(&[1, 2], &[(Some(1), 0), (Some(1), 0), (Some(2), 0)]);
     assert_eq!(bench.waiting(ApiKey::Produce), 0, "its coordinator must know of it first");
     assert_eq!(add(&mut bench, None), [0]);
-    assert_eq!(told(&mut bench), [(TransactionCall::Begin, Ok(()))]);
+    assert_eq!(call_results(&mut bench), [(TransactionCall::Begin, Ok(()))]);
     bench
 }
 
-/// Id, epoch and sequence number of a request's only batch, which belongs to a transaction.
+/// Returns the producer id, epoch and sequence number of a request's only batch, which must be transactional.
 fn numbers(sent: &Sent) -> (i64, i16, i32) {
     let Request::Produce(request) = &sent.request else { panic!("{sent:?}") };
     assert_eq!(request.transactional_id.as_deref(), Some("app"));
@@ -118,16 +118,16 @@ fn a_commit_waits_for_every_batch() {
         assert_eq!(bench.waiting(ApiKey::EndTxn), 0, "{release}: a batch is in flight");
         assert_eq!(ack(&mut bench, 0), (7, 0, 0), "{release}");
         assert_eq!(acked(&mut bench), [(1, Some(0))]);
-        // What the application does next waits for the end.
+        // The application's next calls wait until the commit returns.
         call(&mut bench, TransactionCommand::Begin);
         send(&mut bench, 2, 0);
         assert!(end(&mut bench, Ok(None)), "{release}");
         assert_eq!(
-            told(&mut bench),
+            call_results(&mut bench),
             [(TransactionCall::Commit, Ok(())), (TransactionCall::Begin, Ok(()))],
             "{release}"
         );
-        // The coordinator is busy with the markers of the first for a while.
+        // The coordinator is still writing the markers of the first transaction.
         add(&mut bench, Some(KafkaError::ConcurrentTransactions));
         bench.advance(19);
         assert_eq!(bench.waiting(ApiKey::AddPartitionsToTxn), 0, "{release}");
@@ -149,14 +149,14 @@ fn an_abort_fails_what_was_never_sent() {
         ack(&mut bench, 0);
         acked(&mut bench);
         assert!(!end(&mut bench, Ok(None)), "{release}");
-        assert_eq!(told(&mut bench), [(TransactionCall::Abort, Ok(()))], "{release}");
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Abort, Ok(()))], "{release}");
     }
 }
 
 #[test]
-fn a_producer_with_a_stale_epoch_is_told_what_was_measured() {
+fn a_producer_with_a_stale_epoch_gets_the_errors_measured_on_kafka() {
     let because = ClientError::Because(KafkaError::ProducerFenced);
-    // What throws send, commit, abort, begin, and another send.
+    // The errors of a send, a commit, an abort, a begin, and a second send.
     for (release, expected) in [
         ("0.11.0", [FENCED, because, because, because, because]),
         ("2.4", [FENCED, FENCED, FENCED, FENCED, because]),
@@ -177,7 +177,7 @@ fn a_producer_with_a_stale_epoch_is_told_what_was_measured() {
         let calls = [TransactionCall::Commit, TransactionCall::Abort, TransactionCall::Begin];
         let thrown: Vec<_> =
             calls.into_iter().zip(&expected[1..]).map(|(call, error)| (call, Err(*error))).collect();
-        assert_eq!(told(&mut bench), thrown, "{release}");
+        assert_eq!(call_results(&mut bench), thrown, "{release}");
         send(&mut bench, 2, 0);
         assert_eq!(failed(&mut bench), [(2, expected[4], false)], "{release}");
     }
@@ -205,7 +205,7 @@ fn a_coordinator_that_moved_is_looked_up_again() {
         find(&mut bench, 2);
         assert_eq!(bench.sent.back().map(|sent| sent.to), Some(NodeId(2)), "{release}");
         assert!(end(&mut bench, Ok(None)), "{release}");
-        assert_eq!(told(&mut bench), [(TransactionCall::Commit, Ok(()))], "{release}");
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Commit, Ok(()))], "{release}");
     }
 }
 
@@ -221,34 +221,34 @@ fn a_call_that_timed_out_is_made_again() {
         let mut bench = producer(release, &[ID]);
         call(&mut bench, TransactionCommand::Init);
         let _ = bench.take(ApiKey::FindCoordinator);
-        // Nobody answers for a minute, and its request.timeout.ms is over twice.
+        // No response arrives for a minute, which is twice `request.timeout.ms`.
         bench.advance(60_000);
         let timed_out = (TransactionCall::Init, Err(ClientError::TimedOut));
-        assert_eq!(told(&mut bench), [timed_out], "{release}");
+        assert_eq!(call_results(&mut bench), [timed_out], "{release}");
         bench.advance(1_000);
         while bench.waiting(ApiKey::FindCoordinator) > 0 {
             find(&mut bench, 2);
         }
         give(&mut bench, (7, 0));
-        assert_eq!(told(&mut bench), [], "{release}: nobody waits for it");
+        assert_eq!(call_results(&mut bench), [], "{release}: nobody waits for it");
         if begins.is_err() {
             call(&mut bench, TransactionCommand::Begin);
-            assert_eq!(told(&mut bench), [(TransactionCall::Begin, begins)], "{release}");
+            assert_eq!(call_results(&mut bench), [(TransactionCall::Begin, begins)], "{release}");
         }
         call(&mut bench, TransactionCommand::Init);
-        assert_eq!(told(&mut bench), [(TransactionCall::Init, repeats)], "{release}");
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Init, repeats)], "{release}");
         call(&mut bench, TransactionCommand::Begin);
-        assert_eq!(told(&mut bench), [(TransactionCall::Begin, Ok(()))], "{release}");
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Begin, Ok(()))], "{release}");
     }
-    // Before, nothing ends it.
+    // Before 2.0, `initTransactions()` never times out.
     let mut bench = producer("1.1", &[ID]);
     call(&mut bench, TransactionCommand::Init);
     bench.advance(200_000);
-    assert_eq!(told(&mut bench), []);
+    assert_eq!(call_results(&mut bench), []);
 }
 
 #[test]
-fn a_batch_that_expires_after_a_retry_costs_the_epoch_or_the_producer() {
+fn a_batch_that_expires_after_a_retry_bumps_the_epoch_or_is_fatal() {
     for (release, goes_on) in [("2.4", false), ("2.8", true), ("4.4", true)] {
         let mut bench = in_transaction_with(
             release,
@@ -263,18 +263,18 @@ fn a_batch_that_expires_after_a_retry_costs_the_epoch_or_the_producer() {
         call(&mut bench, TransactionCommand::Abort);
         if !goes_on {
             let because = ClientError::Because(KafkaError::RequestTimedOut);
-            assert_eq!(told(&mut bench), [(TransactionCall::Abort, Err(because))], "{release}");
+            assert_eq!(call_results(&mut bench), [(TransactionCall::Abort, Err(because))], "{release}");
             continue;
         }
         assert!(!end(&mut bench, Ok(None)), "{release}");
         let sent = bench.take(ApiKey::InitProducerId);
         let Request::InitProducerId(request) = &sent.request else { panic!("{sent:?}") };
         assert_eq!(request.producer, Some((7, 0)), "{release}: it wants the epoch after its own");
-        assert_eq!(told(&mut bench), [], "{release}");
+        assert_eq!(call_results(&mut bench), [], "{release}");
         bench.answer(&sent, InitProducerIdResponse { producer: Ok((7, 1)) });
         call(&mut bench, TransactionCommand::Begin);
         assert_eq!(
-            told(&mut bench),
+            call_results(&mut bench),
             [(TransactionCall::Abort, Ok(())), (TransactionCall::Begin, Ok(()))],
             "{release}"
         );
@@ -310,9 +310,9 @@ fn offsets_alone_make_a_transaction() {
         call(&mut bench, TransactionCommand::Commit);
         assert!(end(&mut bench, Ok(None)), "{release}");
         let calls = [TransactionCall::Begin, TransactionCall::SendOffsets, TransactionCall::Commit];
-        assert_eq!(told(&mut bench), calls.map(|call| (call, Ok(()))), "{release}");
+        assert_eq!(call_results(&mut bench), calls.map(|call| (call, Ok(()))), "{release}");
     }
-    // Who is no member any more can only abort.
+    // A producer whose consumer is no longer a group member can only abort.
     let mut bench = producer("2.8", &[ID]);
     initialize(&mut bench);
     call(&mut bench, TransactionCommand::Begin);
@@ -325,25 +325,25 @@ fn offsets_alone_make_a_transaction() {
     assert!(!end(&mut bench, Ok(None)));
     let refused = Err(ClientError::Kafka(KafkaError::IllegalGeneration));
     assert_eq!(
-        told(&mut bench)[1..],
+        call_results(&mut bench)[1..],
         [(TransactionCall::SendOffsets, refused), (TransactionCall::Abort, Ok(()))]
     );
 }
 
 #[test]
-fn an_empty_transaction_asks_nobody() {
+fn an_empty_transaction_sends_no_request() {
     let mut bench = producer("3.9", &[ID]);
     initialize(&mut bench);
     for last in [TransactionCommand::Commit, TransactionCommand::Abort] {
         call(&mut bench, TransactionCommand::Begin);
         call(&mut bench, last.clone());
-        assert_eq!(told(&mut bench), [(TransactionCall::Begin, Ok(())), (last.call(), Ok(()))]);
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Begin, Ok(())), (last.call(), Ok(()))]);
     }
     assert!(bench.sent.is_empty(), "{:?}", bench.sent);
 }
 
 #[test]
-fn with_the_second_level_leaders_add_partitions_and_each_end_brings_an_epoch() {
+fn with_transaction_version_2_leaders_add_partitions_and_end_txn_bumps_the_epoch() {
     let mut bench = producer("4.4", AT_ONCE);
     bench.transaction_version = 2;
     initialize(&mut bench);
@@ -365,11 +365,11 @@ fn with_the_second_level_leaders_add_partitions_and_each_end_brings_an_epoch() {
 }
 
 #[test]
-fn a_new_level_begins_with_an_epoch_of_its_own() {
+fn an_upgrade_of_transaction_version_bumps_the_epoch() {
     let mut bench = in_transaction("4.4");
     ack(&mut bench, 0);
     bench.delivered.clear();
-    bench.node.transactions.as_mut().expect("it has transactions").level.told = 2;
+    bench.node.transactions.as_mut().expect("it has transactions").level.reported = 2;
     call(&mut bench, TransactionCommand::Commit);
     let sent = bench.take(ApiKey::EndTxn);
     assert_eq!(sent.version, 4, "it ends as it began");
@@ -382,34 +382,34 @@ fn a_new_level_begins_with_an_epoch_of_its_own() {
 }
 
 #[test]
-fn what_does_not_fit_the_state_is_refused() {
+fn a_call_in_the_wrong_state_fails() {
     let mut bench = producer("2.8", &[ID]);
     send(&mut bench, 1, 0);
     bench.answer_metadata(&[1, 2], &[(Some(1), 0), (Some(1), 0), (Some(2), 0)]);
     assert_eq!(failed(&mut bench), [(1, ClientError::IllegalState, false)]);
     call(&mut bench, TransactionCommand::Begin);
-    assert_eq!(told(&mut bench), [(TransactionCall::Begin, Err(ClientError::IllegalState))]);
+    assert_eq!(call_results(&mut bench), [(TransactionCall::Begin, Err(ClientError::IllegalState))]);
     initialize(&mut bench);
     send(&mut bench, 2, 0);
     assert_eq!(failed(&mut bench), [(2, ClientError::IllegalState, false)]);
     let mut plain = producer("2.8", &[]);
     call(&mut plain, TransactionCommand::Init);
-    assert_eq!(told(&mut plain), [(TransactionCall::Init, Err(ClientError::IllegalState))]);
+    assert_eq!(call_results(&mut plain), [(TransactionCall::Init, Err(ClientError::IllegalState))]);
 }
 
 #[test]
-fn where_nobody_knows_transactions_the_first_call_says_so() {
+fn init_transactions_fails_if_the_client_or_the_broker_is_too_old() {
     let unsupported = Err(ClientError::Kafka(KafkaError::UnsupportedVersion));
     let mut bench = producer("0.10.2", &[]);
     call(&mut bench, TransactionCommand::Init);
-    assert_eq!(told(&mut bench), [(TransactionCall::Init, unsupported)]);
+    assert_eq!(call_results(&mut bench), [(TransactionCall::Init, unsupported)]);
     let mut bench = producer_among("2.8", Era::parse("0.10.2").expect("a release"), &[ID]);
     call(&mut bench, TransactionCommand::Init);
-    assert_eq!(told(&mut bench), [(TransactionCall::Init, unsupported)]);
+    assert_eq!(call_results(&mut bench), [(TransactionCall::Init, unsupported)]);
 }
 
 #[test]
-fn a_send_that_was_too_large_costs_the_transaction_from_3_2_on() {
+fn a_send_that_was_too_large_fails_the_transaction_from_3_2_on() {
     for (release, expected) in [("3.1", Ok(())), ("3.2", Err(KafkaError::MessageTooLarge))] {
         let mut bench = in_transaction(release);
         ack(&mut bench, 0);
@@ -422,6 +422,6 @@ fn a_send_that_was_too_large_costs_the_transaction_from_3_2_on() {
             assert!(end(&mut bench, Ok(None)), "{release}");
         }
         let expected = expected.map_err(ClientError::Because);
-        assert_eq!(told(&mut bench), [(TransactionCall::Commit, expected)], "{release}");
+        assert_eq!(call_results(&mut bench), [(TransactionCall::Commit, expected)], "{release}");
     }
 }

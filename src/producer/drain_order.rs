@@ -1,6 +1,8 @@
-//! Whose turn it is: which partition goes first after a full request, and which retry need not wait (`RecordAccumulator`).
+//! The drain order of a producer: which partition goes first after a full request, and which retries skip their
+//! back-off (`RecordAccumulator`).
 //!
-//! Left out: the partitions of a broker stand in the order of their names, where Kafka's follow the response to Metadata.
+//! Left out: a broker's partitions are drained in the order of their names, whereas Kafka follows the order of the
+//! Metadata response.
 
 use super::Producer;
 use crate::client::Leader;
@@ -8,12 +10,14 @@ use crate::ids::{BrokerId, NodeId, TopicPartition};
 use crate::node::Env;
 use std::collections::BTreeMap;
 
-/// What is empty as long as no request is full and no batch fails.
+/// The state that decides the drain order. It is empty until a request is full or a batch fails.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Turns {
-    /// The place among the partitions of a broker at which its next request begins (`drainIndex`); `None` stands for all brokers.
+pub(super) struct DrainOrder {
+    /// For each broker, the index of the partition with which its next request starts (`drainIndex`). The key `None` is
+    /// used if all brokers share one index.
     places: BTreeMap<Option<NodeId>, usize>,
-    /// Partitions whose batches back off, and the leader at which they failed, if that was still the one.
+    /// The partitions with batches in back-off, each with the leader at which they failed, if that was still the
+    /// current leader.
     failed_at: BTreeMap<TopicPartition, Option<Leader>>,
 }
 
@@ -28,40 +32,42 @@ impl Producer {
             .collect()
     }
 
-    /// The partition with which the next request to a broker begins, unless it is simply the first.
-    pub(super) fn begin_turn(&mut self, node: NodeId) -> Option<TopicPartition> {
-        if self.turns.places.is_empty() {
+    /// Returns the partition with which the next request to a broker starts, or `None` to start with the first.
+    pub(super) fn first_partition_to_drain(&mut self, node: NodeId) -> Option<TopicPartition> {
+        if self.drain_order.places.is_empty() {
             return None;
         }
         let led = self.led_by(node);
-        let place =
-            self.turns.places.get_mut(&self.client.rules().full_request.is_per_broker().then_some(node))?;
+        let place = self
+            .drain_order
+            .places
+            .get_mut(&self.client.rules().full_request.is_per_broker().then_some(node))?;
         *place = place.checked_rem(led.len())?;
         Some(led[*place])
     }
 
-    /// A request to a broker had no room for the batch of this partition.
-    pub(super) fn end_turn(&mut self, node: NodeId, full_at: TopicPartition, env: &mut Env<'_>) {
+    /// Updates the drain index after a request to `node` had no room for the batch of partition `full_at`.
+    pub(super) fn on_request_full(&mut self, node: NodeId, full_at: TopicPartition, env: &mut Env<'_>) {
         let (rule, led) = (self.client.rules().full_request, self.led_by(node));
         let Some(place) = led.iter().position(|partition| *partition == full_at) else { return };
         let next = env.decide(rule, |rule| rule.next(place)) % led.len();
-        self.turns.places.insert(rule.is_per_broker().then_some(node), next);
+        self.drain_order.places.insert(rule.is_per_broker().then_some(node), next);
     }
 
-    /// A batch has failed at a broker, and backs off.
+    /// Records the leader at which a batch has failed, so that a leader change can end the batch's back-off.
     pub(super) fn watch_leader(&mut self, partition: TopicPartition, broker: BrokerId) {
         if self.client.rules().retry_at_new_leader.ends_back_off() {
             let leader = self.client.metadata.leader(partition).filter(|leader| leader.broker == broker);
-            self.turns.failed_at.insert(partition, leader);
+            self.drain_order.failed_at.insert(partition, leader);
         }
     }
 
     /// Ends the back-off of batches whose partition has a new leader.
     pub(super) fn follow_leaders(&mut self, env: &mut Env<'_>) {
-        if self.turns.failed_at.is_empty() {
+        if self.drain_order.failed_at.is_empty() {
             return;
         }
-        self.turns.failed_at.retain(|partition, former| {
+        self.drain_order.failed_at.retain(|partition, former| {
             let leader = self.client.metadata.leader(*partition).filter(|leader| leader.epoch.is_some());
             if leader.is_some() && leader != *former {
                 for batch in self.accumulator.retries_mut(*partition) {

@@ -1,4 +1,4 @@
-//! A producer that puts several sends into one batch, and one that chooses partitions, among brokers that are played by hand.
+//! Tests of a producer's batching and partitioning, against brokers that the test plays.
 
 use super::tests::{
     ProducerBench, acked, connected, failed, partitions, producer, respond, send, send_records,
@@ -9,13 +9,13 @@ use crate::ids::TopicPartition;
 use crate::messages::{ApiKey, Request};
 use bytes::Bytes;
 
-/// How many records each partition of a request gets.
+/// Returns the number of records for each partition of a Produce request.
 fn counts(sent: &Sent) -> Vec<(i32, u64)> {
     let Request::Produce(request) = &sent.request else { panic!("{sent:?}") };
     request.partitions.iter().map(|(partition, records)| (partition.partition, records.count())).collect()
 }
 
-/// A producer that knows its leaders, and has sent a record after it had lingered.
+/// Returns a producer that knows its leaders and has sent one record after waiting for `linger.ms`.
 fn lingering(settings: &[(&str, &str)]) -> ProducerBench {
     let mut bench = producer("2.8", settings);
     send(&mut bench, 0, 0);
@@ -29,12 +29,12 @@ fn lingering(settings: &[(&str, &str)]) -> ProducerBench {
 }
 
 #[test]
-fn a_batch_waits_for_more_until_its_time_is_over() {
+fn a_batch_waits_for_more_records_until_linger_ms() {
     let mut bench = lingering(&[("linger.ms", "10")]);
     send(&mut bench, 1, 0);
     bench.advance(6);
     send(&mut bench, 2, 0);
-    // What could wait longer goes with what goes to the same broker; partition 2 is led by another.
+    // A lingering batch is sent along with a ready batch for the same broker. Partition 2 has a different leader.
     send(&mut bench, 3, 1);
     send(&mut bench, 4, 2);
     bench.advance(3);
@@ -84,7 +84,7 @@ fn a_send_becomes_as_many_batches_as_it_needs() {
 }
 
 #[test]
-fn who_waits_for_memory_ends_all_other_waiting() {
+fn batches_do_not_linger_while_a_send_waits_for_memory() {
     let settings = [("linger.ms", "1000"), ("buffer.memory", "32768"), ("max.block.ms", "5000")];
     let mut bench = lingering(&settings);
     send(&mut bench, 1, 0);
@@ -94,7 +94,7 @@ fn who_waits_for_memory_ends_all_other_waiting() {
     assert_eq!(counts(&bench.take(ApiKey::Produce)), [(0, 1), (1, 1)]);
 }
 
-/// Sends a record to any partition.
+/// Sends a record without naming a partition.
 fn send_anywhere(bench: &mut ProducerBench, send: u64, key: Option<&'static str>) {
     let key = key.map(|key| Bytes::from_static(key.as_bytes()));
     let record = ProducerRecord { key, value: Some(Bytes::from_static(b"value")), headers: Vec::new() };
@@ -102,7 +102,7 @@ fn send_anywhere(bench: &mut ProducerBench, send: u64, key: Option<&'static str>
     bench.command(Command::Produce { send: SendId(send), partition, records: vec![record] });
 }
 
-/// To which partitions so many records go, each a batch of its own.
+/// Sends six records, each in its own batch, and returns the partitions that they go to.
 fn spread(release: &str, key: Option<&'static str>) -> Vec<i32> {
     let mut bench = connected(release, &[]);
     let mut all = Vec::new();
@@ -128,7 +128,7 @@ fn a_partition_is_chosen_by_key_or_as_the_release_spreads_records() {
 }
 
 #[test]
-fn who_fails_before_a_partition_is_chosen_is_told_of_none() {
+fn a_send_that_fails_before_partitioning_reports_no_partition() {
     let mut bench = producer("2.8", &[("max.block.ms", "1000")]);
     send_anywhere(&mut bench, 1, None);
     bench.advance(1000);
@@ -141,7 +141,7 @@ fn who_fails_before_a_partition_is_chosen_is_told_of_none() {
 }
 
 #[test]
-fn records_that_come_at_once_go_where_each_would_go_alone() {
+fn produce_each_builds_the_same_batches_as_separate_sends() {
     let record = |number: usize| ProducerRecord {
         key: (number % 50 > 40).then(|| Bytes::from(vec![(number / 3) as u8])),
         value: Some(Bytes::from(vec![7; 1 + number * 37 % 90])),

@@ -1,8 +1,14 @@
-//! What a group's leader deals out, and what a member makes of its part (`ConsumerCoordinator.performAssignment`,
-//! `onJoinComplete`).
+//! How the group leader computes the assignment, and how a member applies its share
+//! (`ConsumerCoordinator.performAssignment`, `onJoinComplete`).
+//!
+//! 1. The leader assigns the partitions of all members. With the cooperative protocol it must not assign a partition to
+//!    one member while another still owns it.
+//! 2. A cooperative member revokes the partitions that its new assignment lacks, and then rejoins so that other members
+//!    can get them.
 
-use super::super::assignor::{PartitionRacks, RebalanceProtocol, Subscription, validate_cooperative};
-use super::{Membership, Name, RebalanceEvent, protocol};
+use super::{Membership, Name, RebalanceEvent};
+use crate::consumer::assignor::{PartitionRacks, RebalanceProtocol, Subscription, validate_cooperative};
+use crate::consumer::protocol;
 use crate::ids::{Topic, TopicPartition};
 use crate::messages::join_group::JoinedMember;
 use bytes::Bytes;
@@ -12,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) type MetadataSnapshot = BTreeMap<Topic, Vec<BTreeSet<Option<Name>>>>;
 
 impl Membership {
-    /// It leads these: from now on it watches what they read (`updateGroupSubscription`).
+    /// Makes the leader track the metadata of all topics that `members` subscribe to (`updateGroupSubscription`).
     pub fn watch_group(&mut self, members: &[JoinedMember]) {
         let read = members
             .iter()
@@ -20,21 +26,22 @@ impl Membership {
         self.group_topics = Some(read.flat_map(|subscription| subscription.topics).collect());
     }
 
-    /// What its group reads, while it leads; there or not.
+    /// Returns the topics that the group subscribes to, whether or not they exist. Empty unless this member is the
+    /// leader.
     pub fn group_topics(&self) -> impl Iterator<Item = Topic> {
         self.group_topics.iter().flatten().copied()
     }
 
-    /// Topics have these partitions now. The leader joins anew if that is not what it dealt out. It looks at what its group
-    /// reads, and once it joins at what it reads itself.
+    /// Handles a metadata update. The leader rejoins if the partitions differ from those that it assigned. It compares
+    /// the group's topics, or only its own once it has started to rejoin.
     pub fn on_metadata(&mut self, topics: &PartitionRacks) {
-        let Some(dealt_out) = &self.dealt_out else { return };
+        let Some(assignment_snapshot) = &self.assignment_snapshot else { return };
         let now = self.snapshot(topics);
-        self.topics_differ = now != *dealt_out;
+        self.topics_differ = now != *assignment_snapshot;
     }
 
-    /// The leader decides who reads what (`performAssignment`).
-    pub(super) fn deal_out(
+    /// Runs the selected assignor on the leader, and returns each member's encoded assignment (`performAssignment`).
+    pub(super) fn perform_assignment(
         &mut self,
         members: &[JoinedMember],
         skip_assignment: bool,
@@ -51,10 +58,10 @@ impl Membership {
             subscriptions
                 .push((member.member.clone(), Subscription { instance: member.instance.clone(), ..read }));
         }
-        let dealt_out = self.snapshot(topics);
+        let assignment_snapshot = self.snapshot(topics);
         if skip_assignment {
-            // A static leader that is back: everybody has what he had (KIP-814), and it watches the topics again.
-            (self.dealt_out, self.topics_differ) = (Some(dealt_out), false);
+            // A static leader has returned. Members keep their assignment (KIP-814), and the leader tracks the topics.
+            (self.assignment_snapshot, self.topics_differ) = (Some(assignment_snapshot), false);
             return Ok(Vec::new());
         }
         let state = self.assignor_states.entry(chosen).or_default();
@@ -64,17 +71,17 @@ impl Membership {
         if self.protocol == RebalanceProtocol::Cooperative && is_checked {
             validate_cooperative(&subscriptions, &assigned)?;
         }
-        (self.dealt_out, self.topics_differ) = (Some(dealt_out), false);
+        (self.assignment_snapshot, self.topics_differ) = (Some(assignment_snapshot), false);
         let version = protocol::newest_version(&self.era);
         let bytes =
             |partitions: &Vec<TopicPartition>| protocol::write_assignment(partitions, version, &self.era);
         Ok(assigned.iter().map(|(member, partitions)| (member.clone(), bytes(partitions))).collect())
     }
 
-    /// It has its assignment (`onJoinComplete`).
+    /// Applies the assignment from a SyncGroup response (`onJoinComplete`).
     pub(super) fn complete_join(&mut self, assignment: &Bytes) {
         if self.group_topics.is_none() {
-            (self.dealt_out, self.topics_differ) = (None, false);
+            (self.assignment_snapshot, self.topics_differ) = (None, false);
         }
         let assigned = match assignment.is_empty() {
             true => Vec::new(),
@@ -84,7 +91,7 @@ impl Membership {
             },
         };
         if assigned.iter().any(|partition| !self.topics.contains(&partition.topic)) {
-            // Its application wants others by now.
+            // The application has changed its subscription since the member joined.
             match self.era.rules.unwanted_assignment.throws() {
                 true => self.events.push(RebalanceEvent::Threw("IllegalArgumentException".to_owned())),
                 false => self.rejoin_needed = true,
@@ -107,7 +114,8 @@ impl Membership {
         self.events.push(RebalanceEvent::Assigned(added));
     }
 
-    /// What it watches of the topics of its group. Those that are not there are left out.
+    /// Returns the partitions, and racks if tracked, of the member's and the group's topics. Missing topics are
+    /// omitted.
     fn snapshot(&self, topics: &PartitionRacks) -> MetadataSnapshot {
         let watches = self.era.rules.moved_racks.are_watched(self.settings.rack.is_some());
         let racks = |racks: &Vec<Option<Name>>| racks.iter().filter(|_| watches).cloned().collect();

@@ -1,0 +1,129 @@
+//! When a client sends a Metadata request, and to which broker (`DefaultMetadataUpdater`, `leastLoadedNode`).
+//!
+//! The client chooses the least loaded broker: a connected one with the fewest in-flight requests, else one that it is
+//! connecting to, else the one that it has not tried for the longest time. Up to 2.2 it prefers a new connection to a
+//! busy one (rule `least-loaded`).
+
+use super::{MetadataCall, NetworkClient};
+use crate::client::connections::{Connection, ConnectionState, Route};
+use crate::ids::NodeId;
+use crate::messages::ApiKey;
+use crate::node::{Channel, Env, Purpose};
+use crate::time::Time;
+
+impl NetworkClient {
+    /// Sends a Metadata request if an update is due and a broker is available (`DefaultMetadataUpdater.maybeUpdate`).
+    #[inline]
+    pub fn maybe_update_metadata(&mut self, env: &mut Env<'_>) {
+        if self.metadata_call.is_some() || self.metadata.due_at() > env.now {
+            return;
+        }
+        self.bootstrap.start_timer(env.now);
+        let mut next = self.least_loaded(env);
+        if next.is_none() && !self.waits_for_connection() && self.rebootstrap(env) {
+            next = self.least_loaded(env);
+        }
+        let Some(index) = next else { return };
+        if !self.connections[index].can_send(self.settings.max_in_flight) {
+            self.connect(index, env);
+            return;
+        }
+        let node = self.connections[index].route.node;
+        let version = self.version(node, ApiKey::Metadata).expect("every release supports the Metadata API");
+        let request = self.metadata.request();
+        let call = self.send(node, version, request.into(), true, env);
+        self.metadata_call = Some(MetadataCall { call, node, version });
+    }
+
+    /// Returns the least loaded broker (`leastLoadedNode`) if a request can be sent to it now. Otherwise starts to
+    /// connect to it.
+    pub fn least_loaded_node(&mut self, env: &mut Env<'_>) -> Option<NodeId> {
+        let index = self.least_loaded(env)?;
+        if self.connections[index].can_send(self.settings.max_in_flight) {
+            return Some(self.connections[index].route.node);
+        }
+        self.connect(index, env);
+        None
+    }
+
+    /// Whether a data connection to any known broker is established or being established.
+    pub(super) fn waits_for_connection(&self) -> bool {
+        self.connections.iter().any(|connection| connection.is_open() && self.is_for_data(&connection.route))
+    }
+
+    /// Whether a route is the data connection to a known broker, and not a coordinator connection.
+    pub(super) fn is_for_data(&self, route: &Route) -> bool {
+        route.channel == Channel::Data && self.metadata.nodes().contains(&route.node)
+    }
+
+    /// Returns the connection to use or to open for metadata, or `None` if one is being opened or none is available.
+    fn least_loaded(&mut self, env: &mut Env<'_>) -> Option<usize> {
+        for index in 0..self.metadata.nodes().len() {
+            let node = self.metadata.nodes()[index];
+            self.connection(node.into());
+        }
+        let max_in_flight = self.settings.max_in_flight;
+        let ignores_bootstrap = self.ignores_bootstrap_connections();
+        let known = |index: &usize| {
+            let route = &self.connections[*index].route;
+            self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
+        };
+        let all = || (0..self.connections.len()).filter(known);
+        // Lower is better: the number of in-flight requests if connected, otherwise the time of the last attempt.
+        let ready = |index: &usize| {
+            let connection = &self.connections[*index];
+            connection.can_send(max_in_flight).then_some(connection.in_flight.len() as u64)
+        };
+        let idle = |index: &usize| {
+            let connection = &self.connections[*index];
+            connection.can_connect(env.now).then_some(connection.last_attempt.0)
+        };
+        let rule = self.era.rules.least_loaded;
+        let is_connecting = all().any(|index| self.connections[index].is_connecting());
+        let has_unused = is_connecting || all().any(|index| idle(&index).is_some());
+        let best = all().filter_map(|index| ready(&index)).min();
+        if best.is_some_and(|in_flight| !(has_unused && rule.prefers_new(in_flight))) {
+            let candidates: Vec<usize> = all().filter(|index| ready(index) == best).collect();
+            return Some(choose(&candidates, env));
+        }
+        // A pending ApiVersions request counts as one in-flight request.
+        if is_connecting
+            || (!rule.prefers_new(1) && all().any(|index| self.connections[index].checks_versions()))
+        {
+            return None;
+        }
+        let best = all().filter_map(|index| idle(&index)).min()?;
+        let candidates: Vec<usize> = all().filter(|index| idle(index) == Some(best)).collect();
+        Some(choose(&candidates, env))
+    }
+
+    /// Returns when the client must next try to update its metadata, if no event arrives earlier.
+    #[inline]
+    pub(super) fn next_metadata(&self, now: Time) -> Time {
+        let due_at = self.metadata.due_at();
+        if self.metadata_call.is_some() {
+            return Time::NEVER;
+        }
+        if due_at > now {
+            return due_at;
+        }
+        // The update is due but no broker was available, so try again when the first reconnect back-off ends.
+        let known = |connection: &&Connection| self.is_for_data(&connection.route);
+        let retries = self.connections.iter().filter(known).filter_map(|connection| match connection.state {
+            ConnectionState::Disconnected { retry_at } => Some(retry_at),
+            _ => None,
+        });
+        retries.filter(|retry_at| *retry_at > now).min().unwrap_or(Time::NEVER)
+    }
+}
+
+/// Picks one of several equally good connections. Uses a random number only if there is more than one.
+fn choose(candidates: &[usize], env: &mut Env<'_>) -> usize {
+    match candidates {
+        [only] => *only,
+        _ => {
+            let draw = env.entropy.draw(Purpose::LeastLoadedNode);
+            candidates[(draw % candidates.len() as u64) as usize]
+        }
+    }
+}

@@ -1,0 +1,271 @@
+//! Sends a member's requests to its group coordinator, on a separate connection, and dispatches the responses.
+//!
+//! 1. FindCoordinator goes to the least loaded broker. Other requests wait until the coordinator is connected. If the
+//!    connection fails, the coordinator counts as lost. From 1.0 on, a member closes the connection to a coordinator
+//!    that it drops (rule `former-coordinator`).
+//! 2. JoinGroup can take as long as the slowest member needs to rejoin, so it has its own timeout (rule
+//!    `join-timeout`).
+//! 3. Only the polling thread handles JoinGroup and SyncGroup responses. Either thread handles the others.
+//! 4. A group leader first requests metadata for the group's topics that it does not subscribe to itself.
+
+use super::RequestPurpose;
+use crate::client::{Readiness, Route};
+use crate::consumer::back_off::Failed;
+use crate::consumer::membership::Phase;
+use crate::consumer::{Consumer, protocol};
+use crate::error::KafkaError;
+use crate::ids::{CallId, Topic};
+use crate::messages::join_group::JoinGroupResponse;
+use crate::messages::{ApiKey, Request, Response};
+use crate::node::{Channel, Env};
+use crate::note::{ClientNote, Note};
+use crate::time::{Micros, Time};
+
+/// The margin that a JoinGroup timeout adds to `max.poll.interval.ms` (`JOIN_GROUP_TIMEOUT_LAPSE`).
+const JOIN_GROUP_LAPSE: Micros = Micros(5_000_000);
+
+impl Consumer {
+    /// Closes the connection to the previous coordinator after the member has dropped it (`markCoordinatorUnknown`).
+    pub(in crate::consumer) fn leave_coordinator(&mut self, env: &mut Env<'_>) {
+        let member = self.member_mut();
+        let now = member.membership.coordinator().map(|(_, node)| node);
+        let before = std::mem::replace(&mut member.last_coordinator, now);
+        if let Some(node) = before.filter(|before| now != Some(*before))
+            && self.era.rules.former_coordinator.is_closed()
+        {
+            self.client.disconnect(Route { node, channel: Channel::Coordinator }, env);
+            self.take_losses(env);
+        }
+    }
+
+    /// Sends the queued coordinator requests that can be sent. Returns when to try again if no event arrives.
+    pub(in crate::consumer) fn send_waiting(&mut self, env: &mut Env<'_>) -> Time {
+        let (mut retry_at, mut looks) = (Time::NEVER, false);
+        for (request, about) in std::mem::take(&mut self.member_mut().outbox) {
+            let coordinator = self.member_mut().membership.coordinator();
+            let to = match (&request, coordinator) {
+                (Request::FindCoordinator(_), _) => self.client.least_loaded_node(env).map(Route::from),
+                (_, Some((_, node))) => Some(Route { node, channel: Channel::Coordinator }),
+                (_, None) if about.waits_for_coordinator() => {
+                    let member = self.member_mut();
+                    let find = member.membership.look_to_commit(env.now);
+                    let may_look = env.now >= member.membership.not_before();
+                    if find.is_none() && may_look && !member.membership.finds_coordinator() {
+                        // The member will not look up a coordinator, so the commit fails.
+                        self.on_member_loss(about, env);
+                        continue;
+                    }
+                    looks |= find.is_some();
+                    if member.membership.not_before() > env.now {
+                        retry_at = retry_at.min(member.membership.not_before());
+                    }
+                    member.enqueue_membership_request(find);
+                    member.enqueue(request, about);
+                    continue;
+                }
+                (_, None) => {
+                    self.on_member_loss(about, env);
+                    continue;
+                }
+            };
+            let readiness = match to {
+                Some(to) => self.client.ready(to, env),
+                // No broker is available: every connection is being opened or is in its reconnect back-off.
+                None => Readiness::NotBefore(env.now + self.config.retry_backoff),
+            };
+            match (readiness, to) {
+                (Readiness::Ready, Some(to)) => self.send_to_coordinator(to, request, about, env),
+                (Readiness::NotBefore(_), Some(_)) if request.api() != ApiKey::FindCoordinator => {
+                    self.on_member_loss(about, env);
+                    self.back_off(Failed::Search, env);
+                }
+                (readiness, _) => {
+                    if let Readiness::NotBefore(at) = readiness {
+                        retry_at = retry_at.min(at);
+                    }
+                    self.member_mut().enqueue(request, about);
+                }
+            }
+        }
+        if looks { self.send_waiting(env).min(retry_at) } else { retry_at }
+    }
+
+    fn send_to_coordinator(&mut self, to: Route, request: Request, about: RequestPurpose, env: &mut Env<'_>) {
+        let api = request.api();
+        let version = self.client.version(to, api).expect("every release supports the group APIs");
+        self.note_request(&request, env);
+        let usual = self.config.request_timeout;
+        let of_rebalance = self.config.group.max_poll_interval + JOIN_GROUP_LAPSE;
+        let timeout = match api {
+            ApiKey::JoinGroup => self.era.rules.join_timeout.wait(usual, of_rebalance),
+            _ => usual,
+        };
+        let call = self.client.send_within(to, version, request, Some(timeout), env);
+        self.member_mut().calls.push((call, about));
+    }
+
+    /// Records a note for stories when the member sends JoinGroup, or SyncGroup as the leader.
+    fn note_request(&mut self, request: &Request, env: &mut Env<'_>) {
+        match request {
+            Request::JoinGroup(join) => env.note(|| {
+                let keeps = self.member_mut().membership.assigned().to_vec();
+                Note::Client(ClientNote::Joins { group: join.group.clone(), keeps })
+            }),
+            Request::SyncGroup(sync) if !sync.assignments.is_empty() => env.note(|| {
+                let dealt = sync.assignments.iter();
+                let dealt = dealt.map(|(member, bytes)| {
+                    (member.clone(), protocol::read_assignment(bytes).unwrap_or_default())
+                });
+                let assignor = sync.protocol.clone();
+                Note::Client(ClientNote::DealsOut { assignor, assignment: dealt.collect() })
+            }),
+            _ => {}
+        }
+    }
+
+    /// Removes a finished request. Returns its purpose, if it was a coordinator request of the member.
+    fn end_call(&mut self, call: CallId) -> Option<RequestPurpose> {
+        let calls = &mut self.member_mut().calls;
+        let index = calls.iter().position(|(known, _)| *known == call)?;
+        Some(calls.remove(index).1)
+    }
+
+    pub(super) fn on_member_response(&mut self, call: CallId, response: Response, env: &mut Env<'_>) {
+        let Some(about) = self.end_call(call) else { return self.on_response(call, response, env) };
+        let now = env.now;
+        let member = self.member_mut();
+        match (about, response) {
+            (RequestPurpose::Former, _) => {}
+            (_, response @ (Response::JoinGroup(_) | Response::SyncGroup(_))) => {
+                member.unread.push_back(response);
+            }
+            (_, Response::FindCoordinator(answer)) => {
+                if let Ok((broker, _)) = answer.coordinator {
+                    let group = member.membership.group().clone();
+                    env.note(|| Note::Client(ClientNote::CoordinatorFound { group, broker }));
+                }
+                member.membership.on_find_coordinator(answer.coordinator, now);
+                if answer.coordinator.is_err() {
+                    self.back_off(Failed::Search, env);
+                    self.fail_waiting_commits(env);
+                }
+            }
+            (_, Response::Heartbeat(answer)) => {
+                member.membership.on_heartbeat(answer.error, now);
+                match answer.error {
+                    Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+                        self.back_off_heartbeat(env)
+                    }
+                    _ => member.attempts.heartbeats = 0,
+                }
+            }
+            (_, Response::LeaveGroup(_)) => {}
+            (RequestPurpose::Positions(generation), Response::OffsetFetch(answer)) => {
+                self.on_committed_positions(generation, answer, env);
+            }
+            (RequestPurpose::Commit(sent), Response::OffsetCommit(answer)) => {
+                let error = answer.partitions.iter().find_map(|(_, error)| *error);
+                self.on_commit_response(sent, error, env);
+            }
+            (about, other) => unreachable!(
+                "a group member received a response that does not match its request: {about:?} {other:?}"
+            ),
+        }
+    }
+
+    /// Handles a request that was lost with its connection.
+    pub(in crate::consumer) fn on_member_lost_call(&mut self, call: CallId, env: &mut Env<'_>) {
+        match self.end_call(call) {
+            Some(about) => self.on_member_loss(about, env),
+            None => self.on_lost(call, env),
+        }
+    }
+
+    fn on_member_loss(&mut self, about: RequestPurpose, env: &mut Env<'_>) {
+        let membership = &mut self.member_mut().membership;
+        match about {
+            RequestPurpose::Former => {}
+            RequestPurpose::Membership(api) => {
+                membership.on_lost(api, env.now);
+                if api == ApiKey::Heartbeat {
+                    self.back_off_heartbeat(env);
+                }
+                if api == ApiKey::FindCoordinator {
+                    self.back_off(Failed::Search, env);
+                    self.fail_waiting_commits(env);
+                }
+            }
+            RequestPurpose::Positions(_) => {
+                membership.on_lost(ApiKey::OffsetFetch, env.now);
+                self.member_mut().positions_asked = None;
+            }
+            RequestPurpose::Commit(sent) => {
+                membership.on_lost(ApiKey::OffsetCommit, env.now);
+                self.on_commit_lost(sent, env);
+            }
+        }
+    }
+
+    /// Handles the JoinGroup and SyncGroup responses that are waiting for the polling thread.
+    pub(in crate::consumer) fn handle_join_responses(&mut self, env: &mut Env<'_>) {
+        while let Some(response) = self.member_mut().unread.pop_front() {
+            let next = match response {
+                Response::JoinGroup(answer) => {
+                    if self.lacks_metadata(&answer) {
+                        self.client.maybe_update_metadata(env);
+                        self.member_mut().unread.push_front(Response::JoinGroup(answer));
+                        return;
+                    }
+                    let topics = self.partitions_of_topics();
+                    self.member_mut().membership.on_join(answer, &topics, env.now)
+                }
+                Response::SyncGroup(answer) => {
+                    let member = self.member_mut();
+                    member.membership.on_sync(&answer, env.now);
+                    if let Some(timer) = &mut member.auto_commit {
+                        timer.reset(env.now);
+                        timer.advance(std::mem::take(&mut member.commits_ahead));
+                    }
+                    None
+                }
+                other => unreachable!(
+                    "only JoinGroup and SyncGroup responses wait for the polling thread: {other:?}"
+                ),
+            };
+            self.member_mut().enqueue_membership_request(next);
+        }
+    }
+
+    /// Whether the member is the leader and must wait for metadata of its group's topics (`updateGroupSubscription`).
+    fn lacks_metadata(&mut self, answer: &JoinGroupResponse) -> bool {
+        let version = self.client.metadata.version();
+        let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
+        if member.membership.phase() != Phase::Rejoining {
+            return false;
+        }
+        if let Some(asked_at) = member.awaits_metadata {
+            let waits = version <= asked_at;
+            member.awaits_metadata = Some(asked_at).filter(|_| waits);
+            return waits;
+        }
+        if answer.members.is_empty() {
+            return false;
+        }
+        member.membership.watch_group(&answer.members);
+        let known: Vec<Topic> = self.client.metadata.topics().map(|(topic, _)| topic).collect();
+        let mut new: Vec<Topic> = member.membership.group_topics().collect();
+        let own = member.membership.topics().to_vec();
+        new.retain(|topic| !known.contains(topic));
+        if !self.asks_for_own_topics() {
+            new.iter()
+                .filter(|topic| own.contains(topic))
+                .for_each(|topic| self.client.metadata.want_later(*topic));
+            new.retain(|topic| !own.contains(topic));
+        }
+        let member = self.member_mut();
+        let waits = !new.is_empty() || version == 0;
+        member.awaits_metadata = waits.then_some(version);
+        new.iter().for_each(|topic| self.client.metadata.want(*topic));
+        waits
+    }
+}

@@ -1,0 +1,111 @@
+//! A member's heartbeat thread, and how a member leaves its group (`AbstractCoordinator.HeartbeatThread`).
+//!
+//! A member sends a heartbeat every `heartbeat.interval.ms` while it is stable, and from 2.6.1 on also while it waits
+//! for its assignment (rule `member-heartbeat`). If the application does not poll for `max.poll.interval.ms`, the
+//! member leaves the group. A static member does not send LeaveGroup.
+
+use super::{Membership, Phase, RebalanceEvent};
+use crate::error::KafkaError;
+use crate::messages::heartbeat::HeartbeatRequest;
+use crate::messages::leave_group::{LeaveGroupRequest, LeavingMember};
+use crate::messages::{ApiKey, Request};
+use crate::time::Time;
+
+impl Membership {
+    /// Runs the heartbeat thread. Returns the Heartbeat, LeaveGroup or FindCoordinator request that is due.
+    #[inline]
+    pub fn background(&mut self, now: Time) -> Option<Request> {
+        if !self.era.rules.member_heartbeat.is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable)
+        {
+            return None;
+        }
+        if self.coordinator.is_none() {
+            return self.look_for_coordinator(now);
+        }
+        if now >= self.session_ends_at {
+            self.coordinator = None;
+            return None;
+        }
+        if now >= self.leaves_at() {
+            return self.leave("consumer poll timeout has expired.");
+        }
+        if now < self.heartbeat_at {
+            return None;
+        }
+        self.heartbeat_at = now + self.settings.heartbeat_interval;
+        let request = HeartbeatRequest {
+            group: self.settings.group.clone(),
+            generation: self.generation,
+            member: self.member.clone(),
+            instance: self.settings.instance.clone(),
+        };
+        Some(request.into())
+    }
+
+    /// Returns the time at which the member leaves the group unless the application polls first.
+    fn leaves_at(&self) -> Time {
+        if self.era.rules.silent_application.leaves() { self.poll_ends_at } else { Time::NEVER }
+    }
+
+    /// Returns when [`Self::background`] must next be called.
+    #[inline]
+    pub fn deadline(&self) -> Time {
+        let beats = self
+            .era
+            .rules
+            .member_heartbeat
+            .is_sent(self.phase == Phase::Syncing, self.phase == Phase::Stable);
+        match self.coordinator {
+            _ if !beats => Time::NEVER,
+            Some(_) => self.heartbeat_at.min(self.session_ends_at).min(self.leaves_at()),
+            None if !self.finds_coordinator => self.not_before,
+            None => Time::NEVER,
+        }
+    }
+
+    /// Handles a Heartbeat response.
+    pub fn on_heartbeat(&mut self, error: Option<KafkaError>, now: Time) {
+        match error {
+            None => self.session_ends_at = now + self.settings.session_timeout,
+            Some(KafkaError::RebalanceInProgress) => {
+                self.session_ends_at = now + self.settings.session_timeout;
+                self.rejoin_needed = true;
+            }
+            Some(KafkaError::NotCoordinator | KafkaError::CoordinatorNotAvailable) => {
+                self.on_lost(ApiKey::Heartbeat, now)
+            }
+            Some(error @ (KafkaError::UnknownMemberId | KafkaError::IllegalGeneration)) => {
+                self.on_membership_error(error)
+            }
+            Some(error) => self.events.push(RebalanceEvent::Refused(error)),
+        }
+    }
+
+    pub(super) fn reset_timers(&mut self, now: Time) {
+        self.session_ends_at = now + self.settings.session_timeout;
+        self.poll_ends_at = now + self.settings.max_poll_interval;
+        self.heartbeat_at = now + self.settings.heartbeat_interval;
+    }
+
+    /// Leaves the group and resets the generation (`maybeLeaveGroup`). Returns the LeaveGroup request, which a static
+    /// member does not send.
+    pub fn leave(&mut self, reason: &str) -> Option<Request> {
+        let is_in = self.phase != Phase::Unjoined && !self.member.is_empty() && self.coordinator.is_some();
+        let leaving =
+            LeavingMember { member: self.member.clone(), instance: None, reason: Some(reason.into()) };
+        let members = vec![leaving];
+        let request = LeaveGroupRequest { group: self.settings.group.clone(), members };
+        self.reset_generation();
+        (is_in && self.settings.instance.is_none()).then(|| request.into())
+    }
+
+    /// Gives up all owned partitions and then leaves the group (`onLeavePrepare`). Returns the LeaveGroup request.
+    pub fn unsubscribe(&mut self) -> Option<Request> {
+        let rebalances = matches!(self.phase, Phase::Rejoining | Phase::Syncing);
+        self.give_up_all(self.era.rules.lost_partitions.are_lost_by_leaving(rebalances));
+        let request = self.leave("the consumer unsubscribed from all topics");
+        (self.rejoin_needed, self.topics_differ, self.assignment_snapshot) = (false, false, None);
+        (self.topics, self.joined) = (Vec::new(), Vec::new());
+        request
+    }
+}
