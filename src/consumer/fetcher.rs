@@ -96,7 +96,7 @@ impl Consumer {
         self.wanted.clear();
         for assigned in &mut self.subscriptions.partitions {
             let read_here = match read_replica(assigned, tracks, &self.client.metadata, env.now) {
-                ReadReplica::From(read_replica) => read_replica.node == from.node,
+                ReadReplica::From(replica) => replica.node == from.node,
                 ReadReplica::Unknown | ReadReplica::Nobody => false,
             };
             if let FetchState::Fetching(position) = assigned.state

@@ -9,15 +9,15 @@ use std::process::Command;
 
 /// What an omission means for the records of a run.
 enum Effect {
-    /// It cannot change whether a record is written or read, for this reason.
+    /// The omission cannot change whether a record is written or read, for this reason.
     None(&'static str),
-    /// It changes only when something happens, as described. That matters only to a record that is close to a timeout.
+    /// The omission changes only timing, as described. That matters only to a record that is close to a timeout.
     Timing(&'static str),
-    /// It matters only if this setting is given, and Trial warns that the setting is not modelled.
+    /// The omission matters only if this setting is given, and Trial warns that the setting is not modelled.
     Setting(ConfigKind, &'static str),
-    /// It matters only in a situation that no scenario can describe.
+    /// The omission matters only in a situation that no scenario can describe.
     Unreachable(&'static str),
-    /// It can change whether or when records are read. `docs/fidelity.md` says so, in these words.
+    /// The omission can change whether or when records are read. `docs/fidelity.md` says so, in these words.
     Documented(&'static str),
 }
 
@@ -41,12 +41,16 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::Timing("the client refreshes as soon as it needs the leader"),
     ),
     (
-        "client/topic_pattern.rs",
+        "common/topic_pattern.rs",
         "exclude.internal.topics",
         Effect::Setting(ConfigKind::Consumer, "exclude.internal.topics"),
     ),
-    ("client/topic_pattern.rs", "KIP-848", Effect::Unreachable("only the classic group protocol exists")),
-    ("client/topic_pattern.rs", "Java's expressions", Effect::Unreachable("such a pattern is refused")),
+    ("common/topic_pattern.rs", "KIP-848", Effect::Unreachable("only the classic group protocol exists")),
+    (
+        "common/topic_pattern.rs",
+        "regular expression features",
+        Effect::Unreachable("such a pattern is refused"),
+    ),
     (
         "client/fetch_session.rs",
         "KAFKA-7109",
@@ -111,7 +115,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::None("such a consumer processes records at once, and cannot pause"),
     ),
     ("consumer/application.rs", "exceptions out of `poll`", Effect::Documented("does not call `poll` again")),
-    ("consumer/assignor/sticky.rs", "logged", Effect::None("log lines decide nothing")),
+    ("consumer/assignor/sticky.rs", "logged", Effect::None("log messages do not affect behaviour")),
     (
         "consumer/commits.rs",
         "callbacks",
@@ -152,8 +156,9 @@ fn left_out_of(file: &Path) -> Vec<String> {
 #[test]
 fn every_omission_of_the_clients_has_a_known_effect() {
     let source = repository().join("src");
-    for file in ["client", "producer", "consumer"].iter().flat_map(|folder| files_below(&source.join(folder)))
-    {
+    let files =
+        ["client", "producer", "consumer"].iter().flat_map(|folder| files_below(&source.join(folder)));
+    for file in files.chain([source.join("common/topic_pattern.rs")]) {
         let rows = LEFT_OUT.iter().filter(|(name, ..)| source.join(name) == file);
         for sentence in left_out_of(&file) {
             let is_listed = rows.clone().any(|(_, words, _)| sentence.contains(words));
