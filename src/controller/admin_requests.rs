@@ -1,18 +1,19 @@
-//! What admin clients ask of the controller itself, from 2.4 on: unclean elections (KIP-460), and moves of partitions that are given up
-//! or listed (KIP-455).
+//! Admin requests that the ZooKeeper-mode controller handles itself, from 2.4 on: unclean elections (KIP-460), and
+//! cancelling and listing partition reassignments (KIP-455).
 //!
-//! - An unclean election is held for partitions whose leader is gone, with the same rules as any other, but for the setting: it is
-//!   allowed.
-//! - A move that is given up becomes a move back to where the partition came from. That ends at once, whoever is in sync.
+//! - An unclean election runs for partitions without a live leader. It works like any other election, except that it
+//!   ignores `unclean.leader.election.enable`.
+//! - A cancelled reassignment becomes a reassignment back to the original replicas. That one completes immediately,
+//!   regardless of the ISR.
 //!
-//! Left out: preferred elections and new moves by request (tools write them into ZooKeeper here), and that a broker answers an
-//! election only when it knows the new leader itself.
+//! Left out: requests for preferred elections and new reassignments (here, tools write those to ZooKeeper), and the
+//! broker's delay of an ElectLeaders response until it knows the new leader itself.
 
 use super::calls::Work;
 use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::reassignment::ReassignmentStep;
-use super::{KafkaController, Owed, PartitionStep, Step};
+use super::{KafkaController, PartitionStep, PendingResponse, Step};
 use crate::command::OperatorError;
 use crate::error::KafkaError;
 use crate::ids::TopicPartition;
@@ -23,31 +24,31 @@ use crate::messages::list_partition_reassignments::{
 };
 use crate::messages::{Request, Response};
 
-/// What is left to do for an admin client.
+/// The next step in handling an admin request.
 #[derive(Clone, Debug)]
 pub(super) enum AdminStep {
-    /// Look at what is wanted.
+    /// Start to handle the request.
     Begin(Request),
-    /// An election has been held for these; one may have been refused before.
+    /// Check the result of the election for these partitions. Holds the first earlier error, if there was one.
     Elected(Vec<TopicPartition>, Option<OperatorError>),
-    /// Answer.
+    /// Send the response.
     Answer(Response),
 }
 
 impl KafkaController {
-    /// Goes on with the request of an admin client.
+    /// Runs the next step of an admin request.
     pub(super) fn admin(&mut self, step: AdminStep, w: &mut Work<'_, '_>) {
         match step {
             AdminStep::Begin(Request::ElectLeaders(request)) => self.elect_uncleanly(request.partitions),
             AdminStep::Begin(Request::AlterPartitionReassignments(request)) => {
-                self.cancel_moves(request.partitions.into_keys().collect());
+                self.cancel_reassignments(request.partitions.into_keys().collect());
             }
             AdminStep::Begin(Request::ListPartitionReassignments(_)) => {
                 let outcome = Ok(self.moves());
                 let answer = ListPartitionReassignmentsResponse { outcome };
                 self.next(vec![Step::Admin(AdminStep::Answer(answer.into()))]);
             }
-            AdminStep::Begin(other) => unreachable!("{:?} is not for a controller", other.api()),
+            AdminStep::Begin(other) => unreachable!("{:?} is not a controller API", other.api()),
             AdminStep::Elected(partitions, refused) => {
                 let has_none = |partition: &&TopicPartition| !self.has_live_leader(**partition);
                 let failed = partitions.iter().find(has_none).map(|partition| {
@@ -60,8 +61,8 @@ impl KafkaController {
                 self.next(vec![Step::Admin(AdminStep::Answer(ElectLeadersResponse { outcome }.into()))]);
             }
             AdminStep::Answer(response) => {
-                let Some(Owed::Admin(reply_to, _)) = self.owed.take() else {
-                    unreachable!("an admin client is answered once")
+                let Some(PendingResponse::Admin(reply_to, _)) = self.pending_response.take() else {
+                    unreachable!("an admin request gets exactly one response")
                 };
                 w.env.reply(reply_to, response);
             }
@@ -95,7 +96,7 @@ impl KafkaController {
         ]);
     }
 
-    fn cancel_moves(&mut self, partitions: Vec<TopicPartition>) {
+    fn cancel_reassignments(&mut self, partitions: Vec<TopicPartition>) {
         let (mut steps, mut refused) = (Vec::new(), None);
         for partition in partitions {
             let assignment = self.context.assignments.get(&partition);
@@ -103,7 +104,7 @@ impl KafkaController {
                 Some(moving) => {
                     let mut origin = moving.replicas.clone();
                     origin.retain(|replica| !moving.adding.contains(replica));
-                    // The cancelled target leaves the znode first, so that no later controller resumes it
+                    // Remove the cancelled target from the znode first, so that no later controller resumes it
                     // (`processApiPartitionReassignment`).
                     steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
                     steps.push(Step::Reassignment(ReassignmentStep::Begin(partition, origin)));

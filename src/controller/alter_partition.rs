@@ -1,16 +1,18 @@
-//! A leader asks for another ISR (`processAlterIsr`, later `processAlterPartition`; KIP-497, from 2.7 on).
+//! ISR changes that partition leaders request from the ZooKeeper-mode controller (`processAlterIsr`, later
+//! `processAlterPartition`; KIP-497, from 2.7 on).
 //!
-//! 1. Refuse: NOT_CONTROLLER, or STALE_BROKER_EPOCH for a broker that is not registered in that life.
-//! 2. Judge each proposal (rule `alter-partition-checks`); write those that are taken, over the version the leader
-//!    named. One that meets another version is INVALID_UPDATE_VERSION.
-//!    The controller may have written that itself, if the answer was lost with its connection (rule `own-isr-write`).
-//! 3. Read back what was written, and tell every broker by UpdateMetadata: also of the partitions that were refused.
-//! 4. Answer with the states as they now are. If the session expires during the writes of 2, each of them has failed
-//!    (UNKNOWN_SERVER_ERROR), not the request.
-//! 5. See whether a reassignment is complete now.
+//! 1. Reject the request with NOT_CONTROLLER, or with STALE_BROKER_EPOCH if the broker is not registered with that
+//!    epoch.
+//! 2. Validate each proposed ISR (rule `alter-partition-checks`). Write the accepted ones, conditional on the znode
+//!    version that the leader sent. A version mismatch gives INVALID_UPDATE_VERSION. The mismatch may come from the
+//!    controller's own write, if ZooKeeper's response was lost with the connection (rule `own-isr-write`).
+//! 3. Read back the written states, and send UpdateMetadata to every broker, also for the rejected partitions.
+//! 4. Respond with the current states. If the session expires during the writes of step 2, each of those partitions
+//!    fails with UNKNOWN_SERVER_ERROR, but the request as a whole does not.
+//! 5. Check whether the change completes a reassignment.
 
 use super::calls::Work;
-use super::{About, KafkaController, Owed, ReassignmentStep, Step};
+use super::{KafkaController, MetadataScope, PendingResponse, ReassignmentStep, Step};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition, ZkVersion};
 use crate::messages::alter_partition::{
@@ -22,35 +24,35 @@ use crate::rules::alter_partition_checks::Verdict;
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{PartitionState, ZnodeData, state_path};
 
-/// What is left to do for the leader.
+/// The next step in handling an AlterPartition request.
 #[derive(Clone, Debug)]
 pub(super) enum AlterPartitionStep {
-    /// Judge.
+    /// Validate the request and write the accepted changes.
     Begin(AlterPartitionRequest),
-    /// The changes taken have been written, or not.
+    /// Handle the results of writing the accepted changes.
     Written(Answers, Vec<IsrChange>, BrokerId),
-    /// What was written has been read back, and what met another version.
+    /// Handle the states read back for the written partitions and for those with a version mismatch.
     StatesRead(Answers, Vec<TopicPartition>, BrokerId, Vec<IsrChange>),
-    /// Answer.
+    /// Send the response.
     Answer(Answers),
 }
 
-/// An answer in the making: one entry per partition asked about, `None` where it is not decided yet.
+/// An AlterPartition response in progress: one entry per requested partition, with `None` until it has a result.
 pub(super) type Answers = Vec<(TopicPartition, Option<Result<AlteredPartition, KafkaError>>)>;
 
-/// Answers a request that this broker is not the controller for.
+/// Responds to an AlterPartition request with NOT_CONTROLLER.
 pub(super) fn refuse_not_controller(reply_to: ReplyTo, env: &mut Env<'_>) {
     refuse(reply_to, KafkaError::NotController, env);
 }
 
-/// Answers a request whose event broke off.
+/// Responds with UNKNOWN_SERVER_ERROR to an AlterPartition request whose controller event was aborted.
 pub(super) fn refuse_failed(reply_to: ReplyTo, env: &mut Env<'_>) {
     refuse(reply_to, KafkaError::UnknownServerError, env);
 }
 
-/// Answers a request whose writes the end of the session cut short: the partitions that were to be written have failed,
-/// one by one.
-pub(super) fn answer_unwritten(reply_to: ReplyTo, answers: Answers, env: &mut Env<'_>) {
+/// Responds to an AlterPartition request whose writes were interrupted by session expiry. Each partition that was being
+/// written fails with UNKNOWN_SERVER_ERROR.
+pub(super) fn respond_to_interrupted_writes(reply_to: ReplyTo, answers: Answers, env: &mut Env<'_>) {
     let failed = Err(KafkaError::UnknownServerError);
     let partitions = answers
         .into_iter()
@@ -65,7 +67,7 @@ fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
 
 fn decide(answers: &mut Answers, partition: TopicPartition, answer: Result<AlteredPartition, KafkaError>) {
     let open = answers.iter_mut().find(|(known, _)| *known == partition);
-    open.expect("every change has its place in the answer").1 = Some(answer);
+    open.expect("every ISR change has an entry in the response").1 = Some(answer);
 }
 
 fn altered(state: &PartitionState, zk_version: ZkVersion) -> AlteredPartition {
@@ -74,7 +76,7 @@ fn altered(state: &PartitionState, zk_version: ZkVersion) -> AlteredPartition {
 }
 
 impl KafkaController {
-    /// Goes on with a leader's request.
+    /// Runs the next step of an AlterPartition request.
     pub(super) fn alter_partition(
         &mut self,
         step: AlterPartitionStep,
@@ -82,30 +84,30 @@ impl KafkaController {
         w: &mut Work<'_, '_>,
     ) {
         match step {
-            AlterPartitionStep::Begin(request) => self.judge(request, w),
+            AlterPartitionStep::Begin(request) => self.validate_isr_changes(request, w),
             AlterPartitionStep::Written(answers, changes, leader) => {
                 self.changes_written(answers, &changes, leader, &outcome, w);
             }
             AlterPartitionStep::StatesRead(mut answers, partitions, leader, unsure) => {
                 self.load_states(&partitions, &outcome);
                 for change in unsure {
-                    let found = self.what_stands_there(&change, leader);
+                    let found = self.result_after_version_mismatch(&change, leader);
                     decide(&mut answers, change.partition, found);
                 }
                 let all = answers.iter().map(|(partition, _)| *partition).collect();
                 self.next(vec![
-                    Step::SendMetadata(About::Partitions(all)),
+                    Step::SendMetadata(MetadataScope::Partitions(all)),
                     Step::AlterPartition(AlterPartitionStep::Answer(answers)),
                 ]);
             }
-            AlterPartitionStep::Answer(answers) => self.answer_leader(answers, w),
+            AlterPartitionStep::Answer(answers) => self.respond_to_leader(answers, w),
         }
     }
 
-    fn judge(&mut self, request: AlterPartitionRequest, w: &mut Work<'_, '_>) {
+    fn validate_isr_changes(&mut self, request: AlterPartitionRequest, w: &mut Work<'_, '_>) {
         let registered = self.context.brokers.get(&request.broker);
         if registered.is_none_or(|live| live.epoch != request.broker_epoch) {
-            if let Some(Owed::AlterPartition(reply_to)) = self.owed.take() {
+            if let Some(PendingResponse::AlterPartition(reply_to)) = self.pending_response.take() {
                 refuse(reply_to, KafkaError::StaleBrokerEpoch, w.env);
             }
             return;
@@ -114,7 +116,7 @@ impl KafkaController {
         let mut answers = Answers::new();
         let mut changes = Vec::new();
         for change in request.partitions {
-            // Kafka answers a change for a deleted topic with UNKNOWN_TOPIC_ID.
+            // Kafka responds to a change for a deleted topic with UNKNOWN_TOPIC_ID.
             let current_id = self.context.topic_ids.get(&change.partition.topic);
             let is_current = change.topic_id.is_none_or(|id| Some(&id) == current_id);
             let held = self.context.leadership.get(&change.partition).filter(|_| is_current);
@@ -177,7 +179,7 @@ impl KafkaController {
                     written.push(change.partition);
                     Ok(altered(&self.proposed(change, leader), stat.version))
                 }
-                Ok(other) => unreachable!("a write is answered with {other:?}"),
+                Ok(other) => unreachable!("unexpected ZooKeeper result for SetData: {other:?}"),
                 Err(error) => {
                     self.write_refused(&state_path(change.partition), *error, w);
                     Err(match error {
@@ -195,11 +197,12 @@ impl KafkaController {
         }
         let reads = written.iter().map(|partition| self.read_state(*partition)).collect();
         let then = AlterPartitionStep::StatesRead(answers, written, leader, unsure);
-        self.ask(reads, Step::AlterPartition(then), w);
+        self.submit(reads, Step::AlterPartition(then), w);
     }
 
-    /// What to answer to a change that met another version, now that its state has been read: perhaps it is in force.
-    fn what_stands_there(
+    /// Returns the result for a change that hit a version mismatch: success if ZooKeeper already has the proposed
+    /// state.
+    fn result_after_version_mismatch(
         &self,
         change: &IsrChange,
         leader: BrokerId,
@@ -209,13 +212,13 @@ impl KafkaController {
         same.map(|held| altered(&held.state, held.version)).ok_or(KafkaError::InvalidUpdateVersion)
     }
 
-    fn answer_leader(&mut self, answers: Answers, w: &mut Work<'_, '_>) {
-        let Some(Owed::AlterPartition(reply_to)) = self.owed.take() else {
-            unreachable!("an AlterPartition is answered once")
+    fn respond_to_leader(&mut self, answers: Answers, w: &mut Work<'_, '_>) {
+        let Some(PendingResponse::AlterPartition(reply_to)) = self.pending_response.take() else {
+            unreachable!("an AlterPartition request gets exactly one response")
         };
         let partitions: Vec<_> = answers
             .into_iter()
-            .map(|(partition, answer)| (partition, answer.expect("every proposal is decided")))
+            .map(|(partition, answer)| (partition, answer.expect("every ISR change has a result")))
             .collect();
         let moved = |partition: &TopicPartition| self.context.being_reassigned.contains_key(partition);
         let steps = partitions

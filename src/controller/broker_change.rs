@@ -1,25 +1,28 @@
-//! Brokers come and go (`BrokerChange`, `onBrokerStartup`, `onBrokerFailure`, `onReplicasBecomeOffline`).
+//! How the ZooKeeper-mode controller handles broker startup and failure (`BrokerChange`, `onBrokerStartup`,
+//! `onBrokerFailure`, `onReplicasBecomeOffline`).
 //!
-//! 1. Read `/brokers/ids`, with a watch, and each broker's znode; compare with what is known (rule `broker-bounce`).
-//! 2. Open and close connections.
-//! 3. A broker that *starts*: UpdateMetadata first, so that it knows everybody and everybody knows it; then its
-//!    replicas go to `OnlineReplica`, which tells it what it leads and follows; then elections for all partitions
-//!    without a leader; then reassignments and deletions that waited for it.
-//! 4. A broker that *fails*: the partitions it led go to `OfflinePartition` and are elected for; its replicas go to
-//!    `OfflineReplica`, which takes them out of the ISR; deletions that need it stop. UpdateMetadata tells
-//!    the others at least of the broker, if nothing else has (rule `metadata-after-failure`).
-//! 5. A broker that *bounced* fails and starts.
+//! 1. Read `/brokers/ids` with a watch, and each broker's znode. Compare them with the known brokers (rule
+//!    `broker-bounce`).
+//! 2. Open and close the connections to brokers.
+//! 3. For a broker that *starts*: send UpdateMetadata first, so that all brokers know each other. Move its replicas to
+//!    `OnlineReplica`, which sends it LeaderAndIsr. Run elections for all partitions without a leader. Resume the
+//!    reassignments and topic deletions that waited for the broker.
+//! 4. For a broker that *fails*: move the partitions that it led to `OfflinePartition` and elect new leaders. Move its
+//!    replicas to `OfflineReplica`, which removes them from the ISRs. Halt the topic deletions that need the broker. If
+//!    nothing else has told the other brokers of the failure, send UpdateMetadata (rule `metadata-after-failure`).
+//! 5. A broker that *bounced* is handled as a failure followed by a start.
 //!
-//! A failed log directory ends in the same place as 4, for the replicas in it.
+//! The replicas in a failed log directory are handled as in step 4.
 //!
-//! Left out: changes of a broker's endpoints (`BrokerModifications`): they never change here.
+//! Left out: changes of a broker's endpoints (`BrokerModifications`), which never change in the simulation.
 
 use super::calls::{self, Work};
 use super::context::{LiveBroker, PartitionAndReplica};
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use super::{
-    About, DeletionStep, Event, KafkaController, PartitionStep, ReassignmentStep, ReplicaStep, Step, failover,
+    DeletionStep, Event, KafkaController, MetadataScope, PartitionStep, ReassignmentStep, ReplicaStep, Step,
+    failover,
 };
 use crate::error::KafkaError;
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicPartition};
@@ -30,61 +33,64 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::BROKER_IDS;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is left to do about brokers.
+/// The next step in handling a change of the live brokers.
 #[derive(Clone, Debug)]
 pub(super) enum BrokerStep {
-    /// Look who is registered.
-    Look,
-    /// Read their znodes.
+    /// List the registered brokers.
+    Load,
+    /// Read the znodes of the listed brokers.
     Listed,
-    /// They have been read.
+    /// Compare the broker znodes that were read with the known brokers.
     Read(Vec<BrokerId>),
-    /// These are registered now.
-    Enter(BTreeMap<BrokerId, LiveBroker>),
-    /// These are not, or not in that life.
-    Leave(Vec<BrokerId>),
-    /// `onBrokerStartup`.
+    /// Add these brokers to the live brokers.
+    AddLive(BTreeMap<BrokerId, LiveBroker>),
+    /// Remove these brokers, which are gone or have a new broker epoch, from the live brokers.
+    RemoveLive(Vec<BrokerId>),
+    /// Run `onBrokerStartup` for these brokers.
     Started(Vec<BrokerId>),
-    /// Take up what waited for a broker.
+    /// Resume the reassignments and topic deletions that waited for these brokers.
     ResumeFor(Vec<BrokerId>),
-    /// `onBrokerFailure`.
+    /// Run `onBrokerFailure` for these brokers.
     Failed(Vec<BrokerId>),
-    /// `onReplicasBecomeOffline`, after the failure of these brokers.
+    /// Run `onReplicasBecomeOffline` for these replicas, after the failure of these brokers.
     BecomeOffline(Vec<PartitionAndReplica>, Vec<BrokerId>),
-    /// See whether the brokers have been told: of a failure that did this, and brought an election for these.
-    TellOfFailure(Damage, Vec<TopicPartition>),
-    /// A broker has said which of its replicas have lost their log directory.
+    /// Send UpdateMetadata after a failure if nothing else has. Holds the failure's effects and the partitions that
+    /// needed an election.
+    SendMetadataAfterFailure(Damage, Vec<TopicPartition>),
+    /// Handle a broker's report of which of its replicas are in offline log directories.
     LogDirsAnswered {
-        /// Who.
+        /// The broker that sent the report.
         broker: BrokerId,
-        /// Those that have.
+        /// The partitions whose replica is in an offline log directory.
         offline: Vec<TopicPartition>,
-        /// Those that have not.
+        /// The partitions whose replica is online.
         online: Vec<TopicPartition>,
     },
 }
 
 impl KafkaController {
-    /// Goes on with what happened to brokers.
+    /// Runs the next step of a change of the live brokers.
     pub(super) fn brokers(&mut self, step: BrokerStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
-            BrokerStep::Look => {
-                self.ask(vec![calls::list(BROKER_IDS)], Step::Brokers(BrokerStep::Listed), w);
+            BrokerStep::Load => {
+                self.submit(vec![calls::list(BROKER_IDS)], Step::Brokers(BrokerStep::Listed), w);
             }
             BrokerStep::Listed => {
                 let (ids, reads) = failover::read_brokers(&outcome[0]);
-                self.ask(reads, Step::Brokers(BrokerStep::Read(ids)), w);
+                self.submit(reads, Step::Brokers(BrokerStep::Read(ids)), w);
             }
             BrokerStep::Read(ids) => self.brokers_read(failover::live_brokers(&ids, &outcome), w),
-            BrokerStep::Enter(brokers) => self.context.brokers.extend(brokers),
-            BrokerStep::Leave(brokers) => {
+            BrokerStep::AddLive(brokers) => self.context.brokers.extend(brokers),
+            BrokerStep::RemoveLive(brokers) => {
                 self.context.brokers.retain(|broker, _| !brokers.contains(broker));
             }
             BrokerStep::Started(brokers) => self.on_broker_startup(brokers, w),
             BrokerStep::ResumeFor(brokers) => self.resume_for(&brokers),
             BrokerStep::Failed(brokers) => self.on_broker_failure(brokers, w),
             BrokerStep::BecomeOffline(replicas, failed) => self.replicas_become_offline(replicas, &failed),
-            BrokerStep::TellOfFailure(damage, waiting) => self.tell_of_failure(damage, &waiting),
+            BrokerStep::SendMetadataAfterFailure(damage, waiting) => {
+                self.send_metadata_after_failure(damage, &waiting)
+            }
             BrokerStep::LogDirsAnswered { broker, offline, online } => {
                 self.log_dirs_answered(broker, offline, &online);
             }
@@ -114,18 +120,18 @@ impl KafkaController {
         };
         let mut steps = Vec::new();
         if !started.is_empty() {
-            steps.push(BrokerStep::Enter(these(&started)));
+            steps.push(BrokerStep::AddLive(these(&started)));
             steps.push(BrokerStep::Started(started));
         }
         if !bounced.is_empty() {
             let again = these(&bounced);
-            steps.push(BrokerStep::Leave(bounced.clone()));
+            steps.push(BrokerStep::RemoveLive(bounced.clone()));
             steps.push(BrokerStep::Failed(bounced.clone()));
-            steps.push(BrokerStep::Enter(again));
+            steps.push(BrokerStep::AddLive(again));
             steps.push(BrokerStep::Started(bounced));
         }
         if !failed.is_empty() {
-            steps.push(BrokerStep::Leave(failed.clone()));
+            steps.push(BrokerStep::RemoveLive(failed.clone()));
             steps.push(BrokerStep::Failed(failed));
         }
         if changes.replaces_at_once {
@@ -141,11 +147,11 @@ impl KafkaController {
         }
         let all = self.context.live_or_shutting_down();
         if self.era.rules.full_metadata.no_partition_means_all() {
-            self.send_update_metadata(&all, About::AllPartitions, w);
+            self.send_update_metadata(&all, MetadataScope::AllPartitions, w);
         } else {
             let (new, known): (Vec<_>, Vec<_>) = all.into_iter().partition(|broker| brokers.contains(broker));
-            self.send_update_metadata(&known, About::BrokersAlone, w);
-            self.send_update_metadata(&new, About::AllPartitions, w);
+            self.send_update_metadata(&known, MetadataScope::BrokersOnly, w);
+            self.send_update_metadata(&new, MetadataScope::AllPartitions, w);
         }
         let replicas = self.context.replicas_on(&brokers);
         self.next(vec![
@@ -222,17 +228,17 @@ impl KafkaController {
         if !undeletable.is_empty() {
             steps.push(Step::Deletion(DeletionStep::Fail(undeletable)));
         }
-        steps.push(Step::Brokers(BrokerStep::TellOfFailure(damage, waiting)));
+        steps.push(Step::Brokers(BrokerStep::SendMetadataAfterFailure(damage, waiting)));
         self.next(steps);
     }
 
-    fn tell_of_failure(&mut self, damage: Damage, waiting: &[TopicPartition]) {
+    fn send_metadata_after_failure(&mut self, damage: Damage, waiting: &[TopicPartition]) {
         let is_online = |partition: &TopicPartition| {
             self.context.partition_state(*partition) == PartitionState::OnlinePartition
         };
         let damage = Damage { any_elected: waiting.iter().any(is_online), ..damage };
         if self.era.rules.metadata_after_failure.tells(damage) {
-            self.next(vec![Step::SendMetadata(About::BrokersAlone)]);
+            self.next(vec![Step::SendMetadata(MetadataScope::BrokersOnly)]);
         }
     }
 
@@ -254,8 +260,8 @@ impl KafkaController {
         }
     }
 
-    /// The event that a broker's answer means, if there is something to act on.
-    pub(super) fn event_of_answer(
+    /// Returns the controller event for a broker's response to a control request, if the response needs one.
+    pub(super) fn event_for_response(
         &self,
         broker: BrokerId,
         request: &Request,
@@ -281,7 +287,7 @@ impl KafkaController {
                 })
             }
             (Request::StopReplica(request), Response::StopReplica(response)) => {
-                self.deletion_answered(broker, request, &response)
+                self.event_for_stop_replica_response(broker, request, &response)
             }
             _ => None,
         }

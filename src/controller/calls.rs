@@ -1,13 +1,13 @@
-//! What the running event has asked ZooKeeper, and what becomes of the answers (`KafkaZkClient`, as the controller
-//! uses it).
+//! The ZooKeeper operations of the running controller event, and their results (`KafkaZkClient`, as the controller uses
+//! it).
 //!
-//! 1. An event that needs ZooKeeper submits one or more operations and names the step that goes on with the results.
-//!    Reads are pipelined in one submission. Writes go one submission each, every one tied to `/controller_epoch` in a
-//!    multi where the era does so (rule `controller-writes`).
-//! 2. Until all answers are in, the event waits, and every other event behind it.
-//! 3. A guard that fails means that another controller has been elected: the event ends there.
-//! 4. An expired session ends the event too. Up to 1.0 it only delays it: `ZkClient` repeats in the new session what
-//!    the expiry interrupted.
+//! 1. An event submits one or more operations, and names the step that handles the results. Reads are pipelined in one
+//!    submission. In releases that fence writes (rule `controller-writes`), each write is a separate multi that also
+//!    checks the version of `/controller_epoch`.
+//! 2. The event, and every event queued after it, waits until all results have arrived.
+//! 3. A failed epoch check means that another controller has been elected, and aborts the event.
+//! 4. Session expiry also aborts the event. Up to 1.0 it only delays the event, because `ZkClient` retries the
+//!    interrupted operations in the new session.
 
 use super::Step;
 use crate::messages::zookeeper::{Op, OpResult, Stat, ZkError};
@@ -15,11 +15,11 @@ use crate::node::Env;
 use crate::zookeeper::session::{Outcome, Session, SessionUser, Ticket};
 use crate::zookeeper::znode::ZnodeData;
 
-/// How the controller reaches ZooKeeper: the broker's session, or a tree in a test.
+/// The controller's access to ZooKeeper: the broker's session, or an in-memory tree in tests.
 pub(super) trait Submit {
-    /// Operations that succeed or fail one by one.
+    /// Submits operations that succeed or fail independently.
     fn submit(&mut self, ops: Vec<Op>, env: &mut Env<'_>) -> Ticket;
-    /// Operations that succeed or fail together.
+    /// Submits operations as one atomic multi.
     fn submit_multi(&mut self, ops: Vec<Op>, env: &mut Env<'_>) -> Ticket;
 }
 
@@ -33,22 +33,22 @@ impl Submit for Session {
     }
 }
 
-/// What is lent for one step of the controller.
+/// The resources that the controller borrows for one step.
 pub(super) struct Work<'a, 'e> {
-    /// ZooKeeper.
+    /// The ZooKeeper client.
     pub zk: &'a mut dyn Submit,
-    /// Everything else.
+    /// The node's environment: time, effects and notes.
     pub env: &'a mut Env<'e>,
 }
 
-/// How the operations of one submission hang together.
+/// How the operations of one submission are grouped.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Form {
-    /// Each on its own.
+    /// Independent operations.
     OneByOne,
-    /// A guard, then the write that counts.
+    /// A multi with the controller epoch check and one write. Only the write's result is returned.
     Guarded,
-    /// All or nothing, and all results count.
+    /// An atomic multi, all of whose results are returned.
     Together,
 }
 
@@ -57,72 +57,72 @@ struct Submission {
     form: Form,
     ops: Vec<Op>,
     ticket: Ticket,
-    /// The operations that `ticket` is about; fewer than all if some had to be repeated in a new session.
+    /// The indexes of the operations that `ticket` covers. A subset, if only some were retried in a new session.
     asked: Vec<usize>,
     results: Vec<Option<Result<OpResult, ZkError>>>,
 }
 
-/// What the running event waits for, and how it goes on.
+/// The ZooKeeper operations that the running event waits for, and the step that handles their results.
 #[derive(Clone, Debug)]
-pub(super) struct Question {
+pub(super) struct PendingCall {
     submissions: Vec<Submission>,
     then: Step,
 }
 
-/// Where a question stands.
+/// The status of the ZooKeeper operations that the running event waits for.
 #[derive(Clone, Debug)]
 pub(super) enum Answers {
-    /// Not all answers are in.
+    /// Some results have not arrived yet.
     Open,
-    /// The session has expired before all could be answered.
+    /// The session expired before all operations completed.
     Expired,
-    /// `/controller_epoch` has moved on: another controller has been elected.
+    /// The version of `/controller_epoch` has changed, so another controller has been elected.
     Moved,
-    /// One result per operation asked for, and the step that takes them.
+    /// All operations completed. Holds the step to run next, and one result per operation.
     All(Box<Step>, Outcome),
 }
 
-impl Question {
-    /// Asks operations that succeed or fail one by one.
-    pub fn one_by_one(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> Question {
-        Question { submissions: vec![Submission::new(Form::OneByOne, ops, w)], then }
+impl PendingCall {
+    /// Submits operations that succeed or fail independently.
+    pub fn one_by_one(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
+        PendingCall { submissions: vec![Submission::new(Form::OneByOne, ops, w)], then }
     }
 
-    /// Asks for operations that succeed or fail together.
-    pub fn together(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> Question {
-        Question { submissions: vec![Submission::new(Form::Together, ops, w)], then }
+    /// Submits operations as one atomic multi.
+    pub fn together(ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
+        PendingCall { submissions: vec![Submission::new(Form::Together, ops, w)], then }
     }
 
-    /// Asks for writes, each tied to `guard` if there is one.
-    pub fn writes(ops: Vec<Op>, guard: Option<Op>, then: Step, w: &mut Work<'_, '_>) -> Question {
+    /// Submits writes, each in a multi with the epoch check `guard` if there is one.
+    pub fn writes(ops: Vec<Op>, guard: Option<Op>, then: Step, w: &mut Work<'_, '_>) -> PendingCall {
         let Some(guard) = guard else {
-            return Question::one_by_one(ops, then, w);
+            return PendingCall::one_by_one(ops, then, w);
         };
         let submissions =
             ops.into_iter().map(|op| Submission::new(Form::Guarded, vec![guard.clone(), op], w)).collect();
-        Question { submissions, then }
+        PendingCall { submissions, then }
     }
 
-    /// What was to be done with the answers.
+    /// Returns the step that was to handle the results.
     pub fn then(self) -> Step {
         self.then
     }
 
-    /// Takes an answer; those to earlier questions, of events that ended, are ignored.
+    /// Stores the results of a submission. Results for the submissions of aborted events are ignored.
     pub fn answer(&mut self, ticket: Ticket, outcome: Outcome) {
         let Some(submission) = self.submissions.iter_mut().find(|submission| submission.ticket == ticket)
         else {
             return;
         };
-        assert_eq!(submission.asked.len(), outcome.len(), "one result per operation");
+        assert_eq!(submission.asked.len(), outcome.len(), "ZooKeeper must return one result per operation");
         for (index, result) in submission.asked.drain(..).zip(outcome) {
             submission.results[index] = Some(result);
         }
     }
 
-    /// Where it stands.
+    /// Returns the status of the operations, with their results if all have completed.
     pub fn answers(&self) -> Answers {
-        // ZooKeeper answers in order: what is open stands last, and is found at once.
+        // ZooKeeper responds in order, so a search from the end finds a missing result immediately.
         let results = || self.submissions.iter().rev().flat_map(|submission| submission.results.iter().rev());
         if results().any(Option::is_none) {
             return Answers::Open;
@@ -142,7 +142,7 @@ impl Question {
         Answers::All(Box::new(self.then.clone()), outcome)
     }
 
-    /// Repeats in a new session what the expiry of the old one interrupted.
+    /// Retries, in a new session, the operations that failed because the old session expired.
     pub fn repeat(&mut self, w: &mut Work<'_, '_>) {
         for submission in &mut self.submissions {
             submission.repeat(w);
@@ -185,7 +185,7 @@ impl Submission {
     }
 }
 
-/// The data that a read found, if the znode exists.
+/// Returns the data and stat from a GetData result, if the znode exists.
 pub(super) fn data(result: &Result<OpResult, ZkError>) -> Option<(&ZnodeData, Stat)> {
     match result {
         Ok(OpResult::Data(data, stat)) => Some((data, *stat)),
@@ -193,7 +193,7 @@ pub(super) fn data(result: &Result<OpResult, ZkError>) -> Option<(&ZnodeData, St
     }
 }
 
-/// The children that a read found.
+/// Returns the names from a GetChildren result, or an empty list after an error.
 pub(super) fn children(result: &Result<OpResult, ZkError>) -> &[String] {
     match result {
         Ok(OpResult::Children(names)) => names,
@@ -201,22 +201,22 @@ pub(super) fn children(result: &Result<OpResult, ZkError>) -> &[String] {
     }
 }
 
-/// A read of data.
+/// Builds a GetData operation.
 pub(super) fn get(path: impl Into<std::sync::Arc<str>>, watch: bool) -> Op {
     Op::GetData { path: path.into(), watch }
 }
 
-/// A read of children, with a watch.
+/// Builds a GetChildren operation with a watch.
 pub(super) fn list(path: &str) -> Op {
     Op::GetChildren { path: path.into(), watch: true }
 }
 
-/// A look whether a znode exists, with a watch.
+/// Builds an Exists operation with a watch.
 pub(super) fn exists(path: &str) -> Op {
     Op::Exists { path: path.into(), watch: true }
 }
 
-/// A deletion, whatever the version.
+/// Builds a Delete operation that matches any version.
 pub(super) fn delete(path: impl Into<std::sync::Arc<str>>) -> Op {
     Op::Delete { path: path.into(), version: None }
 }

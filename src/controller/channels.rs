@@ -1,11 +1,12 @@
 //! The controller's connections to brokers (`ControllerChannelManager`, `RequestSendThread`).
 //!
-//! 1. Every registered broker, the controller's own included, has a queue and a connection of its own.
-//! 2. One request is in flight per broker. The next one leaves when it is answered.
-//! 3. A request whose connection is lost, or that is not answered within `request.timeout.ms`, is sent again, 100 ms
-//!    later and on a new connection, until it is answered or the broker is no longer registered. So a broker may
-//!    carry it out twice, and *a late control message is the first transmission of one that was sent again*.
-//! 4. When the broker goes, its queue goes.
+//! 1. The controller has a separate queue and connection for every registered broker, including its own.
+//! 2. One request per broker is in flight. The next is sent when the response arrives.
+//! 3. If the connection is lost, or there is no response within `request.timeout.ms`, the request is resent after 100
+//!    ms on a new connection. This repeats until there is a response or the broker is no longer registered. A broker
+//!    may therefore process a request twice, and *a control request that arrives late is the first copy of a resent
+//!    one*.
+//! 4. When a broker is removed, its queue is discarded.
 //!
 //! Left out: `reconnect.backoff.ms` (the controller sets it to 0).
 
@@ -18,20 +19,20 @@ use crate::note::{ControllerNote, Note};
 use crate::time::{Micros, Time};
 use std::collections::{BTreeMap, VecDeque};
 
-/// How long a send thread pauses before it tries again.
+/// How long a `RequestSendThread` backs off before it retries.
 const BACK_OFF: Micros = Micros::from_millis(100);
 
 #[derive(Clone, Debug)]
 enum Link {
     /// Not connected, and nothing to send.
     Closed,
-    /// Being opened, until then.
+    /// Connecting, with the time at which the attempt times out.
     Opening(Time),
     /// Connected to a broker of this era, with nothing in flight.
     Ready(Era),
-    /// Connected, with the first of the queue in flight until then.
+    /// Connected, with the request at the head of the queue in flight, and the time at which it times out.
     Waiting(Era, CallId, Time),
-    /// Pausing until then.
+    /// Backing off until this time.
     BackingOff(Time),
 }
 
@@ -51,12 +52,12 @@ pub(super) struct Channels {
     connect_timeout: Micros,
     request_timeout: Micros,
     brokers: BTreeMap<BrokerId, BrokerChannel>,
-    /// When the next of them wants to be woken: asked for after every step of the broker, and changed in few.
+    /// The earliest deadline of any connection. Cached, because it is read after every broker step and rarely changes.
     earliest: Option<Time>,
 }
 
 impl Channels {
-    /// No connections yet.
+    /// Creates a channel manager with no brokers.
     pub fn new(settings: Settings, era: &Era, part: u8) -> Channels {
         Channels {
             era: era.clone(),
@@ -69,13 +70,13 @@ impl Channels {
         }
     }
 
-    /// A broker has registered.
+    /// Adds a queue for a newly registered broker.
     pub fn add(&mut self, broker: BrokerId, node: NodeId) {
         let channel = BrokerChannel { node, link: Link::Closed, queue: VecDeque::new() };
         self.brokers.entry(broker).or_insert(channel);
     }
 
-    /// A broker is no longer registered, or is in another life.
+    /// Closes the connection and discards the queue of a broker that is gone or has a new broker epoch.
     pub fn remove(&mut self, broker: BrokerId, env: &mut Env<'_>) {
         if let Some(channel) = self.brokers.remove(&broker) {
             channel.close(env);
@@ -83,7 +84,7 @@ impl Channels {
         }
     }
 
-    /// This broker is controller no more.
+    /// Closes all connections, when the controller resigns.
     pub fn shutdown(&mut self, env: &mut Env<'_>) {
         for channel in std::mem::take(&mut self.brokers).values() {
             channel.close(env);
@@ -91,7 +92,7 @@ impl Channels {
         self.find_earliest();
     }
 
-    /// Queues a request. One to a broker that is not registered goes nowhere.
+    /// Queues a request for a broker. The request is dropped if the broker is not registered.
     pub fn send(&mut self, broker: BrokerId, request: Request, env: &mut Env<'_>) {
         if let Some(channel) = self.brokers.get_mut(&broker) {
             channel.queue.push_back(request);
@@ -99,7 +100,7 @@ impl Channels {
         }
     }
 
-    /// A connection changed.
+    /// Handles a change in the state of a connection.
     pub fn on_channel(&mut self, to: NodeId, event: ChannelEvent, env: &mut Env<'_>) {
         let Some((&broker, channel)) = self.brokers.iter_mut().find(|(_, channel)| channel.node == to) else {
             return;
@@ -107,7 +108,7 @@ impl Channels {
         channel.link = match (event, &channel.link) {
             (ChannelEvent::Connected { peer, .. }, _) => Link::Ready(peer),
             (ChannelEvent::Accepted, _) => return,
-            // The call in flight has been answered before, and the pause has begun.
+            // The in-flight request has already failed with `Disconnected`, which started the backoff.
             (ChannelEvent::Disconnected, Link::BackingOff(until)) => Link::BackingOff(*until),
             (ChannelEvent::Failed | ChannelEvent::Disconnected, _) if channel.queue.is_empty() => {
                 Link::Closed
@@ -117,7 +118,8 @@ impl Channels {
         self.advance(broker, env);
     }
 
-    /// A call was answered: by whom, to which request, with what. `None` if there is nothing to act on.
+    /// Handles the result of a request. Returns the broker, the request and the response, or `None` if the request
+    /// failed or is no longer in flight.
     pub fn on_answer(
         &mut self,
         call: CallId,
@@ -127,12 +129,14 @@ impl Channels {
         let is_in_flight =
             |channel: &BrokerChannel| matches!(channel.link, Link::Waiting(_, sent, _) if sent == call);
         let (&broker, channel) = self.brokers.iter_mut().find(|(_, channel)| is_in_flight(channel))?;
-        let Link::Waiting(peer, ..) = &channel.link else { unreachable!("it was found by its call") };
+        let Link::Waiting(peer, ..) = &channel.link else {
+            unreachable!("the channel was found by its in-flight request")
+        };
         match answer {
             Ok(response) => {
                 channel.link = Link::Ready(peer.clone());
                 let request =
-                    channel.queue.pop_front().expect("what is in flight stays at the head of the queue");
+                    channel.queue.pop_front().expect("the in-flight request is at the head of the queue");
                 self.advance(broker, env);
                 Some((broker, request, response))
             }
@@ -144,7 +148,7 @@ impl Channels {
         }
     }
 
-    /// Time has passed.
+    /// Handles expired connection timeouts, request timeouts and backoffs.
     pub fn on_wake(&mut self, env: &mut Env<'_>) {
         let due: Vec<BrokerId> = self
             .brokers
@@ -153,20 +157,21 @@ impl Channels {
             .map(|(broker, _)| *broker)
             .collect();
         for broker in due {
-            let channel = self.brokers.get_mut(&broker).expect("it was just found");
+            let channel =
+                self.brokers.get_mut(&broker).expect("a broker with an expired deadline has a channel");
             channel.link = match &channel.link {
                 Link::BackingOff(_) => Link::Closed,
                 Link::Opening(_) | Link::Waiting(..) => {
                     channel.close(env);
                     Link::BackingOff(env.now + BACK_OFF)
                 }
-                Link::Closed | Link::Ready(_) => unreachable!("no deadline"),
+                Link::Closed | Link::Ready(_) => unreachable!("a closed or idle connection has no deadline"),
             };
             self.advance(broker, env);
         }
     }
 
-    /// When the next of them wants to be woken.
+    /// Returns the earliest deadline of any connection.
     pub fn deadline(&self) -> Option<Time> {
         self.earliest
     }
@@ -175,7 +180,7 @@ impl Channels {
         self.earliest = self.brokers.values().filter_map(BrokerChannel::deadline).min();
     }
 
-    /// What a channel was waiting for has come, or there is more to send.
+    /// Sends the next request to a broker if possible, and updates the cached deadline.
     fn advance(&mut self, broker: BrokerId, env: &mut Env<'_>) {
         self.send_next(broker, env);
         self.find_earliest();
@@ -192,7 +197,10 @@ impl Channels {
                 channel.link = Link::Opening(env.now + self.connect_timeout);
             }
             Link::Ready(peer) => {
-                let version = request.api().version(&self.era, peer).expect("every release speaks them");
+                let version = request
+                    .api()
+                    .version(&self.era, peer)
+                    .expect("every ZooKeeper-mode release supports the control APIs");
                 let call = CallId::new(self.part, self.calls);
                 self.calls += 1;
                 let request = request.clone();
@@ -233,7 +241,7 @@ impl BrokerChannel {
     }
 }
 
-/// What a request is about, and which leader it names.
+/// Returns the partitions in a control request, each with its leader and leader epoch if the request has them.
 fn partitions(request: &Request) -> Vec<(TopicPartition, Option<(BrokerId, LeaderEpoch)>)> {
     match request {
         Request::LeaderAndIsr(request) => request

@@ -1,4 +1,4 @@
-//! Several controllers against the real ZooKeeper node, each by a session of its own.
+//! Tests with several controllers, each with its own session to the simulated ZooKeeper server.
 
 use super::rig::{ids, response};
 use super::*;
@@ -12,7 +12,7 @@ use crate::zookeeper::session::{SessionEvent, SessionUser};
 use crate::zookeeper::znode::{self, ReplicaAssignment, ZnodeData};
 use std::sync::Arc;
 
-/// As much of a broker as a controller needs: a session, a registration, and answers to control requests.
+/// A minimal broker for a controller: it has a session, registers itself, and responds to control requests.
 struct Broker {
     id: BrokerId,
     session: Session,
@@ -62,7 +62,7 @@ impl Broker {
         }
     }
 
-    /// The brokers at the other end of the controller's channels answer at once.
+    /// Responds immediately to every control request that the controller has sent.
     fn answer_control_requests(&mut self, env: &mut Env<'_>) {
         let is_control = |effect: &Effect| match effect {
             Effect::Connect { channel, .. }
@@ -142,7 +142,7 @@ fn state(bench: &Bench<Broker>, partition: &str) -> String {
     format!("{} e{} {isr:?} c{} v{}", state.leader, state.leader_epoch, state.controller_epoch, version.0)
 }
 
-/// Each broker's epoch as controller, by broker.
+/// Returns, for each broker, its controller epoch if it is the active controller.
 fn epochs(bench: &Bench<Broker>) -> Vec<Option<i32>> {
     bench.nodes.iter().map(|broker| broker.controller.active_epoch().map(|epoch| epoch.0)).collect()
 }
@@ -158,7 +158,7 @@ fn one_of_three_is_elected_and_a_dead_leader_is_replaced() {
         bench.advance(Micros::from_millis(10_000));
         assert_eq!(state(&bench, "t-0"), "3 e1 [3] c1 v1", "{era}");
         assert_eq!(state(&bench, "t-1"), "3 e1 [3] c1 v1", "{era}");
-        // It comes back in a new session, and follows.
+        // Broker 2 returns with a new session and becomes a follower.
         bench.cut.clear();
         bench.advance(Micros::from_millis(30_000));
         assert_eq!(bench.zookeeper.children(znode::BROKER_IDS), ["1", "2", "3"], "{era}");
@@ -166,7 +166,7 @@ fn one_of_three_is_elected_and_a_dead_leader_is_replaced() {
             Request::LeaderAndIsr(request) => Some(request.partitions.len()),
             _ => None,
         });
-        assert_eq!(last, Some(2), "{era}: it is told of both");
+        assert_eq!(last, Some(2), "{era}: LeaderAndIsr has both partitions");
         assert_eq!(epochs(&bench), [Some(1), None, None], "{era}");
     }
 }
@@ -188,7 +188,7 @@ fn a_controller_whose_session_expires_is_replaced_and_resigns() {
 
 #[test]
 fn controller_and_leader_die_together() {
-    // As real clusters showed: (era, the partition that 1 led, the one that it followed)
+    // Results observed on real clusters: (release, the partition that broker 1 led, the partition that it followed).
     for (era, led, followed) in [
         ("0.10.2", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),
         ("1.1", "2 e1 [2] c2 v1", "2 e0 [2, 1] c1 v0"),

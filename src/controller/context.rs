@@ -1,6 +1,7 @@
-//! What the controller holds in memory (`ControllerContext`): brokers, topics, assignments, leaders, states.
+//! The controller's in-memory state (`ControllerContext`): brokers, topics, assignments, leaders and states.
 //!
-//! ZooKeeper is the truth; this is what the controller read last or wrote itself. A new controller reads it all anew.
+//! ZooKeeper is the source of truth. This is a cache of what the controller last read or wrote. A new controller
+//! reloads all of it.
 
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
@@ -11,21 +12,21 @@ use crate::zookeeper::znode::{self, ReplicaAssignment};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A broker that is registered.
+/// A broker that is registered in ZooKeeper.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct LiveBroker {
-    /// Where it listens.
+    /// The network node that the broker listens on.
     pub node: NodeId,
-    /// Its rack, if it has one.
+    /// The broker's rack, if it has one.
     pub rack: Option<Arc<str>>,
-    /// Its life.
+    /// The broker epoch of its current registration.
     pub epoch: BrokerEpoch,
 }
 
 /// A partition's state as the controller knows it (`LeaderIsrAndControllerEpoch` with its `zkVersion`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Leadership {
-    /// What the znode holds.
+    /// The contents of the partition's state znode.
     pub state: znode::PartitionState,
     /// The version of the znode.
     pub version: ZkVersion,
@@ -36,54 +37,55 @@ pub(super) struct Leadership {
 pub(super) struct PartitionAndReplica {
     /// The partition.
     pub partition: TopicPartition,
-    /// The broker.
+    /// The broker that hosts the replica.
     pub replica: BrokerId,
 }
 
-/// Everything an active controller knows.
+/// The cluster state that the active controller caches.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ControllerContext {
-    /// Its epoch.
+    /// The controller epoch.
     pub epoch: ControllerEpoch,
-    /// The version of `/controller_epoch` when it set it.
+    /// The znode version of `/controller_epoch` after this controller wrote it.
     pub epoch_version: ZkVersion,
-    /// Registered brokers, those that shut down included (`liveOrShuttingDownBrokerIds`).
+    /// The registered brokers, including those that are shutting down (`liveOrShuttingDownBrokerIds`).
     pub brokers: BTreeMap<BrokerId, LiveBroker>,
-    /// Brokers that asked for a controlled shutdown and have not gone yet.
+    /// The brokers that have requested a controlled shutdown and are still registered.
     pub shutting_down: BTreeSet<BrokerId>,
-    /// All topics.
+    /// All topics in the cluster.
     pub topics: BTreeSet<Topic>,
-    /// Their ids (KIP-516): brokers before 2.8 are not told.
+    /// The id of each topic (KIP-516). The ids are not sent to brokers before 2.8.
     pub topic_ids: BTreeMap<Topic, TopicId>,
-    /// Who holds each partition.
+    /// The replica assignment of each partition.
     pub assignments: BTreeMap<TopicPartition, ReplicaAssignment>,
-    /// The leader epochs that clients are told of partitions that move, where that is not the newest (rule `moving-epoch`).
-    pub told_epochs: BTreeMap<TopicPartition, LeaderEpoch>,
-    /// Who leads each partition; without an entry nobody ever has.
+    /// For partitions under reassignment, the outdated leader epoch that UpdateMetadata carries instead of the latest
+    /// one (rule `moving-epoch`).
+    pub metadata_epochs: BTreeMap<TopicPartition, LeaderEpoch>,
+    /// The leader and ISR of each partition. A partition without an entry has never had a leader.
     pub leadership: BTreeMap<TopicPartition, Leadership>,
-    /// States of partitions; without an entry `NonExistentPartition`.
+    /// The state of each partition. A missing entry means `NonExistentPartition`.
     pub partition_states: BTreeMap<TopicPartition, PartitionState>,
-    /// States of replicas; without an entry `NonExistentReplica`.
+    /// The state of each replica. A missing entry means `NonExistentReplica`.
     pub replica_states: BTreeMap<PartitionAndReplica, ReplicaState>,
     /// Replicas on failed log directories of live brokers.
     pub offline_dirs: BTreeMap<BrokerId, BTreeSet<TopicPartition>>,
-    /// Partitions that move, and where to.
+    /// The target replicas of each partition that is being reassigned.
     pub being_reassigned: BTreeMap<TopicPartition, Vec<BrokerId>>,
     /// Topics in `/admin/delete_topics`.
     pub topics_to_delete: BTreeSet<Topic>,
-    /// Those of them whose deletion has begun.
+    /// The topics whose deletion has started.
     pub deletion_started: BTreeSet<Topic>,
-    /// Those of them that cannot be deleted at present: a replica is down, or a partition moves.
+    /// The topics whose deletion is blocked, because a replica is offline or a partition is being reassigned.
     pub deletion_ineligible: BTreeSet<Topic>,
 }
 
 impl ControllerContext {
-    /// Whether a broker is registered and does not shut down.
+    /// Returns whether a broker is registered and not shutting down.
     pub fn is_live(&self, broker: BrokerId) -> bool {
         self.brokers.contains_key(&broker) && !self.shutting_down.contains(&broker)
     }
 
-    /// Brokers that are registered and do not shut down.
+    /// Returns the brokers that are registered and not shutting down.
     pub fn live(&self) -> Vec<BrokerId> {
         self.brokers.keys().copied().filter(|broker| self.is_live(*broker)).collect()
     }
@@ -93,12 +95,12 @@ impl ControllerContext {
         self.brokers.keys().copied().collect()
     }
 
-    /// Whether a replica's log directory works, as far as the controller knows.
+    /// Returns whether a replica's log directory is online, as far as the controller knows.
     pub fn has_log_dir(&self, replica: BrokerId, partition: TopicPartition) -> bool {
         !self.offline_dirs.get(&replica).is_some_and(|offline| offline.contains(&partition))
     }
 
-    /// Whether a replica can serve: its broker is live and its log directory works.
+    /// Returns whether a replica's broker is live and its log directory is online.
     pub fn is_online(&self, replica: BrokerId, partition: TopicPartition) -> bool {
         self.is_live(replica) && self.has_log_dir(replica, partition)
     }
@@ -108,12 +110,12 @@ impl ControllerContext {
         self.assignments.get(&partition).map_or(&[], |assignment| &assignment.replicas)
     }
 
-    /// A partition's leader, if anybody has ever led it.
+    /// Returns a partition's leader, or `None` if it has never had one.
     pub fn leader(&self, partition: TopicPartition) -> Option<BrokerId> {
         self.leadership.get(&partition).map(|leadership| leadership.state.leader)
     }
 
-    /// The replicas on these brokers.
+    /// Returns all replicas that these brokers host.
     pub fn replicas_on(&self, brokers: &[BrokerId]) -> Vec<PartitionAndReplica> {
         let mut found = Vec::new();
         for broker in brokers {
@@ -126,7 +128,7 @@ impl ControllerContext {
         found
     }
 
-    /// The replicas of these partitions.
+    /// Returns all replicas of these partitions.
     pub fn replicas_of(&self, partitions: &[TopicPartition]) -> Vec<PartitionAndReplica> {
         let replicas = |partition: &TopicPartition| {
             let partition = *partition;
@@ -148,7 +150,7 @@ impl ControllerContext {
         self.assignments.keys().copied().filter(|partition| partition.topic == topic).collect()
     }
 
-    /// The assignments of a topic as its znode holds them, with one partition's replaced.
+    /// Returns a topic's assignment for its znode, with the entry of partition `changed` replaced by `to`.
     pub fn topic_assignment(
         &self,
         changed: TopicPartition,
@@ -164,17 +166,17 @@ impl ControllerContext {
         assignments
     }
 
-    /// Whether a topic is to be deleted.
+    /// Returns whether a topic is queued for deletion.
     pub fn is_queued_for_deletion(&self, topic: Topic) -> bool {
         self.topics_to_delete.contains(&topic)
     }
 
-    /// A partition's state.
+    /// Returns a partition's state in the partition state machine.
     pub fn partition_state(&self, partition: TopicPartition) -> PartitionState {
         self.partition_states.get(&partition).copied().unwrap_or(PartitionState::NonExistentPartition)
     }
 
-    /// A replica's state.
+    /// Returns a replica's state in the replica state machine.
     pub fn replica_state(&self, replica: PartitionAndReplica) -> ReplicaState {
         self.replica_states.get(&replica).copied().unwrap_or(ReplicaState::NonExistentReplica)
     }
@@ -189,7 +191,7 @@ impl ControllerContext {
             .collect()
     }
 
-    /// Partitions that wait for a leader, those of topics to be deleted excepted; of one topic, or of all.
+    /// Returns the new and offline partitions of one topic or of all topics, except topics queued for deletion.
     pub fn without_leader(&self, topic: Option<Topic>) -> Vec<TopicPartition> {
         self.partition_states
             .iter()
@@ -202,11 +204,11 @@ impl ControllerContext {
             .collect()
     }
 
-    /// Forgets a topic.
+    /// Removes all cached state of a topic.
     pub fn remove_topic(&mut self, topic: Topic) {
         self.topics.remove(&topic);
         self.topic_ids.remove(&topic);
-        self.told_epochs.retain(|partition, _| partition.topic != topic);
+        self.metadata_epochs.retain(|partition, _| partition.topic != topic);
         self.assignments.retain(|partition, _| partition.topic != topic);
         self.leadership.retain(|partition, _| partition.topic != topic);
         self.partition_states.retain(|partition, _| partition.topic != topic);

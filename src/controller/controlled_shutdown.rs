@@ -1,20 +1,21 @@
-//! A broker wants to stop (`doControlledShutdown`; `shutdownBroker` in 0.10.2).
+//! Controlled shutdown in the ZooKeeper-mode controller (`doControlledShutdown`; `shutdownBroker` in 0.10.2).
 //!
-//! 1. Refuse: not the controller, not a registered broker, an earlier life of it.
-//! 2. The broker counts as shutting down from now on, until it has gone: it is not elected any more.
-//! 3. Partitions that it leads, with other replicas: elect another leader from the ISR, and take it out of the ISR. Where that
-//!    cannot be, it goes on leading.
-//! 4. Partitions that it follows: StopReplica, without deletion, then `OfflineReplica`, which takes it out of the ISR.
-//! 5. Answer which partitions it still leads. It asks again, if there are any.
+//! 1. Reject the request if this is not the controller, the broker is not registered, or its broker epoch is stale.
+//! 2. Mark the broker as shutting down until its registration disappears. It is not elected as a leader any more.
+//! 3. For each replicated partition that the broker leads, elect another leader from the ISR and remove the broker from
+//!    the ISR. If that is impossible, the broker remains the leader.
+//! 4. For each partition that it follows, send StopReplica without deletion, and move the replica to `OfflineReplica`,
+//!    which removes it from the ISR.
+//! 5. Respond with the partitions that the broker still leads. If there are any, the broker retries.
 //!
-//! Up to 1.0 each partition goes through 3 or 4 on its own (rule `controller-round-trips`).
+//! Up to 1.0, step 3 or 4 runs for one partition at a time (rule `controller-round-trips`).
 
 use super::calls::Work;
 use super::context::PartitionAndReplica;
 use super::election::Strategy;
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
-use super::{KafkaController, Owed, PartitionStep, ReplicaStep, Step};
+use super::{KafkaController, PartitionStep, PendingResponse, ReplicaStep, Step};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::controlled_shutdown::{ControlledShutdownRequest, ControlledShutdownResponse};
@@ -22,18 +23,18 @@ use crate::node::{Env, ReplyTo};
 use crate::note::{ControllerNote, Note};
 use crate::rules::broker_epoch;
 
-/// What is left to do for the broker.
+/// The next step in handling a ControlledShutdown request.
 #[derive(Clone, Debug)]
 pub(super) enum ShutdownStep {
-    /// Move its leaders.
+    /// Validate the request and move the broker's leaderships to other brokers.
     Begin(ControlledShutdownRequest),
-    /// Stop its replicas of these partitions.
+    /// Send the broker StopReplica for these partitions.
     StopReplicas(BrokerId, Vec<TopicPartition>),
-    /// Answer.
+    /// Send the response.
     Answer(BrokerId),
 }
 
-/// Answers a request whose controller has moved, or is somewhere else.
+/// Responds to a ControlledShutdown request with STALE_CONTROLLER_EPOCH: this broker is not the controller.
 pub(super) fn refuse_moved(reply_to: ReplyTo, env: &mut Env<'_>) {
     refuse(reply_to, KafkaError::StaleControllerEpoch, env);
 }
@@ -43,7 +44,7 @@ fn refuse(reply_to: ReplyTo, error: KafkaError, env: &mut Env<'_>) {
 }
 
 impl KafkaController {
-    /// Goes on with a broker's shutdown.
+    /// Runs the next step of a controlled shutdown.
     pub(super) fn controlled_shutdown(&mut self, step: ShutdownStep, w: &mut Work<'_, '_>) {
         match step {
             ShutdownStep::Begin(request) => match self.validate_shutdown(&request) {
@@ -51,7 +52,8 @@ impl KafkaController {
                 Err(error) => {
                     let broker = request.broker;
                     w.env.note(|| Note::Controller(ControllerNote::ShutdownRefused { broker, error }));
-                    if let Some(Owed::ControlledShutdown(reply_to)) = self.owed.take() {
+                    if let Some(PendingResponse::ControlledShutdown(reply_to)) = self.pending_response.take()
+                    {
                         refuse(reply_to, error, w.env);
                     }
                 }
@@ -63,8 +65,8 @@ impl KafkaController {
                 self.send_requests(w);
             }
             ShutdownStep::Answer(broker) => {
-                let Some(Owed::ControlledShutdown(reply_to)) = self.owed.take() else {
-                    unreachable!("a ControlledShutdown is answered once")
+                let Some(PendingResponse::ControlledShutdown(reply_to)) = self.pending_response.take() else {
+                    unreachable!("a ControlledShutdown request gets exactly one response")
                 };
                 let remaining = self.shared_partitions(broker, true);
                 w.env.reply(reply_to, ControlledShutdownResponse { error: None, remaining }.into());
@@ -75,7 +77,7 @@ impl KafkaController {
     fn validate_shutdown(&self, request: &ControlledShutdownRequest) -> Result<(), KafkaError> {
         match (self.context.brokers.get(&request.broker), request.broker_epoch) {
             (None, None) => Err(KafkaError::BrokerNotAvailable),
-            // The look-up of the epoch fails before the check that would have said so (KIP-380).
+            // Kafka's lookup of the broker epoch throws before the check for BROKER_NOT_AVAILABLE runs (KIP-380).
             (None, Some(_)) => Err(KafkaError::UnknownServerError),
             (Some(live), asked) => {
                 broker_epoch::validate_shutdown(self.era.rules.broker_epoch, live.epoch, asked)
@@ -83,7 +85,7 @@ impl KafkaController {
         }
     }
 
-    /// Partitions with other replicas that the broker leads, or follows.
+    /// Returns the partitions with several replicas that the broker leads (`leads` is true) or follows (false).
     fn shared_partitions(&self, broker: BrokerId, leads: bool) -> Vec<TopicPartition> {
         let holds = |partition: &TopicPartition| {
             let replicas = self.context.replicas(*partition);

@@ -1,12 +1,13 @@
-//! Leader elections as pure decisions (`Election`, `PartitionLeaderElectionAlgorithms`, `PartitionLeaderSelector`).
+//! Leader election algorithms as pure functions (`Election`, `PartitionLeaderElectionAlgorithms`,
+//! `PartitionLeaderSelector`).
 //!
-//! | strategy            | leader: the first of these that is live and in the ISR  | ISR afterwards                     |
-//! |---------------------|---------------------------------------------------------|------------------------------------|
-//! | offline             | the assignment; or unclean: any live one                | its live members; unclean: leader  |
-//! | preferred           | the first assigned replica                              | *unchanged*                        |
-//! | reassignment        | the target replicas                                     | *unchanged*                        |
-//! | unclean             | as offline, and unclean election is allowed             | as offline                         |
-//! | controlled shutdown | the assignment, without brokers that shut down          | without brokers that shut down     |
+//! | strategy            | leader: the first live in-sync replica of      | new ISR                             |
+//! |---------------------|------------------------------------------------|-------------------------------------|
+//! | offline             | the assignment; if unclean, any live replica   | live members; if unclean, leader    |
+//! | preferred           | the first assigned replica                     | *unchanged*                         |
+//! | reassignment        | the target replicas                            | *unchanged*                         |
+//! | unclean             | as offline, with unclean election allowed      | as offline                          |
+//! | controlled shutdown | the assignment, without shutting-down brokers  | without shutting-down brokers       |
 //!
 //! Left out: leader recovery state (KIP-704).
 
@@ -14,35 +15,35 @@ use crate::ids::BrokerId;
 use crate::note::controller::LeadershipReason;
 use crate::rules::Rules;
 
-/// Which election.
+/// The leader election strategy (`PartitionLeaderElectionStrategy`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum Strategy {
-    /// The leader is gone, or there never was one.
+    /// The leader is offline, or the partition has never had one.
     Offline,
-    /// The same, and an admin client wants anybody alive to lead (KIP-460).
+    /// Like `Offline`, but an admin client has requested an unclean election (KIP-460).
     Unclean,
-    /// The partition moves to other replicas.
+    /// A reassignment needs a leader from the target replicas.
     Reassignment,
-    /// Back to the first assigned replica.
+    /// Move the leadership back to the preferred (first assigned) replica.
     Preferred,
-    /// The leader is about to stop.
+    /// The leader's broker is in controlled shutdown.
     ControlledShutdown,
 }
 
-/// What an election starts from.
+/// The inputs of a leader election for one partition.
 #[derive(Clone, Debug)]
-pub(super) struct Situation<'a> {
+pub(super) struct ElectionInput<'a> {
     /// Assigned replicas, preferred leader first.
     pub assignment: &'a [BrokerId],
-    /// Where the partition moves; the assignment itself if it does not.
+    /// The target replicas of a reassignment, or the assignment if there is no reassignment.
     pub target: &'a [BrokerId],
-    /// The leader so far.
+    /// The current leader.
     pub leader: BrokerId,
-    /// The ISR so far.
+    /// The current ISR.
     pub isr: &'a [BrokerId],
-    /// Replicas that are online and do not shut down.
+    /// The replicas that are online and not shutting down.
     pub online: &'a [BrokerId],
-    /// Replicas that are online but shut down.
+    /// The replicas whose broker is shutting down.
     pub leaving: &'a [BrokerId],
     /// Whether a replica outside the ISR may lead.
     pub unclean_allowed: bool,
@@ -51,25 +52,25 @@ pub(super) struct Situation<'a> {
 /// The outcome of an election.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Elected {
-    /// This leader, with this ISR.
+    /// A leader was elected.
     Leader {
-        /// Who.
+        /// The new leader.
         leader: BrokerId,
         /// The new ISR.
         isr: Vec<BrokerId>,
-        /// Who is told by LeaderAndIsr.
+        /// The brokers that are sent LeaderAndIsr.
         recipients: Vec<BrokerId>,
         /// Whether the leader is from outside the ISR.
         unclean: bool,
     },
-    /// All is as it should be; nothing is written.
+    /// The partition already has the right leader, so nothing is written.
     NotNeeded,
-    /// Nobody; why, in words.
-    Nobody(&'static str),
+    /// No leader could be elected, for this reason.
+    Failed(&'static str),
 }
 
 impl Strategy {
-    /// Why, as the notes put it.
+    /// Returns the reason that notes give for a leadership change with this strategy.
     pub fn reason(self) -> LeadershipReason {
         match self {
             Strategy::Offline => LeadershipReason::Offline,
@@ -80,20 +81,20 @@ impl Strategy {
         }
     }
 
-    /// Whether the topic's `unclean.leader.election.enable` must be known: nobody in the ISR is online.
+    /// Returns whether the election needs the topic's `unclean.leader.election.enable`, as no ISR member is online.
     pub fn asks_for_unclean_setting(self, isr: &[BrokerId], online: &[BrokerId]) -> bool {
         self == Strategy::Offline && !isr.iter().any(|member| online.contains(member))
     }
 
-    /// Elects.
-    pub fn elect(self, on: &Situation<'_>, rules: &Rules) -> Elected {
+    /// Elects a leader with this strategy.
+    pub fn elect(self, on: &ElectionInput<'_>, rules: &Rules) -> Elected {
         let in_sync = |replica: &&BrokerId| on.online.contains(replica) && on.isr.contains(replica);
         match self {
             Strategy::Offline => offline(on, rules),
-            Strategy::Unclean => offline(&Situation { unclean_allowed: true, ..on.clone() }, rules),
+            Strategy::Unclean => offline(&ElectionInput { unclean_allowed: true, ..on.clone() }, rules),
             Strategy::Reassignment => match on.target.iter().find(in_sync) {
                 Some(leader) => keep_isr(on, *leader, on.target),
-                None => Elected::Nobody("no target replica is online and in the ISR"),
+                None => Elected::Failed("no target replica is online and in the ISR"),
             },
             Strategy::Preferred => match on.assignment.first() {
                 Some(preferred)
@@ -107,18 +108,18 @@ impl Strategy {
                 {
                     keep_isr(on, *preferred, on.assignment)
                 }
-                _ => Elected::Nobody("the preferred replica is not online or not in the ISR"),
+                _ => Elected::Failed("the preferred replica is not online or not in the ISR"),
             },
             Strategy::ControlledShutdown => controlled_shutdown(on, rules),
         }
     }
 }
 
-fn keep_isr(on: &Situation<'_>, leader: BrokerId, recipients: &[BrokerId]) -> Elected {
+fn keep_isr(on: &ElectionInput<'_>, leader: BrokerId, recipients: &[BrokerId]) -> Elected {
     Elected::Leader { leader, isr: on.isr.to_vec(), recipients: recipients.to_vec(), unclean: false }
 }
 
-fn offline(on: &Situation<'_>, rules: &Rules) -> Elected {
+fn offline(on: &ElectionInput<'_>, rules: &Rules) -> Elected {
     let planted = rules.planted;
     let recipients = on.online.to_vec();
     let live_isr: Vec<BrokerId> = on
@@ -128,7 +129,7 @@ fn offline(on: &Situation<'_>, rules: &Rules) -> Elected {
         .filter(|member| on.online.contains(member) || planted.elects_the_dead())
         .collect();
     let is_online = |replica: &&BrokerId| on.online.contains(replica);
-    // A member of the ISR that is no longer assigned does not count: it is found by way of the assignment.
+    // The search goes through the assignment, so an ISR member that is no longer assigned is never elected.
     if let Some(leader) = on
         .assignment
         .iter()
@@ -140,15 +141,15 @@ fn offline(on: &Situation<'_>, rules: &Rules) -> Elected {
         Some(leader) if on.unclean_allowed || planted.elects_uncleanly() => {
             Elected::Leader { leader: *leader, isr: vec![*leader], recipients, unclean: true }
         }
-        Some(_) => Elected::Nobody("no replica in the ISR is online, and unclean election is off"),
-        None => Elected::Nobody("no replica is online"),
+        Some(_) => Elected::Failed("no replica in the ISR is online, and unclean election is off"),
+        None => Elected::Failed("no replica is online"),
     }
 }
 
-fn controlled_shutdown(on: &Situation<'_>, rules: &Rules) -> Elected {
+fn controlled_shutdown(on: &ElectionInput<'_>, rules: &Rules) -> Elected {
     let stays = |replica: &&BrokerId| on.online.contains(replica) && on.isr.contains(replica);
     let Some(leader) = on.assignment.iter().find(stays) else {
-        return Elected::Nobody("no other replica in the ISR is online");
+        return Elected::Failed("no other replica in the ISR is online");
     };
     let told_too = rules.leaving_leader.is_told();
     let is_told =
@@ -170,7 +171,7 @@ mod tests {
         ids.iter().map(|id| BrokerId(*id)).collect()
     }
 
-    /// The leader, the ISR and who is told; or why not.
+    /// Formats the leader, the ISR and the LeaderAndIsr recipients, or the reason why there is no new leader.
     fn shown(elected: Elected) -> String {
         let list = |ids: Vec<BrokerId>| -> Vec<i32> { ids.into_iter().map(|id| id.0).collect() };
         match elected {
@@ -179,11 +180,11 @@ mod tests {
                 format!("{leader} {:?} to {:?}{unclean}", list(isr), list(recipients))
             }
             Elected::NotNeeded => "not needed".to_owned(),
-            Elected::Nobody(why) => why.to_owned(),
+            Elected::Failed(why) => why.to_owned(),
         }
     }
 
-    #[allow(clippy::too_many_arguments, reason = "a situation of an election, spelled out")]
+    #[allow(clippy::too_many_arguments, reason = "one argument for each input of an election")]
     fn elect(
         era: &str,
         strategy: Strategy,
@@ -195,7 +196,7 @@ mod tests {
         leaving: &[i32],
         unclean_allowed: bool,
     ) -> String {
-        let on = Situation {
+        let on = ElectionInput {
             assignment: &ids(assignment),
             target: &ids(target),
             leader: BrokerId(leader),
@@ -241,7 +242,7 @@ mod tests {
             ("2.8", 2, vec![1, 2], vec![2, 3], "the preferred replica is not online or not in the ISR"),
             ("0.10.2", 1, vec![1, 2], vec![1, 2], "not needed"),
             ("1.1", 1, vec![1, 2], vec![1, 2], "1 [1, 2] to [1, 2, 3]"),
-            ("2.8", 1, vec![1, 2], vec![1, 2], "1 [1, 2] to [1, 2, 3]"), // it was left out before
+            ("2.8", 1, vec![1, 2], vec![1, 2], "1 [1, 2] to [1, 2, 3]"), // the caller filters this case out
         ] {
             let elected = elect(era, strategy, &[1, 2, 3], &[1, 2, 3], leader, &isr, &online, &[], true);
             assert_eq!(elected, expected, "{era}: leader {leader}, ISR {isr:?}, online {online:?}");
@@ -249,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn reassignment_keeps_the_isr_and_tells_the_target() {
+    fn reassignment_keeps_the_isr_and_notifies_the_target_replicas() {
         let strategy = Strategy::Reassignment;
         let elected = elect("2.8", strategy, &[2, 3, 1], &[2, 3], 1, &[1, 2, 3], &[1, 2, 3], &[], false);
         assert_eq!(elected, "2 [1, 2, 3] to [2, 3]");
@@ -258,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_controlled_shutdown_takes_the_leaver_out_of_the_isr() {
+    fn a_controlled_shutdown_removes_the_broker_from_the_isr() {
         let strategy = Strategy::ControlledShutdown;
         for (era, isr, online, expected) in [
             ("1.0", vec![1, 2, 3], vec![2, 3], "2 [2, 3] to [1, 2, 3]"),

@@ -1,16 +1,16 @@
-//! The race for `/controller` (`elect`, `maybeResign`, `onControllerResignation`; `ZookeeperLeaderElector` in 0.10.2).
+//! Controller election (`elect`, `maybeResign`, `onControllerResignation`; `ZookeeperLeaderElector` in 0.10.2).
 //!
-//! 1. Look at `/controller`, with a watch. A controller that finds another's name there resigns.
-//! 2. If it is not there, run: create it, ephemeral, and raise `/controller_epoch`. The first controller ever creates that
-//!    too. Up to 2.0 these are writes one after the other; from 2.1 one multi, so that nobody holds `/controller` without
-//!    the epoch to it (rule `controller-election`).
-//! 3. Who comes second follows and keeps watching. Who is told of a controller and finds none has missed that it went
-//!    (rule `missed-deletion`).
-//! 4. Who wins takes over ([`super::failover`]).
+//! 1. Read `/controller`, with a watch. An active controller that finds another broker's id there resigns.
+//! 2. If the znode does not exist, create it as an ephemeral znode and increment `/controller_epoch`. The cluster's
+//!    first controller also creates that znode. Up to 2.0 these are separate writes. From 2.1 they are one multi, so
+//!    that no broker holds `/controller` without the matching epoch (rule `controller-election`).
+//! 3. A broker that loses the election keeps watching. A broker that is notified of a new controller but finds none has
+//!    missed the deletion of the znode (rule `missed-deletion`).
+//! 4. The winner runs the controller failover ([`super::failover`]).
 //!
-//! A connection that was lost meanwhile may have hidden one's own success: who finds its own name wins all the same.
+//! A lost connection can hide a successful write, so a broker that finds its own id in `/controller` has also won.
 
-use super::calls::{self, Question, Work};
+use super::calls::{self, PendingCall, Work};
 use super::{FailoverStep, KafkaController, Step};
 use crate::ids::{BrokerId, ControllerEpoch, ZkVersion};
 use crate::messages::zookeeper::{Op, OpResult, Stat, ZkError};
@@ -19,36 +19,36 @@ use crate::rules::controller_election::FirstMove;
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{CONTROLLER, CONTROLLER_EPOCH, ZnodeData};
 
-/// What is left to do of the race.
+/// The next step in a controller election.
 #[derive(Clone, Debug)]
 pub(super) enum ElectorStep {
-    /// Look at `/controller`, and run for it if it is not there and `then_run`.
-    Look {
-        /// Whether to run.
+    /// Read `/controller`, with a watch.
+    Load {
+        /// Whether to run for controller if the znode does not exist.
         then_run: bool,
     },
-    /// It has been looked at.
-    Looked {
-        /// Whether to run.
+    /// Handle the result of reading `/controller`.
+    Loaded {
+        /// Whether to run for controller if the znode does not exist.
         then_run: bool,
     },
-    /// `/controller` has been created, or not (up to 2.0).
+    /// Handle the result of creating `/controller` (up to 2.0).
     Registered,
-    /// It was there already: whose is it?
-    RegisteredByWhom,
-    /// `/controller_epoch` has been read by who holds `/controller` (up to 2.0).
+    /// Creating `/controller` failed. Check which broker holds it.
+    RegistrationFailed,
+    /// Increment the epoch that was read after this broker created `/controller` (up to 2.0).
     EpochReadByHolder,
-    /// And raised, or not.
+    /// Handle the result of incrementing `/controller_epoch` (up to 2.0).
     EpochRaised(ControllerEpoch),
-    /// `/controller_epoch` has been read by who runs (from 2.1).
-    EpochReadByRunner,
-    /// It was not there and has been created, or not.
+    /// Handle the epoch that was read before creating `/controller` (from 2.1).
+    EpochReadByCandidate,
+    /// Read `/controller_epoch` again, after an attempt to create it.
     EpochCreated,
-    /// Both have been written, or neither.
+    /// Handle the result of the multi that creates `/controller` and increments the epoch.
     Elected(ControllerEpoch),
-    /// Neither: whose is `/controller`, and what is the epoch?
-    ElectedByWhom(ControllerEpoch),
-    /// The session has expired.
+    /// The multi failed. Check whether an earlier attempt of this broker succeeded.
+    ElectionFailed(ControllerEpoch),
+    /// Resign, because the ZooKeeper session has expired.
     Expire,
 }
 
@@ -77,14 +77,14 @@ fn set_epoch(epoch: ControllerEpoch, version: ZkVersion) -> Op {
 }
 
 impl KafkaController {
-    /// Goes on with the race.
+    /// Runs the next step of a controller election.
     pub(super) fn elector(&mut self, step: ElectorStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
-            ElectorStep::Look { then_run } => {
+            ElectorStep::Load { then_run } => {
                 let reads = vec![calls::exists(CONTROLLER), calls::get(CONTROLLER, false)];
-                self.ask(reads, Step::Elector(ElectorStep::Looked { then_run }), w);
+                self.submit(reads, Step::Elector(ElectorStep::Loaded { then_run }), w);
             }
-            ElectorStep::Looked { then_run } => {
+            ElectorStep::Loaded { then_run } => {
                 self.controller_seen(controller(calls::data(&outcome[1])), w);
                 if then_run && self.active_controller.is_none() {
                     self.run_for_controller(w);
@@ -94,10 +94,10 @@ impl KafkaController {
                 Ok(_) => self.hold_controller(w),
                 Err(_) => {
                     let reads = vec![calls::get(CONTROLLER, false)];
-                    self.ask(reads, Step::Elector(ElectorStep::RegisteredByWhom), w);
+                    self.submit(reads, Step::Elector(ElectorStep::RegistrationFailed), w);
                 }
             },
-            ElectorStep::RegisteredByWhom => match controller(calls::data(&outcome[0])) {
+            ElectorStep::RegistrationFailed => match controller(calls::data(&outcome[0])) {
                 Some(holder) if holder == self.id => self.hold_controller(w),
                 holder => self.controller_seen(holder, w),
             },
@@ -108,38 +108,38 @@ impl KafkaController {
                     }
                     None => (ControllerEpoch(1), create_epoch(ControllerEpoch(1))),
                 };
-                self.ask(vec![op], Step::Elector(ElectorStep::EpochRaised(new)), w);
+                self.submit(vec![op], Step::Elector(ElectorStep::EpochRaised(new)), w);
             }
             ElectorStep::EpochRaised(epoch) => match &outcome[0] {
                 Ok(OpResult::Set(stat)) => self.win(epoch, stat.version, w),
                 Ok(_) => self.win(epoch, ZkVersion(0), w),
-                Err(error) => self.give_controller_up(*error, w),
+                Err(error) => self.trigger_controller_move(*error, w),
             },
-            ElectorStep::EpochReadByRunner => match epoch(&outcome[0]) {
+            ElectorStep::EpochReadByCandidate => match epoch(&outcome[0]) {
                 Some((ControllerEpoch(old), version)) => {
                     self.run_by_multi(ControllerEpoch(old + 1), version, w)
                 }
                 None => {
                     let create = vec![create_epoch(ControllerEpoch(0))];
-                    self.ask(create, Step::Elector(ElectorStep::EpochCreated), w);
+                    self.submit(create, Step::Elector(ElectorStep::EpochCreated), w);
                 }
             },
-            // Whoever created it: it can be read now.
-            ElectorStep::EpochCreated => self.read_epoch(ElectorStep::EpochReadByRunner, w),
+            // The znode exists now, whether this broker or another one created it.
+            ElectorStep::EpochCreated => self.read_epoch(ElectorStep::EpochReadByCandidate, w),
             ElectorStep::Elected(epoch) => match outcome.get(1) {
                 Some(Ok(OpResult::Set(stat))) => self.win(epoch, stat.version, w),
                 _ => {
                     let reads = vec![calls::get(CONTROLLER, false), calls::get(CONTROLLER_EPOCH, false)];
-                    self.ask(reads, Step::Elector(ElectorStep::ElectedByWhom(epoch)), w);
+                    self.submit(reads, Step::Elector(ElectorStep::ElectionFailed(epoch)), w);
                 }
             },
-            ElectorStep::ElectedByWhom(new) => {
+            ElectorStep::ElectionFailed(new) => {
                 let holder = controller(calls::data(&outcome[0]));
                 match epoch(&outcome[1]) {
                     Some((current, version)) if holder == Some(self.id) && current == new => {
                         self.win(new, version, w);
                     }
-                    _ => self.next(vec![Step::Elector(ElectorStep::Look { then_run: false })]),
+                    _ => self.next(vec![Step::Elector(ElectorStep::Load { then_run: false })]),
                 }
             }
             ElectorStep::Expire => {
@@ -151,14 +151,14 @@ impl KafkaController {
         }
     }
 
-    /// A guarded write has failed: another controller has been elected (`ControllerMovedException`).
+    /// Aborts the event after a failed epoch check: another controller was elected (`ControllerMovedException`).
     pub(super) fn controller_moved(&mut self, w: &mut Work<'_, '_>) {
         w.env.note(|| {
             let (path, error) = (CONTROLLER_EPOCH.to_owned(), ZkError::BadVersion);
             Note::Controller(ControllerNote::WriteRefused { path, error })
         });
         self.abandon_event(w.env);
-        self.next(vec![Step::Elector(ElectorStep::Look { then_run: false })]);
+        self.next(vec![Step::Elector(ElectorStep::Load { then_run: false })]);
     }
 
     fn controller_seen(&mut self, controller: Option<BrokerId>, w: &mut Work<'_, '_>) {
@@ -178,9 +178,9 @@ impl KafkaController {
         match self.era.rules.controller_election.first_move() {
             FirstMove::Register => {
                 let create = vec![self.create_controller(w)];
-                self.ask(create, Step::Elector(ElectorStep::Registered), w);
+                self.submit(create, Step::Elector(ElectorStep::Registered), w);
             }
-            FirstMove::ReadEpoch => self.read_epoch(ElectorStep::EpochReadByRunner, w),
+            FirstMove::ReadEpoch => self.read_epoch(ElectorStep::EpochReadByCandidate, w),
         }
     }
 
@@ -190,7 +190,7 @@ impl KafkaController {
     }
 
     fn read_epoch(&mut self, then: ElectorStep, w: &mut Work<'_, '_>) {
-        self.ask(vec![calls::get(CONTROLLER_EPOCH, false)], Step::Elector(then), w);
+        self.submit(vec![calls::get(CONTROLLER_EPOCH, false)], Step::Elector(then), w);
     }
 
     fn hold_controller(&mut self, w: &mut Work<'_, '_>) {
@@ -199,10 +199,15 @@ impl KafkaController {
 
     fn run_by_multi(&mut self, epoch: ControllerEpoch, over: ZkVersion, w: &mut Work<'_, '_>) {
         let ops = vec![self.create_controller(w), set_epoch(epoch, over)];
-        self.question = Some(Question::together(ops, Step::Elector(ElectorStep::Elected(epoch)), w));
+        self.pending_call = Some(PendingCall::together(ops, Step::Elector(ElectorStep::Elected(epoch)), w));
     }
 
     fn win(&mut self, epoch: ControllerEpoch, version: ZkVersion, w: &mut Work<'_, '_>) {
+        assert!(
+            self.active_controller.is_none(),
+            "a broker may win the controller election only while it knows no controller, but it knows {:?}",
+            self.active_controller
+        );
         self.active_controller = Some(self.id);
         self.context.epoch = epoch;
         self.context.epoch_version = version;
@@ -210,15 +215,16 @@ impl KafkaController {
         self.next(vec![Step::Failover(FailoverStep::Watch)]);
     }
 
-    /// Holds `/controller` without having been able to raise the epoch: lets go of it (`triggerControllerMove`).
-    fn give_controller_up(&mut self, error: ZkError, w: &mut Work<'_, '_>) {
+    /// Deletes `/controller` after this broker failed to increment the controller epoch (`triggerControllerMove`).
+    fn trigger_controller_move(&mut self, error: ZkError, w: &mut Work<'_, '_>) {
         self.write_refused(CONTROLLER_EPOCH, error, w);
         self.active_controller = None;
-        self.ask(vec![calls::delete(CONTROLLER)], Step::Done, w);
+        self.submit(vec![calls::delete(CONTROLLER)], Step::Done, w);
     }
 
-    /// Controller no more (`onControllerResignation`): forgets everything and closes its connections.
+    /// Resigns as controller: clears the cached state and closes all broker connections (`onControllerResignation`).
     fn resign(&mut self, w: &mut Work<'_, '_>) {
+        assert!(self.is_active(), "only the active controller can resign");
         let epoch = self.context.epoch;
         w.env.note(|| Note::Controller(ControllerNote::Resigned { epoch }));
         self.channels.shutdown(w.env);

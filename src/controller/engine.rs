@@ -1,17 +1,17 @@
-//! How the controller runs: events from the queue, their steps, and the questions between them.
+//! The controller's event loop: it takes events from the queue, runs their steps, and waits for ZooKeeper in between.
 //!
-//! 1. [`KafkaController::advance`] runs until there is nothing to do, or until the running event has asked ZooKeeper
-//!    something that is not answered yet.
-//! 2. The answer runs the step that was named with the question; steps that it pushes come before those that were
-//!    waiting.
-//! 3. When no step is left the next event begins. One that concerns only the active controller is refused elsewhere.
-//! 4. An event may break off: another controller has been elected, or the session has expired. A request behind it is
-//!    answered all the same; of those that still wait, rule `controller-session` decides.
+//! 1. [`KafkaController::advance`] runs until there is no work, or until the running event waits for ZooKeeper.
+//! 2. ZooKeeper's results go to the step that was named with the operations. Steps that it pushes run before the steps
+//!    that were already waiting.
+//! 3. When no step is left, the next event starts. A broker that is not the active controller rejects the events that
+//!    only the controller handles.
+//! 4. An event is aborted if another controller has been elected or the session has expired. Its request still gets a
+//!    response. Whether queued requests get one depends on rule `controller-session`.
 
 use super::admin_requests::AdminStep;
 use super::alter_partition::{self, AlterPartitionStep};
 use super::broker_change::BrokerStep;
-use super::calls::{Answers, Question, Submit, Work};
+use super::calls::{Answers, PendingCall, Submit, Work};
 use super::controlled_shutdown::{self, ShutdownStep};
 use super::elector::ElectorStep;
 use super::event::Event;
@@ -21,7 +21,7 @@ use super::preferred_election::PreferredStep;
 use super::reassignment::ReassignmentStep;
 use super::topic_deletion::DeletionStep;
 use super::topics::TopicStep;
-use super::{KafkaController, Owed, Step};
+use super::{KafkaController, PendingResponse, Step};
 use crate::ids::CallId;
 use crate::messages::Response;
 use crate::messages::zookeeper::{Op, WatchEvent};
@@ -29,7 +29,7 @@ use crate::node::{Disconnected, Env};
 use crate::note::{ControllerNote, Note};
 use crate::zookeeper::session::{Outcome, Ticket};
 
-// What the public calls come down to, with ZooKeeper behind a narrow door.
+// The implementations of the public methods. They use ZooKeeper only through `Submit`, which tests can replace.
 impl KafkaController {
     pub(super) fn is_active(&self) -> bool {
         self.active_controller == Some(self.id)
@@ -48,15 +48,15 @@ impl KafkaController {
         }
     }
 
-    pub(super) fn answered(
+    pub(super) fn on_zookeeper_results(
         &mut self,
         ticket: Ticket,
         outcome: Outcome,
         zk: &mut dyn Submit,
         env: &mut Env<'_>,
     ) {
-        if let Some(question) = &mut self.question {
-            question.answer(ticket, outcome);
+        if let Some(pending_call) = &mut self.pending_call {
+            pending_call.answer(ticket, outcome);
             self.advance(&mut Work { zk, env });
         }
     }
@@ -75,14 +75,14 @@ impl KafkaController {
 
     pub(super) fn new_session(&mut self, zk: &mut dyn Submit, env: &mut Env<'_>) {
         let mut w = Work { zk, env };
-        if let Some(question) = &mut self.question {
-            question.repeat(&mut w);
+        if let Some(pending_call) = &mut self.pending_call {
+            pending_call.repeat(&mut w);
         }
         self.queue.push_back(Event::NewSession);
         self.advance(&mut w);
     }
 
-    pub(super) fn broker_answered(
+    pub(super) fn on_broker_response(
         &mut self,
         call: CallId,
         answer: Result<Response, Disconnected>,
@@ -90,12 +90,12 @@ impl KafkaController {
         env: &mut Env<'_>,
     ) {
         let Some((broker, request, response)) = self.channels.on_answer(call, answer, env) else { return };
-        if let Some(event) = self.event_of_answer(broker, &request, response) {
+        if let Some(event) = self.event_for_response(broker, &request, response) {
             self.enqueue(event, zk, env);
         }
     }
 
-    pub(super) fn time_passed(&mut self, zk: &mut dyn Submit, env: &mut Env<'_>) {
+    pub(super) fn on_timers(&mut self, zk: &mut dyn Submit, env: &mut Env<'_>) {
         self.channels.on_wake(env);
         if self.rebalance_at.is_some_and(|at| at <= env.now) {
             self.rebalance_at = None;
@@ -105,19 +105,19 @@ impl KafkaController {
 }
 
 impl KafkaController {
-    /// Runs until it waits for ZooKeeper or has nothing left to do.
+    /// Runs steps and events until the controller waits for ZooKeeper or has no work left.
     pub(super) fn advance(&mut self, w: &mut Work<'_, '_>) {
         loop {
-            if let Some(question) = &self.question {
-                match question.answers() {
-                    // Either more answers come, or a new session (see `session_expired` and `new_session`).
+            if let Some(pending_call) = &self.pending_call {
+                match pending_call.answers() {
+                    // Wait for more results, or for a new session (see `session_expired` and `new_session`).
                     Answers::Open | Answers::Expired => return,
                     Answers::Moved => {
-                        self.question = None;
+                        self.pending_call = None;
                         self.controller_moved(w);
                     }
                     Answers::All(then, outcome) => {
-                        self.question = None;
+                        self.pending_call = None;
                         self.run(*then, outcome, w);
                     }
                 }
@@ -132,7 +132,10 @@ impl KafkaController {
     }
 
     fn begin(&mut self, event: Event, w: &mut Work<'_, '_>) {
-        assert!(self.owed.is_none(), "the last event answered");
+        assert!(
+            self.pending_response.is_none(),
+            "the previous controller event must have responded to its request"
+        );
         let concerns_all = matches!(
             event,
             Event::Startup | Event::Reelect | Event::NewSession | Event::Expire | Event::ControllerChange
@@ -145,38 +148,38 @@ impl KafkaController {
         w.env.note(|| Note::Controller(ControllerNote::Event { name, routine }));
         let step = match event {
             Event::Startup | Event::Reelect | Event::NewSession => {
-                Step::Elector(ElectorStep::Look { then_run: true })
+                Step::Elector(ElectorStep::Load { then_run: true })
             }
             Event::ControllerChange => {
                 let then_run = self.era.rules.missed_deletion.runs();
-                Step::Elector(ElectorStep::Look { then_run })
+                Step::Elector(ElectorStep::Load { then_run })
             }
             Event::Expire => Step::Elector(ElectorStep::Expire),
-            Event::BrokerChange => Step::Brokers(BrokerStep::Look),
-            Event::TopicChange => Step::Topics(TopicStep::Look),
-            Event::PartitionModifications(topic) => Step::Topics(TopicStep::LookAtPartitions(topic)),
-            Event::TopicDeletion => Step::Deletion(DeletionStep::Look),
-            Event::PartitionReassignment => Step::Reassignment(ReassignmentStep::Look),
+            Event::BrokerChange => Step::Brokers(BrokerStep::Load),
+            Event::TopicChange => Step::Topics(TopicStep::Load),
+            Event::PartitionModifications(topic) => Step::Topics(TopicStep::LoadPartitions(topic)),
+            Event::TopicDeletion => Step::Deletion(DeletionStep::Load),
+            Event::PartitionReassignment => Step::Reassignment(ReassignmentStep::Load),
             Event::PartitionReassignmentIsrChange(partition) => {
                 Step::Reassignment(ReassignmentStep::MaybeComplete(partition))
             }
-            Event::IsrChangeNotification => Step::Notifications(NotificationStep::LookAtIsrs),
-            Event::LogDirEventNotification => Step::Notifications(NotificationStep::LookAtLogDirs),
-            Event::PreferredReplicaElection => Step::Preferred(PreferredStep::Look),
+            Event::IsrChangeNotification => Step::Notifications(NotificationStep::LoadIsrChanges),
+            Event::LogDirEventNotification => Step::Notifications(NotificationStep::LoadLogDirEvents),
+            Event::PreferredReplicaElection => Step::Preferred(PreferredStep::Load),
             Event::AutoPreferredReplicaElection => Step::Preferred(PreferredStep::Rebalance),
             Event::TopicUncleanElectionEnable(topic) => {
                 Step::Partitions(PartitionStep::TriggerOnline(Some(topic)))
             }
             Event::ControlledShutdown { request, reply_to } => {
-                self.owed = Some(Owed::ControlledShutdown(reply_to));
+                self.pending_response = Some(PendingResponse::ControlledShutdown(reply_to));
                 Step::ControlledShutdown(ShutdownStep::Begin(request))
             }
             Event::AlterPartition { request, reply_to } => {
-                self.owed = Some(Owed::AlterPartition(reply_to));
+                self.pending_response = Some(PendingResponse::AlterPartition(reply_to));
                 Step::AlterPartition(AlterPartitionStep::Begin(request))
             }
             Event::Admin { request, reply_to } => {
-                self.owed = Some(Owed::Admin(reply_to, request.api()));
+                self.pending_response = Some(PendingResponse::Admin(reply_to, request.api()));
                 Step::Admin(AdminStep::Begin(request))
             }
             Event::LeaderAndIsrResponseReceived { broker, offline, online } => {
@@ -213,51 +216,53 @@ impl KafkaController {
         }
     }
 
-    /// What comes next, in this order, before what was to come.
+    /// Schedules steps to run next, in this order, before the steps that are already waiting.
     pub(super) fn next(&mut self, steps: Vec<Step>) {
         self.steps.extend(steps.into_iter().rev());
     }
 
-    /// Asks ZooKeeper and goes on with `then` when it has answered; at once if there is nothing to ask.
-    pub(super) fn ask(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
+    /// Submits operations to ZooKeeper and runs `then` with the results, or immediately if `ops` is empty.
+    pub(super) fn submit(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
         if ops.is_empty() {
             self.steps.push(then);
         } else {
-            self.question = Some(Question::one_by_one(ops, then, w));
+            self.pending_call = Some(PendingCall::one_by_one(ops, then, w));
         }
     }
 
-    /// The same for writes, which are guarded as the era does it.
+    /// Like `submit`, but adds the controller epoch check to each write in releases that have it.
     pub(super) fn write(&mut self, ops: Vec<Op>, then: Step, w: &mut Work<'_, '_>) {
         if ops.is_empty() {
             self.steps.push(then);
         } else {
             let guard = self.era.rules.controller_writes.guard(self.context.epoch_version);
             let guard = guard.filter(|_| !self.era.rules.planted.writes_unguarded());
-            self.question = Some(Question::writes(ops, guard, then, w));
+            self.pending_call = Some(PendingCall::writes(ops, guard, then, w));
         }
     }
 
-    /// Ends the running event where it is. A request behind it is answered with an error.
+    /// Aborts the running event. If the event is for a request, responds with an error.
     pub(super) fn abandon_event(&mut self, env: &mut Env<'_>) {
-        let cut_short = self.question.take();
+        let interrupted = self.pending_call.take();
         self.steps.clear();
         self.batch.clear();
-        match self.owed.take() {
-            Some(Owed::ControlledShutdown(reply_to)) => controlled_shutdown::refuse_moved(reply_to, env),
-            Some(Owed::AlterPartition(reply_to)) => match cut_short.map(Question::then) {
-                // The session has expired: each write fails for itself.
+        match self.pending_response.take() {
+            Some(PendingResponse::ControlledShutdown(reply_to)) => {
+                controlled_shutdown::refuse_moved(reply_to, env)
+            }
+            Some(PendingResponse::AlterPartition(reply_to)) => match interrupted.map(PendingCall::then) {
+                // The session has expired, so each pending write fails separately.
                 Some(Step::AlterPartition(AlterPartitionStep::Written(answers, ..))) => {
-                    alter_partition::answer_unwritten(reply_to, answers, env);
+                    alter_partition::respond_to_interrupted_writes(reply_to, answers, env);
                 }
                 _ => alter_partition::refuse_failed(reply_to, env),
             },
-            Some(Owed::Admin(reply_to, api)) => env.reply(reply_to, api.not_controller()),
+            Some(PendingResponse::Admin(reply_to, api)) => env.reply(reply_to, api.not_controller()),
             None => {}
         }
     }
 
-    /// Answers a request whose event will not be handled: this broker is not the controller (any more).
+    /// Rejects the request of an event that is not handled, because this broker is not the active controller.
     fn refuse(&self, event: &Event, env: &mut Env<'_>) {
         match event {
             Event::ControlledShutdown { reply_to, .. } => controlled_shutdown::refuse_moved(*reply_to, env),

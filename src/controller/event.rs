@@ -10,16 +10,16 @@ use crate::messages::zookeeper::{WatchEvent, WatchKind};
 use crate::node::ReplyTo;
 use crate::zookeeper::znode;
 
-/// Something for the controller to do. One at a time, in the order they came.
+/// A controller event. Events are handled one at a time, in the order of their arrival.
 #[derive(Clone, Debug)]
 pub(super) enum Event {
     /// The broker has started.
     Startup,
-    /// `/controller` is gone.
+    /// `/controller` was deleted.
     Reelect,
-    /// A new session stands after an expiry.
+    /// A new ZooKeeper session was established after an expiry.
     NewSession,
-    /// The session has expired.
+    /// The ZooKeeper session has expired.
     Expire,
     /// `/controller` was written.
     ControllerChange,
@@ -33,59 +33,59 @@ pub(super) enum Event {
     TopicDeletion,
     /// `/admin/reassign_partitions` was created.
     PartitionReassignment,
-    /// The state of a partition that moves was changed by its leader.
+    /// The leader of a partition under reassignment has changed the partition's state znode.
     PartitionReassignmentIsrChange(TopicPartition),
-    /// Leaders changed ISRs.
+    /// Leaders have reported ISR changes in `/isr_change_notification`.
     IsrChangeNotification,
-    /// A log directory failed somewhere.
+    /// A broker has reported a failed log directory in `/log_dir_event_notification`.
     LogDirEventNotification,
     /// `/admin/preferred_replica_election` was created.
     PreferredReplicaElection,
-    /// Time to look whether leadership is out of balance.
+    /// The periodic check for leader imbalance is due.
     AutoPreferredReplicaElection,
-    /// A topic now allows unclean election.
+    /// Unclean leader election was enabled for a topic.
     TopicUncleanElectionEnable(Topic),
-    /// A broker wants to stop.
+    /// A broker has requested a controlled shutdown.
     ControlledShutdown {
-        /// What it asks.
+        /// The broker's request.
         request: ControlledShutdownRequest,
-        /// Where the answer goes.
+        /// The destination of the response.
         reply_to: ReplyTo,
     },
-    /// A leader wants another ISR.
+    /// A partition leader has requested an ISR change.
     AlterPartition {
-        /// What it asks.
+        /// The leader's request.
         request: AlterPartitionRequest,
-        /// Where the answer goes.
+        /// The destination of the response.
         reply_to: ReplyTo,
     },
-    /// An admin client wants something.
+    /// An admin client has sent a request.
     Admin {
-        /// What.
+        /// The admin client's request.
         request: Request,
-        /// Where the answer goes.
+        /// The destination of the response.
         reply_to: ReplyTo,
     },
-    /// A broker answered a LeaderAndIsr with something to act on.
+    /// A broker's LeaderAndIsr response may change which of its replicas are in offline log directories.
     LeaderAndIsrResponseReceived {
-        /// Who.
+        /// The broker that responded.
         broker: BrokerId,
         /// Replicas whose log directory is offline.
         offline: Vec<TopicPartition>,
-        /// Replicas that are well.
+        /// The replicas for which the response has no error.
         online: Vec<TopicPartition>,
     },
-    /// A broker answered a StopReplica that deletes replicas of topics to be deleted.
+    /// A broker has responded to a StopReplica request that was sent to delete a topic.
     TopicDeletionStopReplicaResponse {
-        /// Who.
+        /// The broker that responded.
         broker: BrokerId,
-        /// Each replica, and why it could not be deleted.
+        /// Each partition, with the error if its replica could not be deleted.
         replicas: Vec<(TopicPartition, Option<KafkaError>)>,
     },
 }
 
 impl Event {
-    /// Kafka's name in this era: in 0.10.2 that of the listener.
+    /// Returns the event's name in this Kafka release. In 0.10.2 that is the name of the listener.
     pub fn name(&self, era: &Era) -> &'static str {
         const V0_10: Release = Release::FIRST;
         const V0_11: Release = Release::new_0(11, 0, 0);
@@ -143,10 +143,10 @@ impl Event {
                 (V1_1, "TopicDeletionStopReplicaResponseReceived"),
             ],
         };
-        era.release.look_up(names).expect("every table begins with the first release")
+        era.release.look_up(names).expect("every table of event names starts with the first release")
     }
 
-    /// Whether it only keeps the books: told by a leader or a broker of what it did.
+    /// Returns whether the event is routine bookkeeping: an ISR change from a leader, or a response from a broker.
     pub fn is_routine(&self) -> bool {
         matches!(
             self,
@@ -158,7 +158,7 @@ impl Event {
         )
     }
 
-    /// The event that a watch means, if it is the controller's.
+    /// Returns the controller event for a ZooKeeper watch notification, if there is one.
     pub fn of_watch(event: &WatchEvent) -> Option<Event> {
         match (&*event.path, event.kind) {
             (znode::CONTROLLER, WatchKind::Deleted) => Some(Event::Reelect),
@@ -175,7 +175,7 @@ impl Event {
         }
     }
 
-    /// `/brokers/topics/<topic>`, or `/brokers/topics/<topic>/partitions/<n>/state`.
+    /// Returns the event for a change to `/brokers/topics/<topic>` or `/brokers/topics/<topic>/partitions/<n>/state`.
     fn of_topic_watch(path: &str) -> Option<Event> {
         let below = path.strip_prefix(znode::TOPICS)?.strip_prefix('/')?;
         let mut parts = below.split('/');

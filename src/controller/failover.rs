@@ -1,21 +1,25 @@
-//! Taking over (`onControllerFailover`): watch, read everything back, tell everybody.
+//! Controller failover (`onControllerFailover`): a new controller sets its watches, loads the cluster state from
+//! ZooKeeper, and sends it to the brokers.
 //!
-//! 1. Watch what operators and leaders write, and delete the notifications meant for the controller before.
-//! 2. Read brokers, topics, assignments and states, each with a watch.
-//! 3. UpdateMetadata to every broker: they must know the live brokers before a LeaderAndIsr names one of them.
-//! 4. Start the replica state machine: LeaderAndIsr about every live replica; from 2.3 on dead replicas leave the ISR
-//!    (rule `dead-followers`). Start the partition state machine: elect leaders where there is none.
-//! 5. Take up reassignments, deletions and preferred elections where the controller before left them.
-//! 6. Look at the balance of leaders after 5 seconds.
+//! 1. Watch the znodes that admin tools and leaders write, and delete the notifications left for the previous
+//!    controller.
+//! 2. Read the brokers, topics and assignments with watches, and then the partition states.
+//! 3. Send UpdateMetadata to every broker, which must know the live brokers before a LeaderAndIsr names one of them.
+//! 4. Start the replica state machine, which sends LeaderAndIsr for every live replica. From 2.3 on it also removes
+//!    dead replicas from the ISRs (rule `dead-followers`). Start the partition state machine, which elects leaders for
+//!    partitions without one.
+//! 5. Resume the previous controller's reassignments, topic deletions and preferred elections.
+//! 6. Check for leader imbalance after 5 seconds.
 //!
-//! Left out: up to 1.0 old ISR notifications are not deleted but handled with the next one. It makes no difference to
-//! the cluster: the states are read anyway.
+//! Left out: up to 1.0, old ISR notifications are not deleted but handled with the next one. This makes no difference
+//! to the cluster, because the partition states are read anyway.
 
 use super::calls::{self, Work};
 use super::context::{Leadership, LiveBroker, PartitionAndReplica};
 use super::replica_state_machine::ReplicaState;
 use super::{
-    About, DeletionStep, KafkaController, PartitionStep, PreferredStep, ReassignmentStep, ReplicaStep, Step,
+    DeletionStep, KafkaController, MetadataScope, PartitionStep, PreferredStep, ReassignmentStep,
+    ReplicaStep, Step,
 };
 use crate::ids::{BrokerEpoch, BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
@@ -28,40 +32,40 @@ use crate::zookeeper::znode::{
 };
 use std::collections::BTreeMap;
 
-/// How soon after an election the balance of leaders is looked at for the first time.
+/// The delay between a controller's election and its first check for leader imbalance.
 const FIRST_REBALANCE: Micros = Micros::from_millis(5_000);
 
-/// What is left to do to take over.
+/// The next step in a controller failover.
 #[derive(Clone, Debug)]
 pub(super) enum FailoverStep {
-    /// Watch what comes by znode.
+    /// Set the watches on the admin and notification znodes.
     Watch,
-    /// Delete old notifications.
+    /// Delete the old notifications.
     Watched,
-    /// Read who is there.
+    /// List the registered brokers.
     ListBrokers,
-    /// Read their znodes.
+    /// Read the znodes of the listed brokers.
     BrokersListed,
-    /// They have been read.
+    /// Cache the brokers that were read, and list the topics.
     BrokersRead(Vec<BrokerId>),
-    /// Read the topics' znodes.
+    /// Read the znodes of the listed topics.
     TopicsListed,
-    /// They have been read: read the states.
+    /// Cache the assignments that were read, and read the partition states.
     TopicsRead(Vec<Topic>),
-    /// The states have been read.
+    /// Cache the partition states that were read, and list the topics to delete.
     StatesRead(Vec<TopicPartition>),
-    /// The topics to delete have been read: go.
+    /// Cache the topics to delete, and start to act as controller.
     Start,
     /// Start the replica state machine.
     StartReplicas,
     /// Start the partition state machine.
     StartPartitions,
-    /// Ready: look at the balance of leaders in a while.
+    /// Schedule the first check for leader imbalance.
     ScheduleRebalance,
 }
 
 impl KafkaController {
-    /// Goes on taking over.
+    /// Runs the next step of a controller failover.
     pub(super) fn failover(&mut self, step: FailoverStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         let then = |step| Step::Failover(step);
         match step {
@@ -74,7 +78,7 @@ impl KafkaController {
                 if self.era.rules.log_dir_events.are_watched() {
                     reads.push(calls::list(LOG_DIR_EVENTS));
                 }
-                self.ask(reads, then(FailoverStep::Watched), w);
+                self.submit(reads, then(FailoverStep::Watched), w);
             }
             FailoverStep::Watched => {
                 let old = |parent: &'static str, index: usize| {
@@ -85,22 +89,22 @@ impl KafkaController {
                 self.write(deletions, then(FailoverStep::ListBrokers), w);
             }
             FailoverStep::ListBrokers => {
-                self.ask(vec![calls::list(BROKER_IDS)], then(FailoverStep::BrokersListed), w);
+                self.submit(vec![calls::list(BROKER_IDS)], then(FailoverStep::BrokersListed), w);
             }
             FailoverStep::BrokersListed => {
                 let (ids, reads) = read_brokers(&outcome[0]);
-                self.ask(reads, then(FailoverStep::BrokersRead(ids)), w);
+                self.submit(reads, then(FailoverStep::BrokersRead(ids)), w);
             }
             FailoverStep::BrokersRead(ids) => {
                 self.context.brokers = live_brokers(&ids, &outcome);
-                self.ask(vec![calls::list(TOPICS)], then(FailoverStep::TopicsListed), w);
+                self.submit(vec![calls::list(TOPICS)], then(FailoverStep::TopicsListed), w);
             }
             FailoverStep::TopicsListed => {
                 let topics: Vec<Topic> =
                     calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect();
                 self.context.topics = topics.iter().copied().collect();
                 let reads = topics.iter().map(|topic| calls::get(topic_path(*topic), true)).collect();
-                self.ask(reads, then(FailoverStep::TopicsRead(topics)), w);
+                self.submit(reads, then(FailoverStep::TopicsRead(topics)), w);
             }
             FailoverStep::TopicsRead(topics) => {
                 for (topic, read) in topics.into_iter().zip(&outcome) {
@@ -109,11 +113,11 @@ impl KafkaController {
                 let partitions: Vec<TopicPartition> = self.context.assignments.keys().copied().collect();
                 let reads =
                     partitions.iter().map(|partition| calls::get(state_path(*partition), false)).collect();
-                self.ask(reads, then(FailoverStep::StatesRead(partitions)), w);
+                self.submit(reads, then(FailoverStep::StatesRead(partitions)), w);
             }
             FailoverStep::StatesRead(partitions) => {
                 self.load_states(&partitions, &outcome);
-                self.ask(vec![calls::list(DELETE_TOPICS)], then(FailoverStep::Start), w);
+                self.submit(vec![calls::list(DELETE_TOPICS)], then(FailoverStep::Start), w);
             }
             FailoverStep::Start => {
                 let refused = self.load_deletions(&outcome[0]);
@@ -156,24 +160,24 @@ impl KafkaController {
             Note::Controller(ControllerNote::Initialized { brokers, partitions })
         });
         self.next(vec![
-            Step::SendMetadata(About::BrokersAlone),
+            Step::SendMetadata(MetadataScope::BrokersOnly),
             Step::Failover(FailoverStep::StartReplicas),
             Step::Failover(FailoverStep::StartPartitions),
-            Step::Reassignment(ReassignmentStep::TakeUp),
+            Step::Reassignment(ReassignmentStep::Resume),
             Step::Deletion(DeletionStep::Resume),
-            Step::Preferred(PreferredStep::Look),
+            Step::Preferred(PreferredStep::Load),
             Step::Failover(FailoverStep::ScheduleRebalance),
         ]);
     }
 
-    /// Takes a topic's assignments as its znode has them: partitions that are known keep what is known.
+    /// Caches the assignments in a topic's znode, except for partitions that are known. Returns the new partitions.
     pub(super) fn load_assignments(
         &mut self,
         topic: Topic,
         read: &Result<OpResult, ZkError>,
     ) -> Vec<TopicPartition> {
         let Some((ZnodeData::Topic(assignments), stat)) = calls::data(read) else { return Vec::new() };
-        // Kafka draws an id and writes it into the znode. The transaction that made the znode tells topics apart as well.
+        // Kafka generates a topic id and stores it in the znode. The znode's creation zxid is also unique, so use that.
         self.context.topic_ids.insert(topic, TopicId(stat.czxid as u128));
         let mut added = Vec::new();
         for (number, assignment) in assignments.iter() {
@@ -190,19 +194,19 @@ impl KafkaController {
         added
     }
 
-    /// Takes states as they were read (`updateLeaderAndIsrCache`); one that is not there changes nothing.
+    /// Caches partition states read from ZooKeeper (`updateLeaderAndIsrCache`). A missing znode changes nothing.
     pub(super) fn load_states(&mut self, partitions: &[TopicPartition], outcome: &Outcome) {
         for (partition, read) in partitions.iter().zip(outcome) {
             if let Some((ZnodeData::PartitionState(state), stat)) = calls::data(read) {
                 let leadership = Leadership { state: state.clone(), version: stat.version };
-                self.context.told_epochs.remove(partition);
+                self.context.metadata_epochs.remove(partition);
                 self.context.leadership.insert(*partition, leadership);
             }
         }
     }
 }
 
-/// The brokers that a list names, and the reads of their znodes.
+/// Returns the broker ids in a listing of `/brokers/ids`, and the operations that read their znodes.
 pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>, Vec<Op>) {
     let mut ids: Vec<BrokerId> =
         calls::children(listed).iter().filter_map(|name| name.parse().ok()).map(BrokerId).collect();
@@ -211,7 +215,7 @@ pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>
     (ids, reads)
 }
 
-/// The brokers whose znodes were still there when they were read.
+/// Returns the brokers whose znodes still existed when they were read.
 pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> BTreeMap<BrokerId, LiveBroker> {
     let live = |(broker, read): (&BrokerId, _)| match calls::data(read) {
         Some((ZnodeData::Broker { node, rack, .. }, stat)) => {

@@ -1,4 +1,4 @@
-//! For tests: a tree of znodes with watches that answers the controller's submissions.
+//! An in-memory znode tree with watches, which executes the controller's ZooKeeper operations in tests.
 
 use super::calls::Submit;
 use crate::ids::ZkVersion;
@@ -40,7 +40,7 @@ impl FakeZooKeeper {
         fake
     }
 
-    /// Creates or replaces a znode, as anybody but the controller would.
+    /// Creates or replaces a znode, as a client other than the controller would.
     pub fn put(&mut self, path: &str, data: ZnodeData) {
         if self.nodes.contains_key(path) {
             self.set(path, data, None).expect("it is there");
@@ -57,7 +57,7 @@ impl FakeZooKeeper {
         self.delete(path, None).expect("it is there");
     }
 
-    /// The session expires: its ephemeral nodes go, its watches too, and what is open is answered so.
+    /// Expires the session: removes its ephemeral znodes and watches, and fails its pending operations.
     pub fn expire(&mut self) {
         self.data_watches.clear();
         self.child_watches.clear();

@@ -1,32 +1,34 @@
-//! The controller (`KafkaController`), a part of every broker; active in the one that holds `/controller`.
+//! The ZooKeeper-mode controller (`KafkaController`). Every broker has one, and the one in the broker that holds
+//! `/controller` is active.
 //!
-//! 1. Every broker watches `/controller` and runs for it when it is gone (`elector`). Who wins raises the controller
-//!    epoch, watches everything, reads everything back and tells every broker (`failover`).
-//! 2. What happens afterwards becomes an *event* in one queue (`event`): a watch that fired, a broker's request or answer,
-//!    a timer. One event is handled at a time, to its end.
-//! 3. **An event spans several round trips to ZooKeeper.** It is a stack of *steps*; a step changes memory, pushes further
-//!    steps, or asks ZooKeeper something and names the step that goes on with the answer (`engine`, `calls`). While it waits, the
-//!    events behind it wait too. What changes meanwhile in ZooKeeper it finds out when a conditional write is refused.
-//! 4. Decisions go through two state machines, of partitions (`partition_state_machine`) and of replicas
-//!    (`replica_state_machine`), and leave as LeaderAndIsr, UpdateMetadata and StopReplica (`request_batch`), one at a
-//!    time per broker (`channels`).
+//! 1. Every broker watches `/controller` and tries to create it when it is deleted (`elector`). The winner increments
+//!    the controller epoch, sets its watches, loads the cluster state, and sends it to every broker (`failover`).
+//! 2. After that, every watch notification, request, broker response and timer becomes an *event* in one queue
+//!    (`event`). Events are handled one at a time, each to completion.
+//! 3. **An event spans several round trips to ZooKeeper.** It is a stack of *steps*. A step changes the in-memory
+//!    state, pushes more steps, or submits ZooKeeper operations and names the step that handles the results (`engine`,
+//!    `calls`). While an event waits, all later events wait too. It detects concurrent changes in ZooKeeper when a
+//!    conditional write fails.
+//! 4. Changes go through the partition state machine (`partition_state_machine`) and the replica state machine
+//!    (`replica_state_machine`). They are sent as LeaderAndIsr, UpdateMetadata and StopReplica requests
+//!    (`request_batch`), one at a time per broker (`channels`).
 //!
-//! | event                        | file                  |
-//! |------------------------------|-----------------------|
-//! | brokers come and go          | `broker_change`       |
-//! | topics, partitions           | `topics`              |
-//! | deletion of topics           | `topic_deletion`      |
-//! | ISR and log directory news   | `notifications`       |
-//! | AlterPartition               | `alter_partition`     |
-//! | ControlledShutdown           | `controlled_shutdown` |
-//! | preferred leaders, rebalance | `preferred_election`  |
-//! | partitions that move         | `reassignment`        |
-//! | requests of admin clients    | `admin_requests`      |
+//! | event                               | file                  |
+//! |-------------------------------------|-----------------------|
+//! | broker startup and failure          | `broker_change`       |
+//! | new topics and partitions           | `topics`              |
+//! | topic deletion                      | `topic_deletion`      |
+//! | ISR and log directory notifications | `notifications`       |
+//! | AlterPartition                      | `alter_partition`     |
+//! | ControlledShutdown                  | `controlled_shutdown` |
+//! | preferred election, auto rebalance  | `preferred_election`  |
+//! | partition reassignment              | `reassignment`        |
+//! | admin client requests               | `admin_requests`      |
 //!
-//! Left out: dynamic broker settings, features, delegation tokens. What admin clients may ask for instead of writing a
-//! znode is done by znode here. `ZkClient`, up to 1.0, reads children and sets the
-//! watch again when it fires; here the event does so when its turn comes, as from 1.1 on. Events of answers that change
-//! nothing are not queued.
+//! Left out: dynamic broker settings, features, delegation tokens. Where Kafka offers both an admin request and a znode
+//! for an operation, the znode is used here. Up to 1.0, `ZkClient` reads the children and sets the watch again as soon
+//! as it fires; here the event does that when it runs, as in Kafka from 1.1 on. Broker responses that change nothing
+//! are not queued as events.
 
 mod admin_requests;
 mod alter_partition;
@@ -77,7 +79,7 @@ use crate::zookeeper::session::{Outcome, Session, Ticket};
 use admin_requests::AdminStep;
 use alter_partition::AlterPartitionStep;
 use broker_change::BrokerStep;
-use calls::Question;
+use calls::PendingCall;
 use channels::Channels;
 use context::ControllerContext;
 use controlled_shutdown::ShutdownStep;
@@ -89,38 +91,38 @@ use partition_state_machine::PartitionStep;
 use preferred_election::PreferredStep;
 use reassignment::ReassignmentStep;
 use replica_state_machine::ReplicaStep;
-use request_batch::{About, RequestBatch};
+use request_batch::{MetadataScope, RequestBatch};
 use std::collections::VecDeque;
 use topic_deletion::DeletionStep;
 use topics::TopicStep;
 
-/// The controller part of a broker. All its ZooKeeper work goes through the broker's session.
+/// The controller component of a ZooKeeper-mode broker. It uses the broker's ZooKeeper session.
 #[derive(Clone, Debug)]
 pub struct KafkaController {
     id: BrokerId,
     era: Era,
     settings: Settings,
-    /// Whether it watches the states of partitions that move (up to 2.6).
+    /// Whether the controller watches the state znodes of partitions under reassignment (up to 2.6).
     watches_states: bool,
 
-    /// Who it thinks is controller (`activeControllerId`).
+    /// The broker that this one believes to be the controller (`activeControllerId`).
     active_controller: Option<BrokerId>,
     context: ControllerContext,
     channels: Channels,
     batch: RequestBatch,
     rebalance_at: Option<Time>,
 
-    /// Events that wait.
+    /// The events that have not started yet.
     queue: VecDeque<Event>,
-    /// What is left to do of the event that runs; the last comes first.
+    /// The remaining steps of the running event, as a stack: the last element runs next.
     steps: Vec<Step>,
-    /// What that event has asked ZooKeeper, while it waits for the answer.
-    question: Option<Question>,
-    /// The request behind that event, if it has not been answered yet.
-    owed: Option<Owed>,
+    /// The ZooKeeper operations that the running event is waiting for.
+    pending_call: Option<PendingCall>,
+    /// The request of the running event, until its response is sent.
+    pending_response: Option<PendingResponse>,
 }
 
-/// The broker's settings, as far as its controller depends on them.
+/// The broker settings that the controller uses.
 #[derive(Copy, Clone, Debug)]
 struct Settings {
     /// `unclean.leader.election.enable` of topics that do not set it.
@@ -133,21 +135,21 @@ struct Settings {
     imbalance_check_interval: Micros,
     /// `leader.imbalance.per.broker.percentage`.
     imbalance_percentage: u32,
-    /// `controller.socket.timeout.ms`: how long a connection may take.
+    /// `controller.socket.timeout.ms`: the timeout for connecting to a broker.
     connect_timeout: Micros,
-    /// `request.timeout.ms`: how long an answer may take.
+    /// `request.timeout.ms`: the timeout for a broker's response.
     request_timeout: Micros,
 }
 
-/// An answer that is owed.
+/// A request that the running event must still respond to.
 #[derive(Copy, Clone, Debug)]
-enum Owed {
+enum PendingResponse {
     ControlledShutdown(ReplyTo),
     AlterPartition(ReplyTo),
     Admin(ReplyTo, ApiKey),
 }
 
-/// A piece of an event: each file has its own.
+/// One step of a controller event. Each module defines the steps of its own events.
 #[derive(Clone, Debug)]
 enum Step {
     Elector(ElectorStep),
@@ -163,18 +165,18 @@ enum Step {
     ControlledShutdown(ShutdownStep),
     AlterPartition(AlterPartitionStep),
     Admin(AdminStep),
-    /// Send the requests gathered.
+    /// Send the batched control requests.
     SendRequests,
     /// Send UpdateMetadata to every registered broker.
-    SendMetadata(About),
-    /// Writes whose results nobody needs are done.
+    SendMetadata(MetadataScope),
+    /// Do nothing. Follows writes whose results are not needed.
     Done,
 }
 
 impl KafkaController {
-    /// A controller that has not run for election yet. Its calls carry `CallId::new(part, _)`.
+    /// Creates a controller that has not run for election yet. Its requests use `CallId::new(part, _)`.
     pub fn new(config: &BrokerConfig, era: &Era, node: NodeId, part: u8) -> KafkaController {
-        // It reaches its own broker as it does the others: at the address in `/brokers/ids`.
+        // The controller reaches its own broker like any other, at the address in `/brokers/ids`.
         let _ = node;
         let settings = Settings {
             unclean_leader_election: config.topic_defaults.unclean_leader_election,
@@ -201,43 +203,43 @@ impl KafkaController {
             rebalance_at: None,
             queue: VecDeque::new(),
             steps: Vec::new(),
-            question: None,
-            owed: None,
+            pending_call: None,
+            pending_response: None,
         }
     }
 
-    /// The broker has started and its session stands: watch `/controller` and run for it.
+    /// Watches `/controller` and runs for election. Called when the broker has started and has a ZooKeeper session.
     pub fn startup(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.enqueue(Event::Startup, session, env);
     }
 
-    /// The session has expired.
+    /// Handles the expiry of the broker's ZooKeeper session.
     pub fn on_session_expired(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.session_expired(session, env);
     }
 
-    /// A new session stands after an expiry, and the broker has registered again: run for `/controller`.
+    /// Runs for election again, after the broker has a new ZooKeeper session and has registered again.
     pub fn on_new_session(&mut self, session: &mut Session, env: &mut Env<'_>) {
         self.new_session(session, env);
     }
 
-    /// A watch fired (any path; those of others are ignored).
+    /// Handles a ZooKeeper watch notification. Paths that the controller does not use are ignored.
     pub fn on_watch(&mut self, event: &WatchEvent, session: &mut Session, env: &mut Env<'_>) {
         self.watch_fired(event, session, env);
     }
 
-    /// A submission of `SessionUser::Controller` was answered.
+    /// Handles the results of ZooKeeper operations that were submitted as `SessionUser::Controller`.
     pub fn on_outcome(&mut self, ticket: Ticket, outcome: Outcome, session: &mut Session, env: &mut Env<'_>) {
-        self.answered(ticket, outcome, session, env);
+        self.on_zookeeper_results(ticket, outcome, session, env);
     }
 
-    /// A `Channel::Controller` to a broker changed.
+    /// Handles a change in the state of a `Channel::Controller` connection to a broker.
     pub fn on_channel(&mut self, to: NodeId, event: ChannelEvent, session: &mut Session, env: &mut Env<'_>) {
         let _ = session;
         self.channels.on_channel(to, event, env);
     }
 
-    /// A call of this part was answered.
+    /// Handles a broker's response to a control request, or the loss of its connection.
     pub fn on_answer(
         &mut self,
         call: CallId,
@@ -245,10 +247,10 @@ impl KafkaController {
         session: &mut Session,
         env: &mut Env<'_>,
     ) {
-        self.broker_answered(call, answer, session, env);
+        self.on_broker_response(call, answer, session, env);
     }
 
-    /// A broker wants to stop. Replies itself, now or later.
+    /// Queues a ControlledShutdown request. The controller sends the response, immediately or in a later step.
     pub fn on_controlled_shutdown(
         &mut self,
         request: ControlledShutdownRequest,
@@ -259,7 +261,7 @@ impl KafkaController {
         self.enqueue(Event::ControlledShutdown { request, reply_to }, session, env);
     }
 
-    /// A leader asks for another ISR. Replies itself, now or later.
+    /// Queues an AlterPartition request. The controller sends the response, immediately or in a later step.
     pub fn on_alter_partition(
         &mut self,
         request: AlterPartitionRequest,
@@ -270,7 +272,7 @@ impl KafkaController {
         self.enqueue(Event::AlterPartition { request, reply_to }, session, env);
     }
 
-    /// An admin client wants something. Replies itself, now or later.
+    /// Queues an admin request. The controller sends the response, immediately or in a later step.
     pub fn on_admin_request(
         &mut self,
         request: Request,
@@ -281,19 +283,19 @@ impl KafkaController {
         self.enqueue(Event::Admin { request, reply_to }, session, env);
     }
 
-    /// A topic's own `unclean.leader.election.enable` has become true, as this broker learns from `/config/changes`.
+    /// Handles a `/config/changes` notification that a topic's `unclean.leader.election.enable` was set to true.
     pub fn on_unclean_enabled(&mut self, topic: Topic, session: &mut Session, env: &mut Env<'_>) {
         if self.is_active() && self.era.rules.unclean_setting.elects_at_once() {
             self.enqueue(Event::TopicUncleanElectionEnable(topic), session, env);
         }
     }
 
-    /// Time has passed.
+    /// Handles expired timers.
     pub fn on_wake(&mut self, session: &mut Session, env: &mut Env<'_>) {
-        self.time_passed(session, env);
+        self.on_timers(session, env);
     }
 
-    /// Its next look at who leads is elsewhere in its period.
+    /// Moves the next leader imbalance check to the point in its period that `phase` selects.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let period = self.settings.imbalance_check_interval;
         if let Some(at) = &mut self.rebalance_at {
@@ -301,17 +303,17 @@ impl KafkaController {
         }
     }
 
-    /// When it next wants to be woken.
+    /// Returns the time at which the controller's next timer expires.
     pub fn deadline(&self) -> Option<Time> {
         earliest([self.channels.deadline(), self.rebalance_at])
     }
 
-    /// Whether it has nothing to do at the moment.
+    /// Returns whether the controller has no running or queued event.
     pub fn is_at_rest(&self) -> bool {
-        self.queue.is_empty() && self.steps.is_empty() && self.question.is_none()
+        self.queue.is_empty() && self.steps.is_empty() && self.pending_call.is_none()
     }
 
-    /// Whether it knows a broker as alive and not shutting down.
+    /// Returns whether the controller considers a broker registered and not shutting down.
     pub fn knows_live(&self, broker: BrokerId) -> bool {
         self.context.is_live(broker)
     }
@@ -321,7 +323,7 @@ impl KafkaController {
         self.context.brokers.get(&broker).map(|registered| registered.epoch)
     }
 
-    /// Its epoch while it is the active controller.
+    /// Returns the controller epoch, or `None` if this broker is not the active controller.
     pub fn active_epoch(&self) -> Option<ControllerEpoch> {
         self.is_active().then_some(self.context.epoch)
     }

@@ -1,12 +1,14 @@
-//! The first leader of a partition (`initializeLeaderAndIsrForPartitions`): from `NewPartition` to `OnlinePartition`.
+//! The first leader of a partition (`initializeLeaderAndIsrForPartitions`): the change from `NewPartition` to
+//! `OnlinePartition`.
 //!
-//! 1. The first live replica leads, all live ones are the ISR, in leader epoch 0. Without a live replica it stays new.
-//! 2. The state znode is created, its parents before it, level by level: whatever stands already is left alone. If
-//!    the state itself stands, another controller was faster, and the partition stays new here.
-//! 3. The replicas in the ISR get LeaderAndIsr, and may create their logs.
+//! 1. The first live replica becomes the leader in leader epoch 0, and all live replicas form the ISR. Without a live
+//!    replica, the partition stays in `NewPartition`.
+//! 2. The state znode is created after its parents, level by level. Existing znodes are left unchanged. If the state
+//!    znode already exists, another controller has created it, and the partition stays in `NewPartition` on this one.
+//! 3. The replicas in the ISR are sent LeaderAndIsr, which allows them to create their logs.
 
 use super::calls::Work;
-use super::partition_state_machine::{Decision, PartitionState, PartitionStep};
+use super::partition_state_machine::{LeaderAndIsrUpdate, PartitionState, PartitionStep};
 use super::{KafkaController, Step};
 use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicPartition, ZkVersion};
 use crate::messages::zookeeper::{Op, Path};
@@ -15,19 +17,19 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{self, ZnodeData};
 use std::collections::BTreeSet;
 
-/// The znodes of new partitions, parents first: all of one kind are created before those below them.
+/// The levels of znodes for new partitions. All znodes of one level are created before those of the next.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum StateZnodes {
-    /// `partitions`, of every topic.
+    /// The `partitions` znode of each topic.
     OfTopics,
-    /// Those of the partitions themselves.
+    /// The znode of each partition.
     OfPartitions,
-    /// Their states.
+    /// The `state` znode of each partition.
     States,
 }
 
 impl KafkaController {
-    /// Chooses leader and ISR of new partitions.
+    /// Chooses the leader and ISR of new partitions, and starts to create their znodes.
     pub(super) fn initialize(&mut self, partitions: Vec<TopicPartition>, w: &mut Work<'_, '_>) {
         let mut decisions = Vec::new();
         for partition in partitions {
@@ -39,7 +41,7 @@ impl KafkaController {
                 continue;
             };
             let controller_epoch = self.context.epoch;
-            decisions.push(Decision {
+            decisions.push(LeaderAndIsrUpdate {
                 partition,
                 recipients: isr.clone(),
                 state: znode::PartitionState { leader, leader_epoch: LeaderEpoch(0), isr, controller_epoch },
@@ -50,10 +52,10 @@ impl KafkaController {
         self.create_states(decisions, StateZnodes::OfTopics, w);
     }
 
-    /// Creates the znodes of one kind, and then those below them.
+    /// Creates the znodes of one level, and schedules the creation of the next level.
     pub(super) fn create_states(
         &mut self,
-        decisions: Vec<Decision>,
+        decisions: Vec<LeaderAndIsrUpdate>,
         which: StateZnodes,
         w: &mut Work<'_, '_>,
     ) {
@@ -72,8 +74,8 @@ impl KafkaController {
                 partitions.map(|one| create(znode::partition_path(one), ZnodeData::Empty)).collect()
             }
             StateZnodes::States => {
-                let state = |decision: &Decision| ZnodeData::PartitionState(decision.state.clone());
-                let path = |decision: &Decision| znode::state_path(decision.partition);
+                let state = |decision: &LeaderAndIsrUpdate| ZnodeData::PartitionState(decision.state.clone());
+                let path = |decision: &LeaderAndIsrUpdate| znode::state_path(decision.partition);
                 decisions.iter().map(|decision| create(path(decision), state(decision))).collect()
             }
         };
@@ -85,10 +87,10 @@ impl KafkaController {
         self.write(ops, Step::Partitions(then), w);
     }
 
-    /// The state znodes have been created, or were there already.
+    /// Handles the results of creating the state znodes of new partitions.
     pub(super) fn states_created(
         &mut self,
-        decisions: Vec<Decision>,
+        decisions: Vec<LeaderAndIsrUpdate>,
         outcome: Outcome,
         w: &mut Work<'_, '_>,
     ) {

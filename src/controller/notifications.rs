@@ -1,39 +1,39 @@
-//! News that come by sequential znodes: ISRs that leaders changed, log directories that failed
+//! Notifications that brokers send the controller as sequential znodes: ISR changes and log directory failures
 //! (`IsrChangeNotification`, `LogDirEventNotification`).
 //!
-//! 1. Read the children, with a watch, and each one's data.
-//! 2. ISRs: read the states of the partitions named, and tell every broker by UpdateMetadata. From 2.7 on leaders ask
-//!    the controller instead, and these do not come. Log directories: send the brokers named LeaderAndIsr about all
-//!    their replicas; the answers name those that are offline.
-//! 3. Delete the children.
+//! 1. List the notification znodes, with a watch, and read each one.
+//! 2. For ISR changes, read the states of the named partitions and send UpdateMetadata to every broker. From 2.7 on,
+//!    leaders send requests to the controller instead of these notifications. For log directory failures, send the
+//!    named brokers LeaderAndIsr for all their replicas. The responses show which replicas are offline.
+//! 3. Delete the notification znodes.
 
 use super::calls::{self, Work};
 use super::replica_state_machine::ReplicaState;
-use super::{About, KafkaController, ReplicaStep, Step};
+use super::{KafkaController, MetadataScope, ReplicaStep, Step};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{OpResult, ZkError};
 use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{ISR_CHANGES, LOG_DIR_EVENTS, ZnodeData};
 use std::collections::BTreeSet;
 
-/// What is left to do about news.
+/// The next step in handling ISR change or log directory notifications.
 #[derive(Clone, Debug)]
 pub(super) enum NotificationStep {
-    /// Look at `/isr_change_notification`.
-    LookAtIsrs,
-    /// Read its children.
+    /// List `/isr_change_notification`.
+    LoadIsrChanges,
+    /// Read the listed ISR change notifications.
     IsrsListed,
-    /// They have been read.
+    /// Read the states of the partitions that the notifications name.
     IsrsRead(Vec<String>),
-    /// And so have the states of the partitions they name.
+    /// Cache the partition states that were read, and send UpdateMetadata.
     StatesRead(Vec<TopicPartition>, Vec<String>),
-    /// Look at `/log_dir_event_notification`.
-    LookAtLogDirs,
-    /// Read its children.
+    /// List `/log_dir_event_notification`.
+    LoadLogDirEvents,
+    /// Read the listed log directory notifications.
     LogDirsListed,
-    /// They have been read.
+    /// Send LeaderAndIsr to the brokers that the notifications name.
     LogDirsRead(Vec<String>),
-    /// Delete these.
+    /// Delete these notification znodes.
     Delete(Vec<String>),
 }
 
@@ -42,17 +42,17 @@ fn paths(parent: &str, listed: &Result<OpResult, ZkError>) -> Vec<String> {
 }
 
 impl KafkaController {
-    /// Goes on with the news.
+    /// Runs the next step of handling notifications.
     pub(super) fn notifications(&mut self, step: NotificationStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         let then = |step| Step::Notifications(step);
         match step {
-            NotificationStep::LookAtIsrs => {
-                self.ask(vec![calls::list(ISR_CHANGES)], then(NotificationStep::IsrsListed), w);
+            NotificationStep::LoadIsrChanges => {
+                self.submit(vec![calls::list(ISR_CHANGES)], then(NotificationStep::IsrsListed), w);
             }
             NotificationStep::IsrsListed => {
                 let paths = paths(ISR_CHANGES, &outcome[0]);
                 let reads = paths.iter().map(|path| calls::get(path.as_str(), false)).collect();
-                self.ask(reads, then(NotificationStep::IsrsRead(paths)), w);
+                self.submit(reads, then(NotificationStep::IsrsRead(paths)), w);
             }
             NotificationStep::IsrsRead(paths) => {
                 let named = outcome.iter().filter_map(|read| match calls::data(read) {
@@ -62,24 +62,24 @@ impl KafkaController {
                 let partitions: BTreeSet<TopicPartition> = named.flatten().collect();
                 let partitions: Vec<TopicPartition> = partitions.into_iter().collect();
                 let reads = partitions.iter().map(|partition| self.read_state(*partition)).collect();
-                self.ask(reads, then(NotificationStep::StatesRead(partitions, paths)), w);
+                self.submit(reads, then(NotificationStep::StatesRead(partitions, paths)), w);
             }
             NotificationStep::StatesRead(partitions, paths) => {
                 self.load_states(&partitions, &outcome);
                 let mut steps = Vec::new();
                 if !partitions.is_empty() {
-                    steps.push(Step::SendMetadata(About::Partitions(partitions)));
+                    steps.push(Step::SendMetadata(MetadataScope::Partitions(partitions)));
                 }
                 steps.push(then(NotificationStep::Delete(paths)));
                 self.next(steps);
             }
-            NotificationStep::LookAtLogDirs => {
-                self.ask(vec![calls::list(LOG_DIR_EVENTS)], then(NotificationStep::LogDirsListed), w);
+            NotificationStep::LoadLogDirEvents => {
+                self.submit(vec![calls::list(LOG_DIR_EVENTS)], then(NotificationStep::LogDirsListed), w);
             }
             NotificationStep::LogDirsListed => {
                 let paths = paths(LOG_DIR_EVENTS, &outcome[0]);
                 let reads = paths.iter().map(|path| calls::get(path.as_str(), false)).collect();
-                self.ask(reads, then(NotificationStep::LogDirsRead(paths)), w);
+                self.submit(reads, then(NotificationStep::LogDirsRead(paths)), w);
             }
             NotificationStep::LogDirsRead(paths) => {
                 let named = outcome.iter().filter_map(|read| match calls::data(read) {

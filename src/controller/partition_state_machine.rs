@@ -1,27 +1,27 @@
-//! The states of partitions, and elections (`PartitionStateMachine`).
+//! The partition state machine, which also runs leader elections (`PartitionStateMachine`).
 //!
 //! ```text
 //! NonExistentPartition ──> NewPartition ──> OnlinePartition <──> OfflinePartition ──> NonExistentPartition
 //! ```
 //!
-//! - `NewPartition`: it has replicas and no leader yet. `OfflinePartition`: its leader has gone.
-//! - To `OnlinePartition` from `NewPartition`: its first leader ([`super::new_partitions`]).
-//! - To `OnlinePartition` from the others: an election ([`super::election`]):
-//!   1. read the state znodes; one that a newer controller has written is left alone;
-//!   2. for the partitions of which nobody in the ISR is online, read the topics' settings;
-//!   3. elect, and write each state if the znode still has the version that was read;
-//!   4. those that met another version (the leader changed the ISR meanwhile) begin again at 1.
-//! - Every other change is only noted in memory.
+//! - `NewPartition` has replicas but no leader yet. `OfflinePartition` has lost its leader.
+//! - The change from `NewPartition` to `OnlinePartition` chooses the first leader ([`super::new_partitions`]).
+//! - Any other change to `OnlinePartition` is an election ([`super::election`]):
+//!   1. Read the state znodes. Skip a partition whose state a newer controller has written.
+//!   2. Read the topic configuration for partitions with no online ISR member.
+//!   3. Elect leaders, and write each state if the znode still has the version that was read.
+//!   4. After a version mismatch (the leader changed the ISR in the meantime), start again at 1.
+//! - All other state changes happen only in memory.
 //!
-//! When all partitions have been handled, the requests gathered are sent. Up to 1.0 each partition goes through these
-//! round trips on its own, one after the other (rule `controller-round-trips`).
+//! The batched requests are sent when all partitions have been handled. Up to 1.0, these round trips are made for one
+//! partition at a time (rule `controller-round-trips`).
 //!
-//! Left out: up to 1.0 a write that is refused counts as done if the znode holds just what was to be written (its first
-//! transmission had got through); here the election is held again, as from 1.1 on.
+//! Left out: up to 1.0, a rejected write counts as successful if the znode already has exactly the new data, because an
+//! earlier attempt succeeded. Here the election is repeated, as in Kafka from 1.1 on.
 
 use super::calls::{self, Work};
 use super::context::Leadership;
-use super::election::{Elected, Situation, Strategy};
+use super::election::{Elected, ElectionInput, Strategy};
 use super::new_partitions::StateZnodes;
 use super::{KafkaController, Step};
 pub use crate::common::PartitionState;
@@ -34,46 +34,46 @@ use crate::zookeeper::znode::{self, ZnodeData};
 use PartitionState::{NewPartition, NonExistentPartition, OfflinePartition, OnlinePartition};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A decision on its way to ZooKeeper.
+/// A new leader and ISR for a partition, which is to be written to ZooKeeper.
 #[derive(Clone, Debug)]
-pub(super) struct Decision {
-    /// About which partition.
+pub(super) struct LeaderAndIsrUpdate {
+    /// The partition to update.
     pub partition: TopicPartition,
-    /// What to write.
+    /// The new contents of the state znode.
     pub state: znode::PartitionState,
-    /// Over which version.
+    /// The znode version that the conditional write expects.
     pub over: ZkVersion,
-    /// Who is told.
+    /// The brokers that are sent LeaderAndIsr after the write.
     pub recipients: Vec<BrokerId>,
     /// Whether the leader is from outside the ISR.
     pub unclean: bool,
 }
 
-/// What is left to do of a change of state.
+/// The next step in a partition state change.
 #[derive(Clone, Debug)]
 pub(super) enum PartitionStep {
-    /// Change these.
+    /// Move these partitions to the target state, with this election strategy.
     Change(Vec<TopicPartition>, PartitionState, Option<Strategy>),
-    /// Elect leaders for all that have none (`triggerOnlinePartitionStateChange`), of one topic or of all.
+    /// Elect leaders for the leaderless partitions of one topic or of all topics (`triggerOnlinePartitionStateChange`).
     TriggerOnline(Option<Topic>),
-    /// Bring these online that were new.
+    /// Choose the first leader and ISR of these new partitions.
     Initialize(Vec<TopicPartition>),
-    /// The parents of these state znodes have been created, as many levels as this.
-    ParentsCreated(Vec<Decision>, StateZnodes),
-    /// These state znodes have been created, or not.
-    Created(Vec<Decision>),
-    /// Elect.
+    /// Create the znodes of this level, whose parents have been created.
+    ParentsCreated(Vec<LeaderAndIsrUpdate>, StateZnodes),
+    /// Handle the results of creating the state znodes.
+    Created(Vec<LeaderAndIsrUpdate>),
+    /// Start an election for these partitions by reading their states.
     Elect(Vec<TopicPartition>, Strategy),
-    /// Their states have been read.
+    /// Handle the partition states that were read for an election.
     StatesRead(Vec<TopicPartition>, Strategy),
-    /// The settings of these topics have been read too.
+    /// Run the elections, after the configurations of these topics were read.
     SettingsRead(Vec<(TopicPartition, Leadership)>, Strategy, Vec<Topic>),
-    /// The new states have been written, or not.
-    Written(Vec<Decision>, Strategy),
+    /// Handle the results of writing the elected leaders.
+    Written(Vec<LeaderAndIsrUpdate>, Strategy),
 }
 
 impl KafkaController {
-    /// Goes on with a change of state.
+    /// Runs the next step of a partition state change.
     pub(super) fn partitions(&mut self, step: PartitionStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
             PartitionStep::Change(partitions, target, strategy) => {
@@ -88,7 +88,7 @@ impl KafkaController {
             PartitionStep::Created(decisions) => self.states_created(decisions, outcome, w),
             PartitionStep::Elect(partitions, strategy) => {
                 let reads = partitions.iter().map(|partition| self.read_state(*partition)).collect();
-                self.ask(reads, Step::Partitions(PartitionStep::StatesRead(partitions, strategy)), w);
+                self.submit(reads, Step::Partitions(PartitionStep::StatesRead(partitions, strategy)), w);
             }
             PartitionStep::StatesRead(partitions, strategy) => {
                 self.states_read(partitions, strategy, outcome, w);
@@ -104,7 +104,7 @@ impl KafkaController {
         }
     }
 
-    /// `handleStateChanges`.
+    /// Moves partitions to `target` (`handleStateChanges`). As in Kafka, an invalid state change is skipped.
     fn change_partitions(
         &mut self,
         partitions: Vec<TopicPartition>,
@@ -136,7 +136,7 @@ impl KafkaController {
         self.next(steps);
     }
 
-    /// Notes a partition's new state.
+    /// Sets a partition's state in memory, and emits a note if it changed.
     pub(super) fn set_partition_state(
         &mut self,
         partition: TopicPartition,
@@ -153,7 +153,7 @@ impl KafkaController {
         }
     }
 
-    /// A read of a partition's state; with a watch if its leader's next change of it decides about a reassignment.
+    /// Builds the read of a partition's state znode. It sets a watch if a reassignment waits for an ISR change.
     pub(super) fn read_state(&self, partition: TopicPartition) -> Op {
         let watch = self.watches_states && self.context.being_reassigned.contains_key(&partition);
         calls::get(znode::state_path(partition), watch)
@@ -187,11 +187,11 @@ impl KafkaController {
             let topics: Vec<Topic> = topics.into_iter().collect();
             let reads =
                 topics.iter().map(|topic| calls::get(znode::topic_config_path(*topic), false)).collect();
-            self.ask(reads, Step::Partitions(PartitionStep::SettingsRead(held, strategy, topics)), w);
+            self.submit(reads, Step::Partitions(PartitionStep::SettingsRead(held, strategy, topics)), w);
         }
     }
 
-    /// A state that was read in order to change it: unless it is not there, or a newer controller has written it.
+    /// Parses a partition state read for an update. Fails if the znode is missing or a newer controller has written it.
     pub(super) fn state_to_change(
         &self,
         read: &Result<OpResult, ZkError>,
@@ -206,11 +206,11 @@ impl KafkaController {
             Some((ZnodeData::PartitionState(state), stat)) => {
                 Ok(Leadership { state: state.clone(), version: stat.version })
             }
-            _ => Err("it has no state"),
+            _ => Err("its state znode does not exist"),
         }
     }
 
-    /// Whether `unclean.leader.election.enable` is on, by a topic's settings and by this broker's default.
+    /// Returns `unclean.leader.election.enable` from the topic configuration in `read`, or else this broker's default.
     pub(super) fn allows_unclean(&self, read: &Result<OpResult, ZkError>) -> bool {
         const SETTING: &str = "unclean.leader.election.enable";
         let own = match calls::data(read) {
@@ -236,7 +236,7 @@ impl KafkaController {
         for (partition, Leadership { state, version }) in held {
             let unclean_allowed = unclean.get(&partition.topic).copied().unwrap_or(false);
             match self.elect_leader(partition, &state, strategy, unclean_allowed) {
-                Elected::Leader { leader, isr, recipients, unclean } => decisions.push(Decision {
+                Elected::Leader { leader, isr, recipients, unclean } => decisions.push(LeaderAndIsrUpdate {
                     partition,
                     state: znode::PartitionState {
                         leader,
@@ -252,11 +252,11 @@ impl KafkaController {
                     unclean,
                 }),
                 Elected::NotNeeded => {}
-                Elected::Nobody(reason) => self.not_elected(partition, reason, w),
+                Elected::Failed(reason) => self.not_elected(partition, reason, w),
             }
         }
         let over_any = self.era.rules.planted.writes_unguarded();
-        let write = |decision: &Decision| match decision.write() {
+        let write = |decision: &LeaderAndIsrUpdate| match decision.write() {
             Op::SetData { path, data, .. } if over_any => Op::SetData { path, data, version: None },
             write => write,
         };
@@ -275,7 +275,7 @@ impl KafkaController {
         let leaving =
             assignment.iter().copied().filter(|replica| self.context.shutting_down.contains(replica));
         strategy.elect(
-            &Situation {
+            &ElectionInput {
                 assignment,
                 target: self.context.being_reassigned.get(&partition).map_or(assignment, |target| target),
                 leader: state.leader,
@@ -290,7 +290,7 @@ impl KafkaController {
 
     fn elections_written(
         &mut self,
-        decisions: Vec<Decision>,
+        decisions: Vec<LeaderAndIsrUpdate>,
         strategy: Strategy,
         outcome: Outcome,
         w: &mut Work<'_, '_>,
@@ -314,7 +314,7 @@ impl KafkaController {
                     }
                     self.set_partition_state(partition, OnlinePartition, w);
                 }
-                Ok(other) => unreachable!("a write is answered with {other:?}"),
+                Ok(other) => unreachable!("unexpected ZooKeeper result for SetData: {other:?}"),
                 Err(error) => {
                     self.write_refused(&znode::state_path(partition), error, w);
                     if error == ZkError::BadVersion {
@@ -329,20 +329,20 @@ impl KafkaController {
         }
     }
 
-    /// A state has been written: keeps it and notes it.
+    /// Caches a partition state that was written to ZooKeeper, and emits a note.
     pub(super) fn leadership_written(
         &mut self,
-        decision: &Decision,
+        decision: &LeaderAndIsrUpdate,
         version: ZkVersion,
         reason: LeadershipReason,
         w: &mut Work<'_, '_>,
     ) {
-        self.context.told_epochs.remove(&decision.partition);
+        self.context.metadata_epochs.remove(&decision.partition);
         let state = decision.state.clone();
         let is_member = state.leader == BrokerId::NONE || state.isr.contains(&state.leader);
         assert!(
             is_member || self.era.rules.planted.leaves_something_out(),
-            "{}: {} is elected, and is not in the ISR {:?}",
+            "{}: the elected leader {} is not in the ISR {:?}",
             decision.partition,
             state.leader,
             state.isr
@@ -364,13 +364,13 @@ impl KafkaController {
         w.env.note(|| Note::Controller(ControllerNote::NotElected { partition, reason }));
     }
 
-    /// Notes that a write failed.
+    /// Emits a note that a ZooKeeper write failed.
     pub(super) fn write_refused(&self, path: &str, error: ZkError, w: &mut Work<'_, '_>) {
         let path = path.to_owned();
         w.env.note(|| Note::Controller(ControllerNote::WriteRefused { path, error }));
     }
 
-    /// Gives every partition the state it is in when a controller begins (`initializePartitionState`).
+    /// Sets the initial state of every partition when a controller starts (`initializePartitionState`).
     pub(super) fn initialize_partition_states(&mut self) {
         for partition in self.context.assignments.keys() {
             let state = match self.context.leader(*partition) {
@@ -383,8 +383,8 @@ impl KafkaController {
     }
 }
 
-impl Decision {
-    /// The write: only over the version that was read.
+impl LeaderAndIsrUpdate {
+    /// Builds the conditional write of the state znode.
     pub fn write(&self) -> Op {
         Op::SetData {
             path: znode::state_path(self.partition),

@@ -1,14 +1,15 @@
-//! Back to the preferred leaders: by an operator's znode, and by itself (`onPreferredReplicaElection`,
+//! Preferred leader election, requested through a znode or automatic (`onPreferredReplicaElection`,
 //! `checkAndTriggerAutoLeaderRebalance`).
 //!
-//! 1. `/admin/preferred_replica_election` appears: elect the first assigned replica of each partition it names, if that is live
-//!    and in the ISR; delete the znode; watch for the next.
-//! 2. Five seconds after an election of the controller, then every `leader.imbalance.check.interval.seconds`: for each broker,
-//!    if more than `leader.imbalance.per.broker.percentage` of the partitions that prefer it are led by others, elect it for
-//!    those; perhaps not while a partition moves (rule `rebalance-while-moving`).
+//! 1. When `/admin/preferred_replica_election` is created, elect the first assigned replica of each listed partition if
+//!    it is live and in the ISR. Then delete the znode and watch for the next one.
+//! 2. The automatic check runs 5 seconds after the controller's election, and then every
+//!    `leader.imbalance.check.interval.seconds`. If other brokers lead more than
+//!    `leader.imbalance.per.broker.percentage` of the partitions that prefer a broker, that broker is elected for them.
+//!    Some releases skip the check during a reassignment (rule `rebalance-while-moving`).
 //!
-//! Left out: the rebalance considers only partitions whose preferred replica could be elected, as from 2.6 on; before, the
-//! election of the others failed, to the same effect.
+//! Left out: before 2.6, Kafka also tries partitions whose preferred replica cannot be elected, and those elections
+//! fail. Here such partitions are skipped in all releases, with the same result.
 
 use super::calls::{self, Work};
 use super::election::Strategy;
@@ -21,43 +22,43 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{PREFERRED_REPLICA_ELECTION, ZnodeData};
 use std::collections::BTreeMap;
 
-/// What is left to do about preferred leaders.
+/// The next step in a preferred leader election.
 #[derive(Clone, Debug)]
 pub(super) enum PreferredStep {
-    /// Look at the znode.
-    Look,
-    /// It has been read.
+    /// Read `/admin/preferred_replica_election`, with a watch.
+    Load,
+    /// Run the elections for the partitions that the znode lists.
     Read,
-    /// Delete it.
+    /// Delete `/admin/preferred_replica_election`.
     Finish,
-    /// Watch for the next.
+    /// Set the watch for the next request.
     WatchAgain,
-    /// Is it there already?
+    /// Queue another election if the znode has already been created again.
     Watched,
-    /// Look at the balance of leaders.
+    /// Check for leader imbalance.
     Rebalance,
 }
 
 impl KafkaController {
-    /// Goes on with preferred leaders.
+    /// Runs the next step of a preferred leader election.
     pub(super) fn preferred(&mut self, step: PreferredStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         let then = |step| Step::Preferred(step);
         match step {
-            PreferredStep::Look => {
+            PreferredStep::Load => {
                 let reads = vec![
                     calls::exists(PREFERRED_REPLICA_ELECTION),
                     calls::get(PREFERRED_REPLICA_ELECTION, false),
                 ];
-                self.ask(reads, then(PreferredStep::Read), w);
+                self.submit(reads, then(PreferredStep::Read), w);
             }
-            PreferredStep::Read => self.preferred_asked(&outcome[1]),
+            PreferredStep::Read => self.on_preferred_election_request(&outcome[1]),
             PreferredStep::Finish => {
                 let deletion = vec![calls::delete(PREFERRED_REPLICA_ELECTION)];
                 self.write(deletion, then(PreferredStep::WatchAgain), w);
             }
             PreferredStep::WatchAgain => {
                 let look = vec![calls::exists(PREFERRED_REPLICA_ELECTION)];
-                self.ask(look, then(PreferredStep::Watched), w);
+                self.submit(look, then(PreferredStep::Watched), w);
             }
             PreferredStep::Watched => {
                 if matches!(outcome[0], Ok(OpResult::Exists(Some(_)))) {
@@ -71,7 +72,7 @@ impl KafkaController {
         }
     }
 
-    fn preferred_asked(&mut self, read: &Result<OpResult, ZkError>) {
+    fn on_preferred_election_request(&mut self, read: &Result<OpResult, ZkError>) {
         let Some((ZnodeData::PreferredReplicaElection(asked), _)) = calls::data(read) else { return };
         let rule = self.era.rules.preferred_election;
         let is_electable = |partition: &TopicPartition| {
@@ -133,7 +134,7 @@ fn elect_preferred(partitions: Vec<TopicPartition>) -> Step {
     Step::Partitions(PartitionStep::Change(partitions, PartitionState::OnlinePartition, strategy))
 }
 
-/// Whether more than `percentage` per cent of `total` are led elsewhere.
+/// Returns whether `elsewhere`, the partitions that other brokers lead, is more than `percentage` percent of `total`.
 fn is_imbalanced(elsewhere: usize, total: usize, percentage: u32) -> bool {
     elsewhere * 100 > total * percentage as usize
 }

@@ -1,27 +1,28 @@
-//! Partitions move to other replicas (`onPartitionReassignment`).
+//! Partition reassignment (`onPartitionReassignment`).
 //!
-//! `/admin/reassign_partitions` names partitions and their target replicas. For each:
+//! `/admin/reassign_partitions` lists partitions and their target replicas. Each partition goes through these phases:
 //!
-//! - *U* Write old and new replicas together into the topic's znode, target first (rule `reassignment` says with what
-//!   else).
-//! - *A* While a target replica is not in the ISR: raise the leader epoch and tell every replica, old and new, by
-//!   LeaderAndIsr; bring the new ones to `NewReplica`. Then wait: for the leader to change the ISR. Up to 2.6 the
-//!   state znode is watched; from 2.7 the leader's AlterPartition says so.
-//! - *B* When all are in the ISR: bring the new ones to `OnlineReplica`; let the target be the assignment in memory;
-//!   elect a leader from the target if the leader is not in it or is down, else raise the leader epoch again; stop
-//!   and delete the old replicas, which takes them out of the ISR; write the target into the topic's znode; take the
-//!   partition out of `/admin/reassign_partitions`; tell every broker by UpdateMetadata.
+//! - *U* Write the old and new replicas to the topic's znode, with the target replicas first. Rule `reassignment`
+//!   determines what else is written.
+//! - *A* While a target replica is not in the ISR: bump the leader epoch, send LeaderAndIsr to all old and new
+//!   replicas, and move the new ones to `NewReplica`. Then wait for the leader to change the ISR. Up to 2.6 the
+//!   controller watches the state znode; from 2.7 it learns of the change through AlterPartition.
+//! - *B* When all target replicas are in the ISR: move the new ones to `OnlineReplica`, and make the target the
+//!   in-memory assignment. Elect a leader from the target if the current one is not in it or is offline, or else bump
+//!   the leader epoch again. Stop and delete the old replicas, which removes them from the ISR. Write the target to the
+//!   topic's znode, remove the partition from `/admin/reassign_partitions`, and send UpdateMetadata to every broker.
 //!
-//! For [1,2] to [2,3] that makes three leader epochs: A, the new leader, and the ISR without 1.
+//! A reassignment from [1,2] to [2,3] takes three leader epochs: phase A, the new leader, and the ISR without 1.
 //!
-//! From 2.4 on a move that neither adds nor removes anybody is complete at once, whoever is in sync: one that is given up, for example.
+//! From 2.4 on, a reassignment that neither adds nor removes a replica, such as a cancellation, completes immediately,
+//! regardless of the ISR.
 
 use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
 use super::election::Strategy;
-use super::partition_state_machine::{Decision, PartitionState};
+use super::partition_state_machine::{LeaderAndIsrUpdate, PartitionState};
 use super::replica_state_machine::ReplicaState;
-use super::{About, DeletionStep, Event, KafkaController, PartitionStep, ReplicaStep, Step};
+use super::{DeletionStep, Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
 use crate::ids::{BrokerId, TopicPartition};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::note::controller::LeadershipReason;
@@ -31,89 +32,89 @@ use crate::zookeeper::znode::{self, REASSIGN_PARTITIONS, ReplicaAssignment, Znod
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What is left to do about partitions that move.
+/// The next step in a partition reassignment.
 #[derive(Clone, Debug)]
 pub(super) enum ReassignmentStep {
-    /// A new controller takes up what it finds.
-    TakeUp,
-    /// Look at the znode.
-    Look,
-    /// It has been read; the others that were found in the topics' znodes are resumed too if so.
+    /// Resume the reassignments that a new controller finds in ZooKeeper.
+    Resume,
+    /// Read `/admin/reassign_partitions`, with a watch.
+    Load,
+    /// Start the reassignments that the znode lists. If true, also resume those recorded in the topics' znodes.
     Read(bool),
-    /// `onPartitionReassignment`: this partition moves there.
+    /// Start to reassign this partition to these replicas (`onPartitionReassignment`).
     Begin(TopicPartition, Vec<BrokerId>),
-    /// Write down the move, if that must be now.
-    Record(Moving),
-    /// It has been written, or not.
-    Recorded(Moving),
-    /// Is the target in sync?
-    Check(Moving),
-    /// The state has been read.
-    Checked(Moving),
-    /// It has; and the move has been written down.
-    Wait(Moving),
-    /// Read the state, to raise its leader epoch.
+    /// Write the combined old and new replicas to the topic's znode, if that changes the znode.
+    Record(ActiveReassignment),
+    /// Handle the result of writing the combined replicas.
+    Recorded(ActiveReassignment),
+    /// Read the partition state, to check whether the target replicas are in the ISR.
+    Check(ActiveReassignment),
+    /// Complete the reassignment if the target replicas are in the ISR, or else go on to phase A.
+    Checked(ActiveReassignment),
+    /// Phase A: bump the leader epoch and start the new replicas.
+    Wait(ActiveReassignment),
+    /// Read the partition state in order to bump its leader epoch.
     RaiseEpoch(TopicPartition, ReplicaAssignment, Told),
-    /// It has been read.
+    /// Write the partition state back with the next leader epoch.
     EpochRead(TopicPartition, ReplicaAssignment, Told),
-    /// It has been raised, or not.
-    EpochRaised(Decision, ReplicaAssignment, Told),
-    /// Let the target be the assignment, and choose who leads.
-    MoveLeader(Moving),
-    /// Write the target into the topic's znode.
-    WriteTarget(Moving),
-    /// It has been written, or not.
-    TargetWritten(Moving),
-    /// Take this partition out of the znode; its reassignment has ended, well or not.
+    /// Handle the result of writing the next leader epoch.
+    EpochRaised(LeaderAndIsrUpdate, ReplicaAssignment, Told),
+    /// Make the target the in-memory assignment, and elect a leader from it if necessary.
+    MoveLeader(ActiveReassignment),
+    /// Write the target replicas to the topic's znode.
+    WriteTarget(ActiveReassignment),
+    /// Handle the result of writing the target replicas.
+    TargetWritten(ActiveReassignment),
+    /// Read `/admin/reassign_partitions` to remove this partition, whose reassignment has completed or failed.
     Remove(TopicPartition),
-    /// The znode has been read.
+    /// Write `/admin/reassign_partitions` back without this partition, or delete it if it is then empty.
     RemoveRead(TopicPartition),
-    /// It has been written.
+    /// Set the watch for the next reassignment, after the znode was deleted.
     WatchAgain,
-    /// Is there one already?
+    /// Queue another reassignment event if the znode has already been created again.
     Watched,
-    /// The reassignment of this partition ends here, if it breaks off.
+    /// Marks the end of this partition's steps. Aborting the reassignment discards the steps up to this marker.
     End(TopicPartition),
-    /// See whether this one is complete now.
+    /// Read the partition state, to check whether the reassignment can complete.
     MaybeComplete(TopicPartition),
-    /// Its state has been read.
+    /// Complete the reassignment if the state that was read has all target replicas in the ISR.
     MaybeCompleteRead(TopicPartition),
 }
 
-/// A partition on its way.
+/// A partition reassignment in progress.
 #[derive(Clone, Debug)]
-pub(super) struct Moving {
+pub(super) struct ActiveReassignment {
     partition: TopicPartition,
-    /// As it was when this step of the way began.
+    /// The assignment at the start of this `onPartitionReassignment` call.
     before: ReplicaAssignment,
-    /// Old and new replicas.
+    /// The assignment during the reassignment, with both old and new replicas.
     moving: ReplicaAssignment,
-    /// Where to.
+    /// The target replicas.
     target: Vec<BrokerId>,
-    /// Whether the move has been written down.
+    /// Whether the combined assignment has been written to the topic's znode.
     recorded: bool,
 }
 
 impl KafkaController {
-    /// Goes on with partitions that move.
+    /// Runs the next step of a partition reassignment.
     pub(super) fn reassignment(&mut self, step: ReassignmentStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         let then = |step| Step::Reassignment(step);
         match step {
-            ReassignmentStep::TakeUp => self.look_at_reassignments(true, w),
-            ReassignmentStep::Look => self.look_at_reassignments(false, w),
-            ReassignmentStep::Read(take_up) => self.reassignments_read(&outcome[1], take_up),
+            ReassignmentStep::Resume => self.load_reassignments(true, w),
+            ReassignmentStep::Load => self.load_reassignments(false, w),
+            ReassignmentStep::Read(resume) => self.reassignments_read(&outcome[1], resume),
             ReassignmentStep::Begin(partition, target) => self.begin_reassignment(partition, target),
             ReassignmentStep::Record(moving) => self.record(moving, w),
             ReassignmentStep::Recorded(moving) => self.recorded(moving, &outcome),
             ReassignmentStep::Check(moving) => {
                 let read = vec![self.read_state(moving.partition)];
-                self.ask(read, then(ReassignmentStep::Checked(moving)), w);
+                self.submit(read, then(ReassignmentStep::Checked(moving)), w);
             }
             ReassignmentStep::Checked(moving) => self.checked(moving, &outcome[0]),
             ReassignmentStep::Wait(moving) => self.start_new_replicas(moving),
             ReassignmentStep::RaiseEpoch(partition, assignment, told) => {
                 let read = vec![self.read_state(partition)];
-                self.ask(read, then(ReassignmentStep::EpochRead(partition, assignment, told)), w);
+                self.submit(read, then(ReassignmentStep::EpochRead(partition, assignment, told)), w);
             }
             ReassignmentStep::EpochRead(partition, assignment, told) => {
                 self.epoch_read(partition, assignment, told, &outcome[0], w);
@@ -129,18 +130,18 @@ impl KafkaController {
             }
             ReassignmentStep::TargetWritten(moving) => {
                 if outcome[0].is_err() {
-                    self.break_off(moving.partition);
+                    self.abort_reassignment(moving.partition);
                 }
             }
             ReassignmentStep::Remove(partition) => {
                 self.context.being_reassigned.remove(&partition);
                 let read = vec![calls::get(REASSIGN_PARTITIONS, false)];
-                self.ask(read, then(ReassignmentStep::RemoveRead(partition)), w);
+                self.submit(read, then(ReassignmentStep::RemoveRead(partition)), w);
             }
             ReassignmentStep::RemoveRead(partition) => self.remove_from_znode(partition, &outcome[0], w),
             ReassignmentStep::WatchAgain => {
                 let look = vec![calls::exists(REASSIGN_PARTITIONS)];
-                self.ask(look, then(ReassignmentStep::Watched), w);
+                self.submit(look, then(ReassignmentStep::Watched), w);
             }
             ReassignmentStep::Watched => {
                 if matches!(outcome[0], Ok(OpResult::Exists(Some(_)))) {
@@ -150,7 +151,7 @@ impl KafkaController {
             ReassignmentStep::End(_) => {}
             ReassignmentStep::MaybeComplete(partition) => {
                 let read = vec![self.read_state(partition)];
-                self.ask(read, then(ReassignmentStep::MaybeCompleteRead(partition)), w);
+                self.submit(read, then(ReassignmentStep::MaybeCompleteRead(partition)), w);
             }
             ReassignmentStep::MaybeCompleteRead(partition) => {
                 if let Some(target) = self.context.being_reassigned.get(&partition).cloned()
@@ -162,17 +163,17 @@ impl KafkaController {
         }
     }
 
-    fn look_at_reassignments(&mut self, take_up: bool, w: &mut Work<'_, '_>) {
+    fn load_reassignments(&mut self, resume: bool, w: &mut Work<'_, '_>) {
         let reads = vec![calls::exists(REASSIGN_PARTITIONS), calls::get(REASSIGN_PARTITIONS, false)];
-        self.ask(reads, Step::Reassignment(ReassignmentStep::Read(take_up)), w);
+        self.submit(reads, Step::Reassignment(ReassignmentStep::Read(resume)), w);
     }
 
-    fn reassignments_read(&mut self, read: &Result<OpResult, ZkError>, take_up: bool) {
+    fn reassignments_read(&mut self, read: &Result<OpResult, ZkError>, resume: bool) {
         let mut targets: BTreeMap<TopicPartition, Vec<BrokerId>> = match calls::data(read) {
             Some((ZnodeData::ReassignPartitions(targets), _)) => (**targets).clone(),
             _ => BTreeMap::new(),
         };
-        if take_up {
+        if resume {
             for (partition, target) in &self.context.being_reassigned {
                 targets.entry(*partition).or_insert_with(|| target.clone());
             }
@@ -198,7 +199,7 @@ impl KafkaController {
         let rule = self.era.rules.reassignment;
         let moving = rule.moving(&before, &target);
         self.context.being_reassigned.insert(partition, target.clone());
-        let moving = Moving { partition, before, moving, target, recorded: false };
+        let moving = ActiveReassignment { partition, before, moving, target, recorded: false };
         let first = if rule.always_recorded() { ReassignmentStep::Record } else { ReassignmentStep::Check };
         self.next(vec![
             Step::Reassignment(first(moving)),
@@ -206,9 +207,9 @@ impl KafkaController {
         ]);
     }
 
-    // U: write down the move.
+    // Phase U: write the combined assignment.
 
-    fn record(&mut self, moving: Moving, w: &mut Work<'_, '_>) {
+    fn record(&mut self, moving: ActiveReassignment, w: &mut Work<'_, '_>) {
         let changes = moving.before != moving.moving;
         let write = changes.then(|| self.topic_write(moving.partition, &moving.moving));
         self.write(write.into_iter().collect(), Step::Reassignment(ReassignmentStep::Recorded(moving)), w);
@@ -219,15 +220,15 @@ impl KafkaController {
         Op::SetData { path: topic_path(partition.topic), data, version: None }
     }
 
-    fn recorded(&mut self, mut moving: Moving, outcome: &Outcome) {
+    fn recorded(&mut self, mut moving: ActiveReassignment, outcome: &Outcome) {
         if outcome.iter().any(Result::is_err) {
-            self.break_off(moving.partition);
+            self.abort_reassignment(moving.partition);
             return;
         }
         moving.recorded = true;
         let partition = moving.partition;
         self.context.assignments.insert(partition, moving.moving.clone());
-        // A target that replaces another one: what only the other one needed goes at once.
+        // If this target replaces an earlier one, stop the replicas that only the earlier target needed.
         let unneeded = moving.before.replicas.iter().copied();
         let unneeded = unneeded.filter(|replica| !moving.moving.replicas.contains(replica));
         let mut steps = stop_replicas(partition, unneeded.collect());
@@ -240,13 +241,13 @@ impl KafkaController {
         self.next(steps);
     }
 
-    // A: wait for the new replicas.
+    // Phase A: wait for the new replicas to join the ISR.
 
     fn is_in_sync(&self, target: &[BrokerId], read: &Result<OpResult, ZkError>) -> bool {
         self.era.rules.planted.completes_reassignments_at_once() || in_sync(target, read)
     }
 
-    fn checked(&mut self, moving: Moving, read: &Result<OpResult, ZkError>) {
+    fn checked(&mut self, moving: ActiveReassignment, read: &Result<OpResult, ZkError>) {
         let ReplicaAssignment { adding, removing, .. } = &moving.moving;
         let moves_nobody =
             self.era.rules.reassignment.always_recorded() && adding.is_empty() && removing.is_empty();
@@ -260,9 +261,9 @@ impl KafkaController {
         self.next(steps);
     }
 
-    fn start_new_replicas(&mut self, way: Moving) {
+    fn start_new_replicas(&mut self, reassignment: ActiveReassignment) {
         let rule = self.era.rules.reassignment;
-        let Moving { partition, before, moving, target, .. } = way;
+        let ActiveReassignment { partition, before, moving, target, .. } = reassignment;
         let told = rule.told_at_start(&moving);
         let new = on(partition, rule.to_start(&before, &moving, &target));
         self.next(vec![
@@ -271,28 +272,28 @@ impl KafkaController {
         ]);
     }
 
-    // B: complete.
+    // Phase B: complete the reassignment.
 
-    fn complete(&self, way: Moving) -> Vec<Step> {
+    fn complete(&self, reassignment: ActiveReassignment) -> Vec<Step> {
         let rule = self.era.rules.reassignment;
-        let partition = way.partition;
-        let removed = rule.to_remove(&way.moving, &way.target);
+        let partition = reassignment.partition;
+        let removed = rule.to_remove(&reassignment.moving, &reassignment.target);
         let mut steps = Vec::new();
-        for group in rule.to_bring_online(&way.moving, &way.target) {
+        for group in rule.to_bring_online(&reassignment.moving, &reassignment.target) {
             let change = ReplicaStep::Change(on(partition, group), ReplicaState::OnlineReplica);
             steps.push(Step::Replicas(change));
         }
-        steps.push(Step::Reassignment(ReassignmentStep::MoveLeader(way.clone())));
+        steps.push(Step::Reassignment(ReassignmentStep::MoveLeader(reassignment.clone())));
         steps.extend(stop_replicas(partition, removed));
-        steps.push(Step::Reassignment(ReassignmentStep::WriteTarget(way)));
+        steps.push(Step::Reassignment(ReassignmentStep::WriteTarget(reassignment)));
         steps.push(Step::Reassignment(ReassignmentStep::Remove(partition)));
-        steps.push(Step::SendMetadata(About::Partitions(vec![partition])));
+        steps.push(Step::SendMetadata(MetadataScope::Partitions(vec![partition])));
         steps.push(Step::Deletion(DeletionStep::ResumeFor(vec![partition.topic])));
         steps
     }
 
-    fn move_leader(&mut self, way: Moving) {
-        let Moving { partition, moving, target, .. } = way;
+    fn move_leader(&mut self, reassignment: ActiveReassignment) {
+        let ActiveReassignment { partition, moving, target, .. } = reassignment;
         let assignment = ReplicaAssignment { replicas: target.clone(), ..Default::default() };
         self.context.assignments.insert(partition, assignment.clone());
         let stays = self
@@ -309,7 +310,7 @@ impl KafkaController {
         }]);
     }
 
-    // A new leader epoch for the same leader (`updateLeaderEpochAndSendRequest`).
+    // Bumping the leader epoch without changing the leader (`updateLeaderEpochAndSendRequest`).
 
     fn epoch_read(
         &mut self,
@@ -320,7 +321,7 @@ impl KafkaController {
         w: &mut Work<'_, '_>,
     ) {
         let Ok(held) = self.state_to_change(read) else {
-            self.break_off(partition);
+            self.abort_reassignment(partition);
             return;
         };
         let state = znode::PartitionState {
@@ -328,15 +329,20 @@ impl KafkaController {
             controller_epoch: self.context.epoch,
             ..held.state
         };
-        let decision =
-            Decision { partition, state, over: held.version, recipients: Vec::new(), unclean: false };
+        let decision = LeaderAndIsrUpdate {
+            partition,
+            state,
+            over: held.version,
+            recipients: Vec::new(),
+            unclean: false,
+        };
         let write = vec![decision.write()];
         self.write(write, Step::Reassignment(ReassignmentStep::EpochRaised(decision, assignment, told)), w);
     }
 
     fn epoch_raised(
         &mut self,
-        decision: Decision,
+        decision: LeaderAndIsrUpdate,
         assignment: ReplicaAssignment,
         told: Told,
         result: &Result<OpResult, ZkError>,
@@ -348,30 +354,30 @@ impl KafkaController {
                 let before = self.context.leadership.get(&partition).map(|held| held.state.leader_epoch);
                 self.leadership_written(&decision, stat.version, LeadershipReason::Reassignment, w);
                 if let Some(before) = before.filter(|_| self.era.rules.moving_epoch.is_outdated()) {
-                    self.context.told_epochs.insert(partition, before);
+                    self.context.metadata_epochs.insert(partition, before);
                 }
                 for (brokers, is_new) in &told {
                     self.batch.add_leader_and_isr(&self.context, brokers, partition, &assignment, *is_new);
                 }
                 self.send_requests(w);
             }
-            Ok(other) => unreachable!("a write is answered with {other:?}"),
+            Ok(other) => unreachable!("unexpected ZooKeeper result for SetData: {other:?}"),
             Err(error) => {
                 self.write_refused(&znode::state_path(partition), *error, w);
                 if *error == ZkError::BadVersion {
                     let again = ReassignmentStep::RaiseEpoch(partition, assignment, told);
                     self.next(vec![Step::Reassignment(again)]);
                 } else {
-                    self.break_off(partition);
+                    self.abort_reassignment(partition);
                 }
             }
         }
     }
 
-    // The end, well or not.
+    // Cleanup after a completed or failed reassignment.
 
-    /// Gives a partition's reassignment up, and lets the operator know by taking it out of the znode.
-    fn break_off(&mut self, partition: TopicPartition) {
+    /// Aborts a partition's reassignment and removes it from `/admin/reassign_partitions`.
+    fn abort_reassignment(&mut self, partition: TopicPartition) {
         let is_end = |step: &Step| match step {
             Step::Reassignment(ReassignmentStep::End(ending)) => *ending == partition,
             _ => false,
@@ -407,7 +413,7 @@ fn on(partition: TopicPartition, brokers: Vec<BrokerId>) -> Vec<PartitionAndRepl
     brokers.into_iter().map(|replica| PartitionAndReplica { partition, replica }).collect()
 }
 
-/// Stops and deletes replicas that are not needed any more. Nobody waits for the brokers' answers.
+/// Returns the steps that stop and delete replicas. The controller does not wait for the brokers' responses.
 fn stop_replicas(partition: TopicPartition, brokers: Vec<BrokerId>) -> Vec<Step> {
     if brokers.is_empty() {
         return Vec::new();
@@ -422,7 +428,7 @@ fn stop_replicas(partition: TopicPartition, brokers: Vec<BrokerId>) -> Vec<Step>
     states.into_iter().map(change).collect()
 }
 
-/// Whether the state that was read has all of `target` in the ISR.
+/// Returns whether the ISR in the partition state that was read contains all of `target`.
 fn in_sync(target: &[BrokerId], read: &Result<OpResult, ZkError>) -> bool {
     match calls::data(read) {
         Some((ZnodeData::PartitionState(state), _)) => {

@@ -1,4 +1,4 @@
-//! The states of replicas, and how a dead one leaves the ISR (`ReplicaStateMachine`).
+//! The replica state machine, which also removes offline replicas from the ISR (`ReplicaStateMachine`).
 //!
 //! ```text
 //! NonExistentReplica ──> NewReplica ──> OnlineReplica <──> OfflineReplica ──> ReplicaDeletionStarted
@@ -8,21 +8,23 @@
 //!                        ^─────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! - To `NewReplica` and `OnlineReplica`: the replica's broker gets LeaderAndIsr.
-//! - To `OfflineReplica`: the broker gets StopReplica (without deletion) if it still lives, and the replica leaves
-//!   the ISR:
-//!   1. read the state znode; one that a newer controller has written is left alone;
-//!   2. a leader that goes is replaced by -1; the last member of the ISR may stay (rule `last-isr-member`);
-//!   3. write, with a new leader epoch, if the znode still has the version that was read; else begin again at 1;
-//!   4. the other replicas get LeaderAndIsr, also if the replica was not in the ISR and nothing was written.
-//! - To `ReplicaDeletionStarted`: StopReplica with deletion. The rest is only noted in memory.
+//! - To `NewReplica` or `OnlineReplica`: the replica's broker is sent LeaderAndIsr.
+//! - To `OfflineReplica`: the broker, if it is still live, is sent StopReplica without deletion, and the replica is
+//!   removed from the ISR:
+//!   1. Read the state znode. Skip a partition whose state a newer controller has written.
+//!   2. If the replica was the leader, set the leader to -1. The last ISR member may stay (rule `last-isr-member`).
+//!   3. Write the state with a new leader epoch. If the znode version has changed, start again at 1.
+//!   4. Send the other replicas LeaderAndIsr, even if the replica was not in the ISR and nothing was written.
+//! - To `ReplicaDeletionStarted`: the broker is sent StopReplica with deletion.
+//! - All other state changes happen only in memory.
 //!
-//! Left out: what differs in small between releases: up to 1.0 a replica becoming new reads its leader from ZooKeeper
-//! instead of memory, and up to 2.2 only a replica whose deletion has started can become ineligible.
+//! Left out: two small differences between releases. Up to 1.0, the change to `NewReplica` reads the leader from
+//! ZooKeeper instead of memory. Up to 2.2, only a replica whose deletion has started can become ineligible for
+//! deletion.
 
 use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
-use super::partition_state_machine::Decision;
+use super::partition_state_machine::LeaderAndIsrUpdate;
 use super::{KafkaController, Step};
 pub use crate::common::ReplicaState;
 use crate::ids::{BrokerId, TopicPartition};
@@ -37,32 +39,32 @@ use ReplicaState::{
 };
 use std::collections::BTreeMap;
 
-/// What is left to do of a change of state.
+/// The next step in a replica state change.
 #[derive(Clone, Debug)]
 pub(super) enum ReplicaStep {
-    /// Change these.
+    /// Move these replicas to the target state.
     Change(Vec<PartitionAndReplica>, ReplicaState),
     /// Take a broker's replicas offline.
     GoOffline(BrokerId, Vec<TopicPartition>),
-    /// Take a broker out of the ISR of these partitions.
+    /// Start to remove a broker from the ISR of these partitions, by reading their states.
     LeaveIsr(BrokerId, Vec<TopicPartition>),
-    /// The states have been read.
+    /// Handle the partition states that were read for the ISR removal.
     StatesRead(BrokerId, Vec<TopicPartition>),
-    /// Settings have been read too: those of the topics of removals that depend on them.
-    SettingsRead(BrokerId, Vec<(Decision, bool)>),
-    /// The new states have been written, or not.
-    Written(BrokerId, Vec<Decision>),
+    /// Write the new ISRs. The flag marks the removals for which the topic's configuration was read.
+    SettingsRead(BrokerId, Vec<(LeaderAndIsrUpdate, bool)>),
+    /// Handle the results of writing the new ISRs.
+    Written(BrokerId, Vec<LeaderAndIsrUpdate>),
 }
 
 impl KafkaController {
-    /// Goes on with a change of state.
+    /// Runs the next step of a replica state change.
     pub(super) fn replicas(&mut self, step: ReplicaStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
             ReplicaStep::Change(replicas, target) => self.change_replicas(replicas, target, w),
             ReplicaStep::GoOffline(broker, partitions) => self.go_offline(broker, partitions, w),
             ReplicaStep::LeaveIsr(broker, partitions) => {
                 let reads = partitions.iter().map(|partition| self.read_state(*partition)).collect();
-                self.ask(reads, Step::Replicas(ReplicaStep::StatesRead(broker, partitions)), w);
+                self.submit(reads, Step::Replicas(ReplicaStep::StatesRead(broker, partitions)), w);
             }
             ReplicaStep::StatesRead(broker, partitions) => self.isrs_read(broker, partitions, outcome, w),
             ReplicaStep::SettingsRead(broker, removals) => {
@@ -72,7 +74,7 @@ impl KafkaController {
         }
     }
 
-    /// `handleStateChanges`.
+    /// Moves replicas to `target` (`handleStateChanges`). As in Kafka, an invalid state change is skipped.
     fn change_replicas(
         &mut self,
         replicas: Vec<PartitionAndReplica>,
@@ -101,19 +103,19 @@ impl KafkaController {
         self.next(steps);
     }
 
-    /// A change that needs no round trip.
+    /// Applies a replica state change that needs no ZooKeeper operation.
     fn change_replica(&mut self, replica: PartitionAndReplica, target: ReplicaState, w: &mut Work<'_, '_>) {
         let PartitionAndReplica { partition, replica: broker } = replica;
         match target {
             NewReplica if self.context.leader(partition) == Some(broker) => return,
-            NewReplica => self.tell_replica(replica, true),
+            NewReplica => self.add_leader_and_isr_for(replica, true),
             OnlineReplica if self.context.replica_state(replica) == NewReplica => {
                 let assignment = self.context.assignments.entry(partition).or_default();
                 if !assignment.replicas.contains(&broker) {
                     assignment.replicas.push(broker);
                 }
             }
-            OnlineReplica => self.tell_replica(replica, false),
+            OnlineReplica => self.add_leader_and_isr_for(replica, false),
             ReplicaDeletionStarted => self.batch.add_stop_replica(&self.context, broker, partition, true),
             NonExistentReplica => {
                 if let Some(assignment) = self.context.assignments.get_mut(&partition) {
@@ -127,7 +129,7 @@ impl KafkaController {
         self.set_replica_state(replica, target, w);
     }
 
-    fn tell_replica(&mut self, replica: PartitionAndReplica, is_new: bool) {
+    fn add_leader_and_isr_for(&mut self, replica: PartitionAndReplica, is_new: bool) {
         let partition = replica.partition;
         if let Some(assignment) = self.context.assignments.get(&partition).cloned() {
             self.batch.add_leader_and_isr(&self.context, &[replica.replica], partition, &assignment, is_new);
@@ -148,7 +150,7 @@ impl KafkaController {
         }
     }
 
-    // To OfflineReplica.
+    // The change to OfflineReplica.
 
     fn go_offline(&mut self, broker: BrokerId, partitions: Vec<TopicPartition>, w: &mut Work<'_, '_>) {
         for partition in &partitions {
@@ -205,16 +207,18 @@ impl KafkaController {
                 controller_epoch: self.context.epoch,
             };
             let over = leadership.version;
-            removals
-                .push((Decision { partition, state, over, recipients: Vec::new(), unclean: false }, asks));
+            removals.push((
+                LeaderAndIsrUpdate { partition, state, over, recipients: Vec::new(), unclean: false },
+                asks,
+            ));
         }
-        self.ask(reads, Step::Replicas(ReplicaStep::SettingsRead(broker, removals)), w);
+        self.submit(reads, Step::Replicas(ReplicaStep::SettingsRead(broker, removals)), w);
     }
 
     fn isr_settings_read(
         &mut self,
         broker: BrokerId,
-        removals: Vec<(Decision, bool)>,
+        removals: Vec<(LeaderAndIsrUpdate, bool)>,
         outcome: Outcome,
         w: &mut Work<'_, '_>,
     ) {
@@ -226,14 +230,14 @@ impl KafkaController {
             decision.state.isr = rule.without(&decision.state.isr, broker, unclean);
             decisions.push(decision);
         }
-        let ops = decisions.iter().map(Decision::write).collect();
+        let ops = decisions.iter().map(LeaderAndIsrUpdate::write).collect();
         self.write(ops, Step::Replicas(ReplicaStep::Written(broker, decisions)), w);
     }
 
     fn isrs_written(
         &mut self,
         broker: BrokerId,
-        decisions: Vec<Decision>,
+        decisions: Vec<LeaderAndIsrUpdate>,
         outcome: Outcome,
         w: &mut Work<'_, '_>,
     ) {
@@ -244,7 +248,7 @@ impl KafkaController {
                     self.leadership_written(&decision, stat.version, LeadershipReason::ReplicaOffline, w);
                     self.replica_is_offline(decision.partition, broker, w);
                 }
-                Ok(other) => unreachable!("a write is answered with {other:?}"),
+                Ok(other) => unreachable!("unexpected ZooKeeper result for SetData: {other:?}"),
                 Err(error) => {
                     self.write_refused(&znode::state_path(decision.partition), error, w);
                     if error == ZkError::BadVersion {
@@ -269,8 +273,8 @@ impl KafkaController {
         self.set_replica_state(PartitionAndReplica { partition, replica: broker }, OfflineReplica, w);
     }
 
-    /// Gives every replica the state it is in when a controller begins (`initializeReplicaState`). A replica that is
-    /// down counts as one that could not be deleted, in case its topic is to be.
+    /// Sets the initial state of every replica when a controller starts (`initializeReplicaState`). An offline replica
+    /// gets `ReplicaDeletionIneligible`, in case its topic is queued for deletion.
     pub(super) fn initialize_replica_states(&mut self) {
         for replica in self.context.all_replicas() {
             let online = self.context.is_online(replica.replica, replica.partition);

@@ -1,12 +1,13 @@
-//! The requests that one change of state calls for, gathered before they are sent (`ControllerBrokerRequestBatch`).
+//! Batching of the control requests for one state change (`ControllerBrokerRequestBatch`).
 //!
-//! 1. State machines add to the batch while they work: LeaderAndIsr to the replicas of a partition and, with each,
-//!    UpdateMetadata about it to every registered broker; StopReplica to a replica that must stop.
-//! 2. When the change is complete the batch is sent: per broker one LeaderAndIsr, then one UpdateMetadata, then the
-//!    StopReplicas. So on one connection a broker hears who leads before it hears the same as metadata; only what
-//!    must be known before (a new broker) goes in a batch of its own ahead.
+//! 1. The state machines add requests to the batch: LeaderAndIsr for a partition's replicas, together with
+//!    UpdateMetadata for every registered broker, and StopReplica for replicas that must stop.
+//! 2. When the state change is complete, each broker is sent one LeaderAndIsr, then one UpdateMetadata, then its
+//!    StopReplica requests. A broker therefore learns of a new leader from LeaderAndIsr before it does from
+//!    UpdateMetadata. Metadata that must arrive first, such as a new broker, is sent in an earlier batch.
 //!
-//! Left out: the *empty* StopReplica that Kafka sends ahead of others up to 2.2, offline replicas in UpdateMetadata.
+//! Left out: the *empty* StopReplica that Kafka sends before other ones up to 2.2, and offline replicas in
+//! UpdateMetadata.
 
 use super::KafkaController;
 use super::calls::Work;
@@ -25,7 +26,7 @@ const LEADER_DURING_DELETE: BrokerId = BrokerId(-2);
 /// `LeaderAndIsr.EpochDuringDelete`: the leader epoch of a StopReplica that no newer epoch overrides (KIP-570).
 const EPOCH_DURING_DELETE: LeaderEpoch = LeaderEpoch(-2);
 
-/// Requests to be.
+/// The control requests that have been batched and not sent yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RequestBatch {
     leader_and_isr: BTreeMap<BrokerId, BTreeMap<TopicPartition, LeaderAndIsrPartition>>,
@@ -34,18 +35,18 @@ pub(super) struct RequestBatch {
     metadata: BTreeMap<TopicPartition, LeaderAndIsrPartition>,
 }
 
-/// Which partitions an UpdateMetadata is about.
+/// The partitions to include in an UpdateMetadata request.
 #[derive(Clone, Debug)]
-pub(super) enum About {
-    /// None in particular: only the list of brokers has changed.
-    BrokersAlone,
+pub(super) enum MetadataScope {
+    /// No particular partition: only the list of live brokers has changed.
+    BrokersOnly,
     /// Every partition that has a leader.
     AllPartitions,
-    /// These.
+    /// Only these partitions.
     Partitions(Vec<TopicPartition>),
 }
 
-fn described(
+fn partition_state_of(
     partition: TopicPartition,
     leadership: &Leadership,
     assignment: &ReplicaAssignment,
@@ -66,7 +67,7 @@ fn described(
 }
 
 impl RequestBatch {
-    /// Tells `brokers` who leads a partition, and all brokers of its metadata.
+    /// Adds a partition to the LeaderAndIsr requests for `brokers`, and to the UpdateMetadata for all brokers.
     pub fn add_leader_and_isr(
         &mut self,
         context: &ControllerContext,
@@ -79,13 +80,13 @@ impl RequestBatch {
         for broker in brokers.iter().filter(|broker| broker.0 >= 0) {
             let partitions = self.leader_and_isr.entry(*broker).or_default();
             let already_new = partitions.get(&partition).is_some_and(|already| already.is_new);
-            let state = described(partition, leadership, assignment, is_new || already_new);
+            let state = partition_state_of(partition, leadership, assignment, is_new || already_new);
             partitions.insert(partition, state);
         }
         self.add_update_metadata(context, &context.live_or_shutting_down(), &[partition]);
     }
 
-    /// Stops a replica, and deletes it if `delete`.
+    /// Adds a replica to the StopReplica request for its broker. `delete` also deletes the replica.
     pub fn add_stop_replica(
         &mut self,
         context: &ControllerContext,
@@ -106,7 +107,7 @@ impl RequestBatch {
         }
     }
 
-    /// Tells `brokers` of the metadata of these partitions, and of the list of brokers.
+    /// Adds UpdateMetadata for `brokers`, with these partitions and the list of live brokers.
     pub fn add_update_metadata(
         &mut self,
         context: &ControllerContext,
@@ -121,8 +122,8 @@ impl RequestBatch {
                 continue;
             };
             let replicas = ReplicaAssignment { replicas: assignment.replicas.clone(), ..Default::default() };
-            let mut state = described(*partition, leadership, &replicas, false);
-            if let Some(epoch) = context.told_epochs.get(partition) {
+            let mut state = partition_state_of(*partition, leadership, &replicas, false);
+            if let Some(epoch) = context.metadata_epochs.get(partition) {
                 state.leader_epoch = *epoch;
             }
             if context.is_queued_for_deletion(partition.topic) {
@@ -134,14 +135,14 @@ impl RequestBatch {
         }
     }
 
-    /// Forgets everything, when the event that gathered it is abandoned.
+    /// Discards the batched requests, when their event is aborted.
     pub fn clear(&mut self) {
         *self = RequestBatch::default();
     }
 }
 
 impl KafkaController {
-    /// Sends what was gathered (`sendRequestsToBrokers`).
+    /// Sends the batched requests (`sendRequestsToBrokers`).
     pub(super) fn send_requests(&mut self, w: &mut Work<'_, '_>) {
         let batch = std::mem::take(&mut self.batch);
         let requests = batch.into_requests(self);
@@ -151,11 +152,20 @@ impl KafkaController {
     }
 
     /// Sends UpdateMetadata to `brokers`, in a batch of its own (`sendUpdateMetadataRequest`).
-    pub(super) fn send_update_metadata(&mut self, brokers: &[BrokerId], about: About, w: &mut Work<'_, '_>) {
+    pub(super) fn send_update_metadata(
+        &mut self,
+        brokers: &[BrokerId],
+        about: MetadataScope,
+        w: &mut Work<'_, '_>,
+    ) {
         let partitions = match about {
-            About::BrokersAlone if !self.era.rules.full_metadata.no_partition_means_all() => Vec::new(),
-            About::Partitions(partitions) => partitions,
-            About::BrokersAlone | About::AllPartitions => self.context.leadership.keys().copied().collect(),
+            MetadataScope::BrokersOnly if !self.era.rules.full_metadata.no_partition_means_all() => {
+                Vec::new()
+            }
+            MetadataScope::Partitions(partitions) => partitions,
+            MetadataScope::BrokersOnly | MetadataScope::AllPartitions => {
+                self.context.leadership.keys().copied().collect()
+            }
         };
         self.batch.add_update_metadata(&self.context, brokers, &partitions);
         self.send_requests(w);

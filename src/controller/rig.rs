@@ -1,6 +1,6 @@
-//! For tests: one controller with a fake ZooKeeper, and brokers that answer its requests.
+//! A test harness: one controller with a fake ZooKeeper, and mock brokers that respond to its requests.
 //!
-//! [`Rig`] steps the controller through deliveries one at a time, so that a test can change the tree between a read
+//! [`Rig`] delivers ZooKeeper results to the controller one at a time, so that a test can change a znode between a read
 //! and the write that depends on it.
 
 use super::event::Event;
@@ -20,19 +20,19 @@ use crate::zookeeper::znode::{self, PartitionState, ReplicaAssignment, ZnodeData
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-/// One controller, its ZooKeeper, and brokers that answer everything at once unless they are silent.
+/// One controller, its fake ZooKeeper, and mock brokers that respond immediately unless they are in `silent`.
 pub(super) struct Rig {
     pub controller: KafkaController,
     pub zk: FakeZooKeeper,
     pub era: Era,
     pub now: Time,
-    /// What was noted, one line each.
+    /// The controller's notes, formatted as one line each.
     pub notes: Vec<String>,
-    /// What was sent to whom.
+    /// The control requests that were sent, each with its destination.
     pub sent: Vec<(BrokerId, CallId, Request)>,
-    /// What the controller answered.
+    /// The responses that the controller sent.
     pub replies: Vec<Response>,
-    /// Brokers that do not answer.
+    /// The brokers that do not respond.
     pub silent: BTreeSet<BrokerId>,
     to_do: VecDeque<Effect>,
 }
@@ -46,7 +46,7 @@ pub(super) fn tp(partition: &str) -> TopicPartition {
 }
 
 impl Rig {
-    /// Controller 1, of a cluster of brokers `1..=brokers` that are registered.
+    /// Creates the controller of broker 1, in a cluster where brokers `1..=brokers` are registered.
     pub fn new(era: &str, brokers: i32) -> Rig {
         let era = Era::parse(era).expect("a release");
         let settings = Settings {
@@ -94,7 +94,7 @@ impl Rig {
         self.zk.put(&format!("/config/topics/{topic}"), ZnodeData::Config(Arc::new(settings)));
     }
 
-    /// Writes a state as it was before this controller.
+    /// Writes a partition state to ZooKeeper, with controller epoch 0.
     pub fn found(&mut self, partition: &str, leader: i32, epoch: i32, isr: &[i32]) {
         let partition = tp(partition);
         for path in [znode::partitions_path(partition.topic), znode::partition_path(partition)] {
@@ -111,7 +111,7 @@ impl Rig {
         self.zk.put(&znode::state_path(partition), ZnodeData::PartitionState(state));
     }
 
-    /// A state as one line: leader, epoch, ISR, controller epoch.
+    /// Formats a partition state as one line: leader, leader epoch, ISR, controller epoch.
     pub fn state(&self, partition: &str) -> String {
         match self.zk.get(&znode::state_path(tp(partition))) {
             Some(ZnodeData::PartitionState(state)) => {
@@ -123,7 +123,7 @@ impl Rig {
         }
     }
 
-    /// Gives the controller something, and lends it all it needs.
+    /// Calls `act` with the controller, ZooKeeper and an environment, and collects the effects.
     pub fn with<T>(
         &mut self,
         act: impl FnOnce(&mut KafkaController, &mut FakeZooKeeper, &mut Env<'_>) -> T,
@@ -142,7 +142,7 @@ impl Rig {
         result
     }
 
-    /// Carries out one effect or delivers one thing from ZooKeeper. False if there is nothing.
+    /// Executes one effect, or delivers one ZooKeeper result or notification. Returns false if there is none.
     pub fn step(&mut self) -> bool {
         if let Some(effect) = self.to_do.pop_front() {
             self.carry_out(effect);
@@ -150,7 +150,7 @@ impl Rig {
         }
         match self.zk.deliveries.pop_front() {
             Some(Delivery::Answer(ticket, outcome)) => {
-                self.with(|controller, zk, env| controller.answered(ticket, outcome, zk, env));
+                self.with(|controller, zk, env| controller.on_zookeeper_results(ticket, outcome, zk, env));
             }
             Some(Delivery::Watch(event)) => {
                 self.with(|controller, zk, env| controller.watch_fired(&event, zk, env));
@@ -160,7 +160,7 @@ impl Rig {
         true
     }
 
-    /// Until nothing is left to do.
+    /// Runs until there is nothing left to execute or deliver.
     pub fn settle(&mut self) {
         let mut steps = 0;
         while self.step() {
@@ -169,7 +169,7 @@ impl Rig {
         }
     }
 
-    /// Until a note contains `text`.
+    /// Runs until a note contains `text`.
     pub fn until(&mut self, text: &str) {
         while !self.notes.iter().any(|note| note.contains(text)) {
             assert!(self.step(), "no {text} in {:#?}", self.notes);
@@ -199,17 +199,17 @@ impl Rig {
     }
 
     pub fn answer(&mut self, call: CallId, answer: Result<Response, Disconnected>) {
-        self.with(|controller, zk, env| controller.broker_answered(call, answer, zk, env));
+        self.with(|controller, zk, env| controller.on_broker_response(call, answer, zk, env));
     }
 
-    /// Forgets what was noted, sent and answered, and says what was noted.
+    /// Clears the recorded notes, requests and responses, and returns the notes.
     pub fn clear(&mut self) -> Vec<String> {
         self.sent.clear();
         self.replies.clear();
         std::mem::take(&mut self.notes)
     }
 
-    /// A started controller that has settled, with nothing noted.
+    /// Starts the controller, runs it until it is idle, and clears the recorded output.
     pub fn started(mut self) -> Rig {
         self.with(|controller, zk, env| controller.enqueue(Event::Startup, zk, env));
         self.settle();
@@ -219,7 +219,7 @@ impl Rig {
     }
 }
 
-/// What a broker answers to a control request when all is well.
+/// Returns a broker's successful response to a control request.
 pub(super) fn response(request: &Request) -> Response {
     match request {
         Request::LeaderAndIsr(request) => {

@@ -1,4 +1,5 @@
-//! Whole events against a fake ZooKeeper, in the eras that differ; expected states are those that real clusters showed.
+//! Tests of whole controller events against a fake ZooKeeper, in the releases that differ. The expected states were
+//! observed on real clusters.
 
 use super::fake_zookeeper::Delivery;
 use super::rig::{Rig, ids, tp};
@@ -26,7 +27,7 @@ fn written(notes: &[String]) -> Vec<&str> {
 }
 
 #[test]
-fn the_first_controller_gets_epoch_1_and_creates_what_is_new() {
+fn the_first_controller_gets_epoch_1_and_initializes_new_partitions() {
     for era in ERAS {
         let mut rig = Rig::new(era, 3);
         rig.assign("t", &[&[2, 3], &[3, 1]]);
@@ -37,7 +38,7 @@ fn the_first_controller_gets_epoch_1_and_creates_what_is_new() {
         assert_eq!(rig.zk.get("/controller_epoch"), Some(&epoch), "{era}");
         assert_eq!(rig.state("t-0"), "2 e0 [2, 3] c1", "{era}");
         assert_eq!(rig.state("t-1"), "3 e0 [3, 1] c1", "{era}");
-        // Metadata about the brokers goes ahead of everything.
+        // UpdateMetadata with the live brokers is sent before any other request.
         for broker in 1..=3 {
             assert_eq!(apis(&rig, broker)[..2], ["UpdateMetadata", "LeaderAndIsr"], "{era}: {broker}");
         }
@@ -93,7 +94,7 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
         assert_eq!(apis(&rig, 3)[..2], ["LeaderAndIsr", "UpdateMetadata"], "{era}");
         assert!(apis(&rig, 1).iter().all(|api| *api == "UpdateMetadata"), "{era}: it holds no replica");
 
-        // It comes back: metadata first, then what it follows.
+        // The broker returns: it is sent UpdateMetadata first, then LeaderAndIsr.
         rig.clear();
         rig.register(2);
         rig.settle();
@@ -104,7 +105,7 @@ fn a_dead_leader_is_replaced_in_one_write_and_a_dead_follower_leaves_with_a_bump
 
 #[test]
 fn a_controller_that_takes_over_from_a_dead_leader() {
-    // (era, the partition that 2 led, the one that it followed)
+    // (release, state of the partition that broker 2 led, state of the partition that it followed)
     for (era, led, followed) in [
         ("0.10.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
         ("2.2", "3 e1 [3] c1", "3 e0 [3, 2] c0"),
@@ -123,8 +124,8 @@ fn a_controller_that_takes_over_from_a_dead_leader() {
 }
 
 #[test]
-fn what_is_left_of_the_last_isr_member() {
-    // (era, unclean election on, who lives, state afterwards)
+fn the_partition_state_after_the_last_isr_member_fails() {
+    // (release, unclean election enabled, broker 3 alive, expected state)
     for (era, unclean, alive, state) in [
         ("0.10.2", true, false, "-1 e1 [] c1"),
         ("0.10.2", false, false, "-1 e1 [2] c1"),
@@ -205,14 +206,14 @@ fn a_controlled_shutdown_moves_leaders_and_takes_followers_out() {
 }
 
 #[test]
-fn an_isr_change_between_read_and_write_is_met_again() {
+fn an_isr_change_between_read_and_write_makes_the_election_retry() {
     for era in ERAS {
         let mut rig = Rig::new(era, 4);
         rig.assign("t", &[&[2, 3, 4]]);
         let mut rig = rig.started();
         rig.unregister(2);
         rig.until("t-0 OnlinePartition -> OfflinePartition");
-        // The read is answered already; the old leader's last word comes before the write.
+        // The read has already been executed. The old leader's last ISR change comes before the controller's write.
         let Some(Delivery::Answer(..)) = rig.zk.deliveries.front() else { panic!("it waits") };
         rig.found("t-0", 2, 0, &[2, 4]);
         rig.settle();
@@ -272,7 +273,7 @@ fn an_expired_session_drains_the_queue_until_1_0_and_clears_it_from_1_1() {
 }
 
 #[test]
-fn deleting_the_controllers_znode_makes_everybody_run_again() {
+fn deleting_the_controller_znode_starts_a_new_election() {
     for era in ERAS {
         let mut rig = Rig::new(era, 3).started();
         rig.zk.remove("/controller");
@@ -284,12 +285,12 @@ fn deleting_the_controllers_znode_makes_everybody_run_again() {
 }
 
 #[test]
-fn who_comes_second_follows_and_watches() {
+fn a_broker_that_loses_the_election_keeps_watching() {
     for era in ERAS {
         let mut rig = Rig::new(era, 3);
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(1)));
         rig.with(|controller, zk, env| controller.enqueue(Event::Startup, zk, env));
-        // Another is faster, after this one has looked.
+        // Another broker creates `/controller` after this one has found it missing.
         let (broker, timestamp) = (BrokerId(2), crate::time::Timestamp(0));
         rig.zk.put("/controller", ZnodeData::Controller { broker, timestamp });
         rig.zk.put("/controller_epoch", ZnodeData::ControllerEpoch(ControllerEpoch(2)));
@@ -325,7 +326,7 @@ fn elect_preferred(rig: &mut Rig, partitions: &[&str]) {
 
 #[test]
 fn preferred_leaders_by_znode() {
-    // (era, state of a partition whose preferred replica leads already)
+    // (release, expected state of a partition that its preferred replica already leads)
     for (era, already) in [
         ("0.10.2", "3 e5 [3, 2] c0"),
         ("1.1", "3 e6 [3, 2] c1"),
@@ -343,7 +344,7 @@ fn preferred_leaders_by_znode() {
         assert_eq!(rig.state("t-1"), already, "{era}");
         assert_eq!(rig.state("t-2"), "3 e5 [3] c0", "{era}: the preferred replica is not in the ISR");
         assert_eq!(rig.zk.get(znode::PREFERRED_REPLICA_ELECTION), None, "{era}");
-        // It hears of the next one too. Meanwhile the leader has let the preferred replica in.
+        // The controller also sees the next request. The leader has added the preferred replica to the ISR by then.
         rig.found("t-2", 3, 5, &[3, 2]);
         elect_preferred(&mut rig, &["t-2"]);
         assert_eq!(rig.state("t-2"), "2 e6 [3, 2] c1", "{era}");
@@ -362,7 +363,7 @@ fn the_balance_is_restored_five_seconds_after_an_election() {
         let elected_at = rig.now;
         assert_eq!(rig.controller.deadline(), Some(elected_at + Micros::from_millis(5_000)), "{era}");
         rig.now = rig.controller.deadline().expect("a rebalance");
-        rig.with(|controller, zk, env| controller.time_passed(zk, env));
+        rig.with(|controller, zk, env| controller.on_timers(zk, env));
         rig.settle();
         assert_eq!(rig.state("t-0"), "2 e1 [3, 2] c1", "{era}");
         assert_eq!(rig.state("t-1"), "3 e0 [3] c0", "{era}");
@@ -447,14 +448,14 @@ fn a_partition_moves_from_1_2_to_2_3_in_three_epochs() {
             _ => false,
         });
         assert!(deleted, "{era}: broker 1 deletes its replica");
-        // And back again: the znode is watched still.
+        // Reassign back, to check that the controller still watches the znode.
         reassign(&mut rig, "t-0", &[2, 1]);
         assert_eq!(assigned(&rig, "t-0").0, [2, 1, 3], "{era}");
     }
 }
 
 #[test]
-fn a_new_controller_takes_a_move_up_where_it_stands() {
+fn a_new_controller_resumes_a_reassignment() {
     for era in ["1.1", "2.3", "2.6", "2.8"] {
         let mut rig = Rig::new(era, 3);
         rig.assign("t", &[&[1, 2]]);
@@ -477,7 +478,7 @@ fn a_new_controller_takes_a_move_up_where_it_stands() {
 }
 
 #[test]
-fn a_move_of_what_is_not_there_is_taken_out_of_the_znode() {
+fn a_reassignment_of_an_unknown_partition_is_removed_from_the_znode() {
     for era in ["1.1", "2.8"] {
         let mut rig = Rig::new(era, 3).started();
         reassign(&mut rig, "t-0", &[2, 3]);
@@ -517,7 +518,7 @@ fn alter_partition() {
 }
 
 #[test]
-fn its_own_write_whose_answer_was_lost_is_refused() {
+fn an_isr_write_whose_response_was_lost_follows_rule_own_isr_write() {
     for (value, expected) in
         [("refused", Err(KafkaError::InvalidUpdateVersion)), ("recognised", Ok(ZkVersion(1)))]
     {
@@ -534,7 +535,7 @@ fn its_own_write_whose_answer_was_lost_is_refused() {
         rig.zk.put("/brokers/topics/t/partitions/0/state", ZnodeData::PartitionState(state));
         let answer = alter(&mut rig, 1, "t-0", 0, 0, &[1, 2]).partitions[0].1.clone();
         assert_eq!(answer.map(|altered| altered.zk_version), expected, "{value}");
-        // Somebody else's is refused either way.
+        // A change that differs from the stored state is rejected with either rule value.
         let other = alter(&mut rig, 1, "t-0", 0, 0, &[1]).partitions[0].1.clone();
         assert_eq!(other, Err(KafkaError::InvalidUpdateVersion), "{value}");
     }
@@ -623,7 +624,7 @@ fn a_failed_log_directory_takes_its_replicas_offline() {
 }
 
 #[test]
-fn a_request_is_sent_again_until_it_is_answered_or_the_broker_goes() {
+fn a_request_is_resent_until_the_broker_responds_or_is_removed() {
     let mut rig = Rig::new("2.8", 3);
     rig.assign("t", &[&[2, 3]]);
     let mut rig = rig.started();
@@ -643,21 +644,21 @@ fn a_request_is_sent_again_until_it_is_answered_or_the_broker_goes() {
     assert_eq!(to_3(&rig).len(), 1, "it pauses");
     rig.now += Micros::from_millis(100);
     assert_eq!(rig.controller.deadline(), Some(rig.now));
-    rig.with(|controller, zk, env| controller.time_passed(zk, env));
+    rig.with(|controller, zk, env| controller.on_timers(zk, env));
     rig.settle();
     let sent = to_3(&rig);
     assert_eq!(sent.len(), 2);
     assert_eq!(sent[1].1, first[0].1, "the same request");
     assert_ne!(sent[1].0, first[0].0, "in a new call");
 
-    // No answer at all: the connection is closed, and the request sent once more.
+    // After the request timeout, the connection is closed and the request is resent.
     rig.now += Micros::from_millis(30_000);
-    rig.with(|controller, zk, env| controller.time_passed(zk, env));
+    rig.with(|controller, zk, env| controller.on_timers(zk, env));
     rig.now += Micros::from_millis(100);
-    rig.with(|controller, zk, env| controller.time_passed(zk, env));
+    rig.with(|controller, zk, env| controller.on_timers(zk, env));
     rig.settle();
     assert_eq!(to_3(&rig).len(), 3);
-    // The answer of the closed connection counts no more.
+    // A late result from the closed connection is ignored.
     rig.answer(sent[1].0, Err(Disconnected));
     rig.unregister(3);
     rig.settle();

@@ -1,25 +1,25 @@
-//! Deleting topics (`TopicDeletionManager`).
+//! Topic deletion (`TopicDeletionManager`).
 //!
-//! 1. A child of `/admin/delete_topics` queues a topic. It is ineligible while a partition of it moves or a replica
-//!    is down.
-//! 2. Its partitions go to `OfflinePartition` and `NonExistentPartition`; UpdateMetadata names the leader -2, so that
-//!    brokers stop serving them.
-//! 3. Its replicas go to `OfflineReplica` (StopReplica, and out of the ISR) and to `ReplicaDeletionStarted`
-//!    (StopReplica with deletion); those on dead brokers become ineligible, and with them the topic.
-//! 4. A broker that answers makes its replicas `ReplicaDeletionSuccessful`, or ineligible. When all are successful
-//!    the topic's znodes go, with two round trips for each.
-//! 5. A broker that comes back makes its topics eligible again.
+//! 1. A child of `/admin/delete_topics` queues a topic for deletion. The topic is ineligible while one of its
+//!    partitions is being reassigned or one of its replicas is offline.
+//! 2. Its partitions move to `OfflinePartition` and then `NonExistentPartition`. UpdateMetadata sets their leader to
+//!    -2, so that brokers stop serving them.
+//! 3. Its replicas move to `OfflineReplica` (StopReplica and removal from the ISR) and then `ReplicaDeletionStarted`
+//!    (StopReplica with deletion). Replicas on dead brokers become ineligible, which makes the topic ineligible.
+//! 4. A broker's response moves its replicas to `ReplicaDeletionSuccessful` or makes them ineligible. When all replicas
+//!    are deleted, the topic's znodes are deleted, with two round trips for each.
+//! 5. When a broker returns, its topics become eligible again.
 //!
-//! With `delete.topic.enable=false`, the default up to 0.11, the child is deleted and nothing else happens.
+//! With `delete.topic.enable=false`, the default up to 0.11, the child znode is deleted and the topic stays.
 //!
-//! Left out: up to 2.0 partitions went through
-//! step 2's states at the end, and every UpdateMetadata named all partitions of topics to be deleted.
+//! Left out: up to 2.0, the partition state changes of step 2 came last, and every UpdateMetadata included all
+//! partitions of the topics to be deleted.
 
 use super::calls::{self, Work};
 use super::context::PartitionAndReplica;
 use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
-use super::{About, Event, KafkaController, PartitionStep, ReplicaStep, Step};
+use super::{Event, KafkaController, MetadataScope, PartitionStep, ReplicaStep, Step};
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Topic, TopicPartition};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
@@ -28,50 +28,50 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{DELETE_TOPICS, topic_config_path, topic_path};
 use std::collections::BTreeSet;
 
-/// What is left to do to delete topics.
+/// The next step in a topic deletion.
 #[derive(Clone, Debug)]
 pub(super) enum DeletionStep {
-    /// Look which are to be deleted.
-    Look,
-    /// They have been read.
+    /// List `/admin/delete_topics`.
+    Load,
+    /// Queue the listed topics for deletion.
     Listed,
-    /// These are deleted, or may not be: their marks go.
+    /// Remove these topics from `/admin/delete_topics`, because they have been deleted or deletion is disabled.
     Unmark(Vec<Topic>),
-    /// Go on with whatever can be (`resumeDeletions`).
+    /// Continue every deletion that is not blocked (`resumeDeletions`).
     Resume,
-    /// These may be eligible again.
+    /// Make these topics eligible for deletion again, and resume.
     ResumeFor(Vec<Topic>),
-    /// These replicas cannot be deleted at present (`failReplicaDeletion`).
+    /// Mark these replicas as ineligible for deletion (`failReplicaDeletion`).
     Fail(Vec<PartitionAndReplica>),
-    /// A broker has answered.
+    /// Handle a broker's StopReplica response.
     Answered {
-        /// Who.
+        /// The broker that responded.
         broker: BrokerId,
-        /// Each replica, and why it could not be deleted.
+        /// Each partition, with the error if its replica could not be deleted.
         replicas: Vec<(TopicPartition, Option<KafkaError>)>,
     },
-    /// Begin with these (`onTopicDeletion`).
+    /// Start to delete these topics (`onTopicDeletion`).
     Begin(Vec<Topic>),
-    /// Stop and delete their replicas (`onPartitionDeletion`).
+    /// Stop and delete the replicas of these topics (`onPartitionDeletion`).
     DeleteReplicas(Vec<Topic>),
-    /// This topic's replicas are all gone: so goes the topic.
+    /// Delete the znodes of this topic, whose replicas have all been deleted.
     Complete(Topic),
-    /// Delete a znode with all below it (`deleteRecursive`): list its children.
+    /// List a znode's children in order to delete it recursively (`deleteRecursive`).
     ListTree(Path),
-    /// They have been listed.
+    /// Delete the listed children, and then the znode.
     TreeListed(Path),
     /// Delete a znode without children.
     DeleteZnode(Path),
-    /// Its znodes are gone.
+    /// Remove the topic from the controller's cache, after its znodes were deleted.
     Completed(Topic),
 }
 
 impl KafkaController {
-    /// Goes on with deletions.
+    /// Runs the next step of a topic deletion.
     pub(super) fn deletion(&mut self, step: DeletionStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
-            DeletionStep::Look => {
-                self.ask(vec![calls::list(DELETE_TOPICS)], Step::Deletion(DeletionStep::Listed), w);
+            DeletionStep::Load => {
+                self.submit(vec![calls::list(DELETE_TOPICS)], Step::Deletion(DeletionStep::Listed), w);
             }
             DeletionStep::Listed => self.deletions_listed(&outcome[0], w),
             DeletionStep::Unmark(topics) => {
@@ -103,7 +103,7 @@ impl KafkaController {
             }
             DeletionStep::ListTree(path) => {
                 let list = Op::GetChildren { path: path.clone(), watch: false };
-                self.ask(vec![list], Step::Deletion(DeletionStep::TreeListed(path)), w);
+                self.submit(vec![list], Step::Deletion(DeletionStep::TreeListed(path)), w);
             }
             DeletionStep::TreeListed(path) => self.delete_tree(path, &outcome[0]),
             DeletionStep::DeleteZnode(path) => self.write(vec![calls::delete(path)], Step::Done, w),
@@ -111,8 +111,8 @@ impl KafkaController {
         }
     }
 
-    /// Takes the topics to delete as a new controller finds them (`fetchTopicDeletionsInProgress`). Returns those that
-    /// may not be deleted.
+    /// Loads the pending topic deletions on a new controller (`fetchTopicDeletionsInProgress`). Returns the topics that
+    /// cannot be deleted because deletion is disabled.
     pub(super) fn load_deletions(&mut self, listed: &Result<OpResult, ZkError>) -> Vec<Topic> {
         let topics: BTreeSet<Topic> = calls::children(listed).iter().map(|name| Topic::new(name)).collect();
         let down = |replica: &PartitionAndReplica| {
@@ -129,7 +129,7 @@ impl KafkaController {
         Vec::new()
     }
 
-    /// Halts the deletion of these topics, if they are to be deleted.
+    /// Marks these topics as ineligible for deletion, if they are queued for deletion.
     pub(super) fn mark_ineligible(&mut self, topics: impl IntoIterator<Item = Topic>) {
         let queued = topics.into_iter().filter(|topic| self.context.topics_to_delete.contains(topic));
         self.context.deletion_ineligible.extend(queued);
@@ -188,7 +188,7 @@ impl KafkaController {
         self.next(vec![
             change(PartitionState::OfflinePartition),
             change(PartitionState::NonExistentPartition),
-            Step::SendMetadata(About::Partitions(all)),
+            Step::SendMetadata(MetadataScope::Partitions(all)),
             Step::Deletion(DeletionStep::DeleteReplicas(topics)),
         ]);
     }
@@ -228,8 +228,8 @@ impl KafkaController {
         ]);
     }
 
-    /// The event that the answer to a StopReplica means: only those that delete replicas of topics to be deleted count.
-    pub(super) fn deletion_answered(
+    /// Returns the event for a StopReplica response, if the request deleted replicas of a topic that is being deleted.
+    pub(super) fn event_for_stop_replica_response(
         &self,
         broker: BrokerId,
         request: &StopReplicaRequest,
@@ -266,7 +266,7 @@ impl KafkaController {
         self.next(steps);
     }
 
-    /// Children go first, one after the other: a controller that dies meanwhile leaves half a topic.
+    /// Deletes the children one at a time and then the znode. A controller failure in between leaves a partial topic.
     fn delete_tree(&mut self, path: Path, listed: &Result<OpResult, ZkError>) {
         let children = calls::children(listed).iter();
         let mut steps: Vec<_> =

@@ -1,10 +1,10 @@
-//! Topics come and go (`TopicChange`, `PartitionModifications`, `onNewPartitionCreation`).
+//! Handling of new topics and partitions (`TopicChange`, `PartitionModifications`, `onNewPartitionCreation`).
 //!
-//! 1. Read `/brokers/topics`, with a watch; forget the topics that are gone; read the assignments of new ones, with a
-//!    watch on each.
-//! 2. New partitions go to `NewPartition` and their replicas to `NewReplica`; then the partitions to
-//!    `OnlinePartition` (leader and ISR are written, the replicas are told) and the replicas to `OnlineReplica`.
-//! 3. A topic's assignment that changes may have more partitions: they go the same way.
+//! 1. List `/brokers/topics` with a watch, and remove deleted topics from the cache. Read the assignments of new
+//!    topics, with a watch on each.
+//! 2. New partitions move to `NewPartition` and their replicas to `NewReplica`. Then the partitions move to
+//!    `OnlinePartition`, which writes the leader and ISR and sends LeaderAndIsr, and the replicas to `OnlineReplica`.
+//! 3. Partitions that are added to an existing topic's assignment go through the same states.
 //!
 //! Partitions that are added to a topic that is being deleted are not created (rule `late-partitions`).
 
@@ -19,26 +19,26 @@ use crate::zookeeper::session::Outcome;
 use crate::zookeeper::znode::{TOPICS, ZnodeData, topic_path};
 use std::collections::BTreeSet;
 
-/// What is left to do about topics.
+/// The next step in handling new topics or partitions.
 #[derive(Clone, Debug)]
 pub(super) enum TopicStep {
-    /// Look which there are.
-    Look,
-    /// Read the new ones.
+    /// List `/brokers/topics`.
+    Load,
+    /// Read the assignments of the new topics in the listing.
     Listed,
-    /// They have been read.
+    /// Create the partitions of the new topics that were read.
     Read(Vec<Topic>),
-    /// Look at a topic's assignment.
-    LookAtPartitions(Topic),
-    /// It has been read.
+    /// Read one topic's assignment.
+    LoadPartitions(Topic),
+    /// Create the partitions that were added to the topic's assignment.
     PartitionsRead(Topic),
 }
 
 impl KafkaController {
-    /// Goes on with what happened to topics.
+    /// Runs the next step of handling new topics or partitions.
     pub(super) fn topics(&mut self, step: TopicStep, outcome: Outcome, w: &mut Work<'_, '_>) {
         match step {
-            TopicStep::Look => self.ask(vec![calls::list(TOPICS)], Step::Topics(TopicStep::Listed), w),
+            TopicStep::Load => self.submit(vec![calls::list(TOPICS)], Step::Topics(TopicStep::Listed), w),
             TopicStep::Listed => {
                 let topics: BTreeSet<Topic> =
                     calls::children(&outcome[0]).iter().map(|name| Topic::new(name)).collect();
@@ -49,19 +49,19 @@ impl KafkaController {
                 }
                 self.context.topics = topics;
                 let reads = new.iter().map(|topic| calls::get(topic_path(*topic), true)).collect();
-                self.ask(reads, Step::Topics(TopicStep::Read(new)), w);
+                self.submit(reads, Step::Topics(TopicStep::Read(new)), w);
             }
             TopicStep::Read(topics) => {
                 let reads = topics.into_iter().zip(&outcome);
                 let new = reads.flat_map(|(topic, read)| self.load_assignments(topic, read)).collect();
                 self.create_partitions(new);
             }
-            TopicStep::LookAtPartitions(topic) => {
+            TopicStep::LoadPartitions(topic) => {
                 let read = vec![calls::get(topic_path(topic), true)];
-                self.ask(read, Step::Topics(TopicStep::PartitionsRead(topic)), w);
+                self.submit(read, Step::Topics(TopicStep::PartitionsRead(topic)), w);
             }
             TopicStep::PartitionsRead(topic) => {
-                // The znode of a topic that this event does not know yet belongs to a `TopicChange` behind it.
+                // A topic that is not cached yet is handled by a `TopicChange` event later in the queue.
                 if self.context.topics.contains(&topic) {
                     if self.context.is_queued_for_deletion(topic) {
                         return self.restore_assignment(topic, &outcome, w);
@@ -73,7 +73,7 @@ impl KafkaController {
         }
     }
 
-    /// Takes new partitions out of the znode of a topic that is being deleted.
+    /// Removes newly added partitions from the znode of a topic that is being deleted.
     fn restore_assignment(&mut self, topic: Topic, read: &Outcome, w: &mut Work<'_, '_>) {
         let Some((ZnodeData::Topic(found), _)) = calls::data(&read[0]) else { return };
         let mut known = (**found).clone();
@@ -88,7 +88,7 @@ impl KafkaController {
         }
     }
 
-    /// `onNewPartitionCreation`.
+    /// Schedules the state changes that bring new partitions online (`onNewPartitionCreation`).
     fn create_partitions(&mut self, new: Vec<TopicPartition>) {
         if new.is_empty() {
             return;

@@ -1,4 +1,4 @@
-//! A test bench: ZooKeeper, some nodes that hold sessions with it, and a network that works at once unless told not to.
+//! A test harness: ZooKeeper, client nodes with sessions, and a network without delay in which tests inject faults.
 
 use super::ZooKeeper;
 use crate::era::{Era, RELEASES};
@@ -12,13 +12,13 @@ use crate::testing::TestEnv;
 use crate::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Something on its way.
+/// A message in transit.
 enum Message {
     ToServer { client: usize, connection: ConnectionId, ordinal: u32, request: ZooKeeperRequest },
     ToClient { client: usize, input: Input },
 }
 
-/// A connection: calls that wait for their answers, in order, and how many were sent.
+/// A client's connection: its unanswered requests in order, and the number of requests sent.
 #[derive(Default)]
 struct Connection {
     client: usize,
@@ -27,18 +27,18 @@ struct Connection {
     sent: u32,
 }
 
-/// ZooKeeper and nodes that talk to it; node `i` has `NodeId(i + 1)`.
+/// ZooKeeper and its client nodes. Client `i` has `NodeId(i + 1)`.
 pub(crate) struct Bench<N> {
     pub zookeeper: ZooKeeper,
     pub nodes: Vec<N>,
     pub notes: Vec<ZooKeeperNote>,
-    /// What the nodes delivered.
+    /// The deliveries that the nodes produced, each with the node's index.
     pub deliveries: Vec<(usize, Delivery)>,
-    /// Nodes that reach nobody: nothing they send arrives, nothing arrives at them, connecting fails.
+    /// The isolated nodes: they can neither send, receive nor connect.
     pub cut: BTreeSet<usize>,
-    /// Nodes whose requests arrive but whose answers are lost.
+    /// The nodes whose requests arrive but whose responses are lost.
     pub deaf: BTreeSet<usize>,
-    /// Of this node, only so many more answers arrive.
+    /// A node, and the number of further responses that reach it before the rest are lost.
     pub answers_left: Option<(usize, u32)>,
     server: TestEnv,
     clients: Vec<TestEnv>,
@@ -47,7 +47,7 @@ pub(crate) struct Bench<N> {
 }
 
 impl<N: Node> Bench<N> {
-    /// All nodes have started and have been given what they want at time 0.
+    /// Starts all nodes and delivers all messages at time 0.
     pub fn new(nodes: Vec<N>) -> Bench<N> {
         let mut bench = Bench {
             zookeeper: ZooKeeper::new(),
@@ -73,13 +73,13 @@ impl<N: Node> Bench<N> {
         self.server.now
     }
 
-    /// Gives a node a command and lets everything happen that happens at once.
+    /// Gives a node a command and delivers all resulting messages.
     pub fn command(&mut self, client: usize, command: Command) {
         self.step_client(client, Input::Command(command));
         self.settle();
     }
 
-    /// Lets a test drive a node by hand within a step.
+    /// Calls `act` on a node as one step, and delivers all resulting messages.
     pub fn with<T>(&mut self, client: usize, act: impl FnOnce(&mut N, &mut TestEnv) -> T) -> T {
         let result = act(&mut self.nodes[client], &mut self.clients[client]);
         let effects = std::mem::take(&mut self.clients[client].effects);
@@ -88,7 +88,7 @@ impl<N: Node> Bench<N> {
         result
     }
 
-    /// Ends a node's sessions.
+    /// Expires a node's sessions.
     pub fn expire(&mut self, client: usize) {
         self.step_server(Input::Command(Command::ExpireSession(NodeId(client as u16 + 1))));
         self.settle();
@@ -108,7 +108,7 @@ impl<N: Node> Bench<N> {
         self.settle();
     }
 
-    /// Lets time pass, waking whoever wants to be woken.
+    /// Advances the time by `span`, and wakes each node at its deadlines.
     pub fn advance(&mut self, span: Micros) {
         let until = self.now() + span;
         loop {
@@ -134,7 +134,7 @@ impl<N: Node> Bench<N> {
         }
     }
 
-    /// One request of somebody who has a connection of their own; node and connection are of that name.
+    /// Sends one request from an extra client, whose node and connection ids are derived from `by`.
     pub fn ask(&mut self, by: u16, request: ZooKeeperRequest) -> ZooKeeperAnswer {
         let to = ReplyTo { connection: ConnectionId(60_000 + u32::from(by)), ordinal: 0 };
         let request = Input::Request {
@@ -260,7 +260,7 @@ impl<N: Node> Bench<N> {
         }
     }
 
-    /// Both ends hear of it; the client not, if it closed the connection itself or is cut off.
+    /// Closes a connection and notifies both ends. The client is not notified if it closed it or is isolated.
     fn break_connection(&mut self, connection: ConnectionId, tell: bool) {
         let it = self.connections.get_mut(&connection).expect("it exists");
         it.open = false;

@@ -1,16 +1,18 @@
-//! ZooKeeper: the whole ensemble as one linearizable node.
+//! A ZooKeeper ensemble, simulated as one linearizable node.
 //!
-//! 1. A client connects, and begins a session or goes on with one that lives. A session moves with its client; the
-//!    connection it was on before is closed.
-//! 2. Every request is answered at once and in order. A write is a transaction with the next zxid, one that fails too.
-//! 3. What a change fires goes out before the answer of the request that made it, and so before any answer that shows it.
-//! 4. A session that is silent for too long, or closes, ends: its ephemeral znodes go in the same transaction, and if
-//!    it expired its connection is closed. Who asks on a connection without a session is told `SessionExpired`.
+//! 1. A client connects and either opens a session or resumes a live one. When a session moves to a new connection, its
+//!    old connection is closed.
+//! 2. Requests are executed immediately and in order. Every write, even a failed one, is a transaction with the next
+//!    zxid.
+//! 3. The watch notifications for a change are sent before the response to the write, and so before any response that
+//!    shows the change.
+//! 4. A session ends when it is closed or times out. Its ephemeral znodes are deleted in the same transaction, and the
+//!    connection of an expired session is closed. A request on a connection without a session gets `SessionExpired`.
 //!
-//! `tree` holds the znodes, `sessions` who is alive, `watches` who wants to know; [`session`] is the client's side.
+//! `tree` holds the znodes, `sessions` the live sessions, and `watches` the watches. [`session`] is the client.
 //!
-//! Left out: the ensemble (leader, quorum, loss of its disks), ACLs, and everything that Kafka does not use. A restart
-//! of the process would begin with an empty tree: the ensemble as such does not die here. Cut it off or pause it.
+//! Left out: the ensemble's internals (leader, quorum, disk loss), ACLs, and everything that Kafka does not use. The
+//! ensemble never crashes here, because a restart would start with an empty tree. Isolate or pause it instead.
 
 #[cfg(test)]
 pub(crate) mod bench;
@@ -45,7 +47,7 @@ use znode::{PERSISTENT_PATHS, PartitionState, ZnodeData, topic_path};
 #[derive(Clone, Debug)]
 pub struct ZooKeeper {
     tree: Arc<Tree>,
-    /// The last transaction.
+    /// The zxid of the last transaction.
     zxid: i64,
     sessions: Sessions,
     watches: Watches,
@@ -58,7 +60,7 @@ impl Default for ZooKeeper {
 }
 
 impl ZooKeeper {
-    /// A fresh tree with Kafka's persistent paths.
+    /// Creates a server whose tree has only Kafka's persistent paths.
     pub fn new() -> ZooKeeper {
         let mut tree = Tree::new();
         let mut zxid = 0;
@@ -70,33 +72,33 @@ impl ZooKeeper {
                 ephemeral: false,
                 sequential: false,
             };
-            tree.write(op, zxid, SessionId(0)).expect("parents stand before their children");
+            tree.write(op, zxid, SessionId(0)).expect("PERSISTENT_PATHS lists parents before their children");
         }
         ZooKeeper { tree: Arc::new(tree), zxid, sessions: Sessions::default(), watches: Watches::default() }
     }
 
-    /// What a znode holds.
+    /// Returns the data and stat of a znode, if it exists.
     pub fn get(&self, path: &str) -> Option<(&ZnodeData, Stat)> {
         self.tree.get(path).map(|znode| (&znode.data, znode.stat))
     }
 
-    /// The children of a znode, by name, sorted.
+    /// Returns the sorted names of a znode's children.
     pub fn children(&self, path: &str) -> Vec<&str> {
         self.tree.get(path).map_or(Vec::new(), |znode| znode.children.iter().map(|name| &**name).collect())
     }
 
-    /// A partition's state. Fast: checkers ask after many events.
+    /// Returns a partition's state and its znode version. Uses an index, because checkers call this very often.
     #[inline]
     pub fn partition_state(&self, partition: TopicPartition) -> Option<(&PartitionState, ZkVersion)> {
         self.tree.partition_state(partition)
     }
 
-    /// The id of its last transaction: while that is the same, all znodes are.
+    /// Returns the zxid of the last transaction. No znode changes while this value stays the same.
     pub fn zxid(&self) -> i64 {
         self.zxid
     }
 
-    /// The replicas assigned to a partition, preferred leader first; none if there is no such partition.
+    /// Returns a partition's assigned replicas, preferred leader first. Empty if the partition does not exist.
     pub fn assignment(&self, partition: TopicPartition) -> &[BrokerId] {
         match self.get(&topic_path(partition.topic)) {
             Some((ZnodeData::Topic(partitions), _)) => {
@@ -106,24 +108,25 @@ impl ZooKeeper {
         }
     }
 
-    /// Counts the changes of any partition's state or assignment, so that a checker sees cheaply that nothing changed.
+    /// Returns a counter of changes to partition states and assignments, so that checkers can skip unchanged state.
     pub fn partition_states_version(&self) -> u64 {
         self.tree.states_version()
     }
 
-    /// The partitions whose state or assignment may be another than when [`ZooKeeper::partition_states_version`] was
-    /// this, in order; `None` if that may be any.
+    /// Returns, sorted, the partitions whose state or assignment may have changed since
+    /// [`ZooKeeper::partition_states_version`] was `version`. Returns `None` if any partition may have changed.
     pub fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         self.tree.changed_since(version)
     }
 
-    /// Counts the changes of assignments alone.
+    /// Returns a counter of changes to partition assignments.
     pub fn assignments_version(&self) -> u64 {
         self.tree.assignments_version()
     }
 
-    /// Who is assigned to a partition, on both sides of a reassignment in progress: what `/brokers/topics` says, and up
-    /// to 2.3 the targets in `/admin/reassign_partitions`. Nobody if the topic is gone.
+    /// Returns a partition's replicas, including both the old and the new ones of a reassignment: those in
+    /// `/brokers/topics` and, up to 2.3, the targets in `/admin/reassign_partitions`. Empty if the topic does not
+    /// exist.
     pub fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();
@@ -137,8 +140,9 @@ impl ZooKeeper {
         assigned
     }
 
-    /// Who leaves a partition, its reassignment being complete: every target is in the ISR. From here on the controller
-    /// goes by the targets alone, and tells the leader so before it shrinks the ISR (KIP-455, step B3; before it the same).
+    /// Returns the replicas that a reassignment removes, once every target replica is in the ISR. From then on the
+    /// controller uses only the target replicas, and tells the leader before it shrinks the ISR (step B3 of KIP-455;
+    /// earlier releases do the same).
     pub fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId> {
         let Some((ZnodeData::Topic(topic), _)) = self.get(&znode::topic_path(partition.topic)) else {
             return Vec::new();
@@ -148,7 +152,7 @@ impl ZooKeeper {
         else {
             return Vec::new();
         };
-        // A move that the controller has written down ends even if an operator has asked for another that it has not read.
+        // A reassignment that the controller has recorded completes even if a newer, unread request exists.
         let is_ready = |broker| held.removing.contains(broker) || state.isr.contains(broker);
         if !held.removing.is_empty() && held.replicas.iter().all(is_ready) {
             return held.removing.clone();
@@ -168,7 +172,7 @@ impl ZooKeeper {
         }
     }
 
-    /// The epoch of the controller elected last; 0 before the first.
+    /// Returns the epoch of the most recently elected controller, or 0 before the first election.
     pub fn controller_epoch(&self) -> ControllerEpoch {
         match self.get(znode::CONTROLLER_EPOCH) {
             Some((ZnodeData::ControllerEpoch(epoch), _)) => *epoch,
@@ -176,7 +180,7 @@ impl ZooKeeper {
         }
     }
 
-    /// Its ticks and the last pings of its clients are elsewhere in their periods, as `phase` says of each client's node.
+    /// Shifts the server's ticks (by `phase`) and each client's last ping (by `of_client`) within their periods.
     pub fn shift_phases(
         &mut self,
         now: Time,
@@ -189,7 +193,7 @@ impl ZooKeeper {
         });
     }
 
-    /// Every partition that has a state.
+    /// Returns every partition that has a state znode.
     pub fn partitions(&self) -> Vec<TopicPartition> {
         self.tree.partitions().collect()
     }
@@ -242,7 +246,9 @@ impl ZooKeeper {
         env: &mut Env<'_>,
     ) -> ZooKeeperAnswer {
         match request {
-            ZooKeeperRequest::Connect { .. } => unreachable!("begun without a session"),
+            ZooKeeperRequest::Connect { .. } => {
+                unreachable!("Connect is handled before a session is looked up")
+            }
             ZooKeeperRequest::Ping => ZooKeeperAnswer::Pong,
             ZooKeeperRequest::Op(op) => ZooKeeperAnswer::Op(match op {
                 Op::GetData { .. } | Op::Exists { .. } | Op::GetChildren { .. } => self.read(op, connection),
@@ -272,7 +278,7 @@ impl ZooKeeper {
                 Ok(result)
             }
             Op::Exists { path, watch } => {
-                // The only watch that can be set on a znode that is not there.
+                // Exists is the only operation that can set a watch on a missing znode.
                 if watch {
                     self.watches.watch_data(path, connection);
                 }
@@ -286,7 +292,7 @@ impl ZooKeeper {
                 }
                 Ok(result)
             }
-            _ => unreachable!("a write is no read"),
+            _ => unreachable!("a ZooKeeper write operation was passed to `read`"),
         }
     }
 
@@ -329,7 +335,7 @@ impl ZooKeeper {
         }
     }
 
-    /// A write was carried out: keeps the books of ephemeral znodes, says so and fires.
+    /// Handles a successful write: tracks ephemeral znodes, emits a note, and fires the watches.
     fn changed(&mut self, change: &Change, session: SessionId, env: &mut Env<'_>) {
         let by = self.sessions.get(session).node;
         match change {
@@ -419,7 +425,7 @@ impl ZooKeeper {
         }
     }
 
-    /// Ends a session: in one transaction its ephemeral znodes go.
+    /// Ends a session and deletes its ephemeral znodes in one transaction.
     fn end_session(&mut self, id: SessionId, expired: bool, env: &mut Env<'_>) {
         self.zxid += 1;
         let node = self.sessions.get(id).node;
@@ -430,9 +436,12 @@ impl ZooKeeper {
         });
         for path in ephemerals {
             let deleted = Arc::make_mut(&mut self.tree).delete(&path, None, self.zxid);
-            assert!(deleted.is_ok(), "{path} is an ephemeral znode of the session that ends: {deleted:?}");
+            assert!(
+                deleted.is_ok(),
+                "failed to delete the ephemeral znode {path} of an ending session: {deleted:?}"
+            );
             note(env, || ZooKeeperNote::Deleted { path: path.clone(), with_session: true });
-            // The session itself may watch what goes: ZooKeeper tells it before it closes the connection.
+            // The ending session may watch this znode too. ZooKeeper notifies it before closing the connection.
             self.fire(&Change::Deleted(path), env);
         }
         let ended = self.sessions.end(id);
@@ -453,7 +462,7 @@ impl ZooKeeper {
 
 impl Node for ZooKeeper {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
-        // The clock that ends sessions is a thread of its own: it does not wait behind requests.
+        // ZooKeeper expires sessions in a separate thread, so expiry does not wait for queued requests.
         self.expire(env);
         match input {
             Input::Request { reply_to, from, request: Request::ZooKeeper(request), .. } => {
@@ -469,7 +478,7 @@ impl Node for ZooKeeper {
                 }
             }
             Input::Start | Input::Wake => {}
-            other => unreachable!("not for ZooKeeper: {other:?}"),
+            other => unreachable!("ZooKeeper cannot handle this input: {other:?}"),
         }
     }
 

@@ -1,20 +1,20 @@
-//! A client's session with ZooKeeper, as brokers and tools hold it (`ZooKeeperClient`, `KafkaZkClient`, `ClientCnxn`).
+//! The ZooKeeper client that brokers and admin tools use (`ZooKeeperClient`, `KafkaZkClient`, `ClientCnxn`).
 //!
-//! 1. Connect; ask for a session; from then on send what is submitted, in order.
-//! 2. After a third of the time-out without sending anything: a ping. After two thirds without hearing anything: the
-//!    connection is given up.
-//! 3. Without a connection, wait a second (and, once a connection has stood, a random part of another) and connect
-//!    again. Everything submitted waits.
-//! 4. Connected again in the same session: set the watches again, then send again whatever was not answered. It may
-//!    have been carried out the first time: a create may find its own znode.
-//! 5. Told that the session has expired (only ZooKeeper can tell): answer every open submission, forget the watches,
-//!    say so, and begin a new session.
+//! 1. The client connects, opens a session, and then sends the submitted operations in order.
+//! 2. It sends a ping after a third of the session timeout without sending anything. It closes the connection after two
+//!    thirds of the timeout without receiving anything.
+//! 3. After losing the connection, it waits one second and reconnects. If it has been connected before, it waits a
+//!    random part of another second too. Submitted operations wait in the meantime.
+//! 4. After reconnecting to the same session, it sets its watches again and resends every operation without a response.
+//!    The first attempt may have been executed, so a create may find its own znode.
+//! 5. Only the server can tell the client that its session has expired. The client then fails all pending submissions,
+//!    discards its watches, reports the expiry, and opens a new session.
 //!
-//! A submission without operations is answered at the next wake, which it asks for.
+//! A submission without operations completes at the next wake-up, which the session requests.
 //!
-//! Left out: `zookeeper.connection.timeout.ms` (a starting broker gives up by its own decision), the limit on
-//! requests in flight (`zookeeper.max.in.flight.requests`), authentication. After [`Session::close`] nothing new is
-//! answered.
+//! Left out: `zookeeper.connection.timeout.ms` (a starting broker decides for itself when to give up), the limit on
+//! requests in flight (`zookeeper.max.in.flight.requests`), and authentication. Operations submitted after
+//! [`Session::close`] never complete.
 
 use crate::ids::{CallId, NodeId};
 use crate::messages::Response;
@@ -27,85 +27,85 @@ use crate::phases::{Periodic, Phase};
 use crate::time::{Micros, Time};
 use std::collections::{BTreeSet, VecDeque};
 
-/// A part of a node that uses the session; answers come back to it.
+/// The component of a node that submitted operations to the session and receives their results.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum SessionUser {
-    /// Registration and configuration.
+    /// The broker's registration and dynamic configuration.
     Broker,
     /// The controller.
     Controller,
-    /// A leader that writes its ISR.
+    /// A partition leader that writes its ISR to ZooKeeper.
     IsrWriter,
-    /// An operator's tool.
+    /// An admin tool.
     Operator,
 }
 
-/// A submission; answered exactly once.
+/// Identifies one submission of ZooKeeper operations. Each submission completes exactly once.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket(pub u64);
 
-/// What became of a submission: one result per operation, or for a multi all or the first failure.
+/// The results of a submission, one per operation. A failed multi has an error for every operation.
 pub type Outcome = Vec<Result<OpResult, ZkError>>;
 
-/// What a session tells its holder.
+/// An event that the ZooKeeper client reports to the node that owns it.
 #[derive(Clone, PartialEq, Debug)]
 pub enum SessionEvent {
-    /// The session stands: a new one (`fresh`), or the same one after a lost connection.
+    /// The client is connected: to a new session (`fresh`), or to the same one after a lost connection.
     Connected {
-        /// Which.
+        /// The id of the session.
         session: SessionId,
         /// Whether it is a new session.
         fresh: bool,
     },
-    /// The connection is lost; the session may live.
+    /// The connection is lost. The session may still be alive.
     ConnectionLost,
-    /// The session is gone, and with it its ephemeral nodes and watches. Every submission still open has been answered
-    /// with [`ZkError::SessionExpired`] before this. A new session is begun by itself.
+    /// The session has expired, and its ephemeral znodes and watches are gone. All pending submissions have already
+    /// failed with [`ZkError::SessionExpired`]. The client opens a new session automatically.
     Expired,
-    /// An answer.
+    /// A submission has completed.
     Answer {
-        /// Whose submission.
+        /// The component that made the submission.
         user: SessionUser,
-        /// Which.
+        /// The ticket that the submission returned.
         ticket: Ticket,
-        /// The outcome.
+        /// The result of each operation.
         outcome: Outcome,
     },
     /// A watch fired.
     Watch(WatchEvent),
 }
 
-/// Where sessions connect to, and on which channel.
+/// The node and channel that ZooKeeper clients connect to.
 pub const ZOOKEEPER: (NodeId, Channel) = (NodeId::ZOOKEEPER, Channel::ZooKeeper);
 
-/// How long to wait before the same server is tried again (`StaticHostProvider`); also the bound of the random part.
+/// The delay before reconnecting to the same server (`StaticHostProvider`), and the limit of the added random delay.
 const BACK_OFF: Micros = Micros::from_millis(1000);
-/// Pings are never further apart (`MAX_SEND_PING_INTERVAL`).
+/// The maximum interval between pings (`MAX_SEND_PING_INTERVAL`).
 const MAX_PING_INTERVAL: Micros = Micros::from_millis(10_000);
 
-/// How long a client with this time-out says nothing before it pings.
+/// Returns how long a client with this session timeout stays idle before it sends a ping.
 pub(super) fn ping_interval(timeout: Micros) -> Micros {
     Micros(timeout.0 / 3).min(MAX_PING_INTERVAL)
 }
 
-/// The connection under the session.
+/// The state of the client's connection to ZooKeeper.
 #[derive(Copy, Clone, Debug)]
 enum Link {
-    /// Not begun.
+    /// The client has not started.
     Idle,
-    /// Waiting before the next try.
+    /// Waiting until `until` before the next connection attempt.
     BackingOff { until: Time },
-    /// Connecting, or connected and asking for the session; given up at this moment.
+    /// Connecting, or connected and waiting for the session handshake. The attempt times out at `until`.
     Opening { connected: bool, until: Time },
-    /// The session stands on it.
+    /// The session is established. Holds the times of the last response and the last request.
     Live { heard: Time, sent: Time },
-    /// Close was sent.
+    /// The Close request was sent and has no response yet.
     Closing,
-    /// The end.
+    /// The client is closed permanently.
     Closed,
 }
 
-/// What a call in flight was for.
+/// The kind of a request that is in flight.
 #[derive(Copy, Clone, Debug)]
 enum Sent {
     Handshake,
@@ -116,18 +116,18 @@ enum Sent {
     Close,
 }
 
-/// Operations that wait for their answers.
+/// Submitted operations that are waiting for their results.
 #[derive(Clone, Debug)]
 struct Submission {
     user: SessionUser,
     ops: Vec<Op>,
     multi: bool,
-    /// By operation; `None` while it has no answer.
+    /// The result of each operation, or `None` until it arrives.
     results: Vec<Option<Result<OpResult, ZkError>>>,
     unanswered: usize,
 }
 
-/// The watches that stand, as the client remembers them (`ZKWatchManager`).
+/// The active watches, as the client tracks them (`ZKWatchManager`).
 #[derive(Clone, Debug, Default)]
 struct Watched {
     data: BTreeSet<Path>,
@@ -135,31 +135,30 @@ struct Watched {
     children: BTreeSet<Path>,
 }
 
-/// A session, from the client's side. All submissions go out in order; those in flight when the connection is lost
-/// are sent again once the same session is connected again (`retryRequestUntilConnected`), so a create may find its
-/// own node.
+/// The client side of a ZooKeeper session. Submissions are sent in order. Those in flight when the connection is lost
+/// are resent after the session reconnects (`retryRequestUntilConnected`), so a create may find its own znode.
 #[derive(Clone, Debug)]
 pub struct Session {
-    /// The time-out asked for; once a session stands, the one granted.
+    /// The requested session timeout, or the negotiated one once a session is established.
     timeout: Micros,
     asked: Micros,
     part: u8,
     calls: u64,
     id: Option<SessionId>,
     link: Link,
-    /// Whether the ZooKeeper session, or one in the making, has had a connection before.
+    /// Whether the client has had a connection since it started or since its last session expired.
     connected_before: bool,
-    /// The last transaction any answer told of.
+    /// The highest zxid seen in any response.
     zxid: i64,
     watched: Watched,
     in_flight: VecDeque<(CallId, Sent)>,
-    /// In order; the first has ticket `answered`.
+    /// The pending submissions in order. The ticket of the first one is `answered`.
     submissions: VecDeque<Submission>,
     answered: u64,
 }
 
 impl Session {
-    /// A session that is not begun yet. Its calls carry `CallId::new(part, _)`.
+    /// Creates a client that has not connected yet. Its requests use `CallId::new(part, _)`.
     pub fn new(timeout: Micros, part: u8) -> Session {
         Session {
             timeout,
@@ -177,29 +176,29 @@ impl Session {
         }
     }
 
-    /// Connects.
+    /// Starts to connect to ZooKeeper.
     pub fn start(&mut self, env: &mut Env<'_>) {
-        assert!(matches!(self.link, Link::Idle), "a session starts once");
+        assert!(matches!(self.link, Link::Idle), "a ZooKeeper client must be started only once");
         self.connect(env);
     }
 
-    /// The session's id while one stands.
+    /// Returns the session id, or `None` if there is no session.
     pub fn id(&self) -> Option<SessionId> {
         self.id
     }
 
-    /// Whether it was closed, and nothing more is to be heard of it.
+    /// Returns whether the client has finished closing.
     pub fn is_closed(&self) -> bool {
         matches!(self.link, Link::Closed)
     }
 
-    /// Submits operations that succeed or fail one by one, pipelined in one go; one outcome for all.
+    /// Submits pipelined operations that succeed or fail independently. Their results are reported together.
     pub fn submit(&mut self, user: SessionUser, ops: Vec<Op>, env: &mut Env<'_>) -> Ticket {
         self.enqueue(user, ops, false, env)
     }
 
-    /// Submits operations that succeed or fail together. On failure the outcome holds the error of the operation that
-    /// failed at its index, and [`ZkError::RuntimeInconsistency`] elsewhere.
+    /// Submits operations as one atomic multi. On failure, the outcome has the error at the index of the operation that
+    /// failed, and [`ZkError::RuntimeInconsistency`] at all others.
     pub fn submit_multi(&mut self, user: SessionUser, ops: Vec<Op>, env: &mut Env<'_>) -> Ticket {
         self.enqueue(user, ops, true, env)
     }
@@ -220,61 +219,61 @@ impl Session {
         ticket
     }
 
-    /// Closes the session in order: its ephemeral nodes go at once.
+    /// Closes the session gracefully, which deletes its ephemeral znodes immediately.
     pub fn close(&mut self, env: &mut Env<'_>) {
         match self.link {
             Link::Live { .. } => {
                 self.send(Sent::Close, ZooKeeperRequest::Close, env);
-                self.link = Link::Closing;
+                self.transition(Link::Closing);
             }
             Link::Opening { .. } => {
                 self.disconnect(env);
-                self.link = Link::Closed;
+                self.transition(Link::Closed);
             }
-            Link::Idle | Link::BackingOff { .. } => self.link = Link::Closed,
+            Link::Idle | Link::BackingOff { .. } => self.transition(Link::Closed),
             Link::Closing | Link::Closed => {}
         }
     }
 
-    /// The channel to ZooKeeper changed.
+    /// Handles a change in the state of the connection to ZooKeeper.
     pub fn on_channel(&mut self, event: ChannelEvent, env: &mut Env<'_>) -> Vec<SessionEvent> {
         match (event, self.link) {
             (ChannelEvent::Connected { .. }, Link::Opening { connected: false, .. }) => {
                 self.connected_before = true;
-                self.link = Link::Opening { connected: true, until: env.now + self.timeout };
+                self.transition(Link::Opening { connected: true, until: env.now + self.timeout });
                 let request = ZooKeeperRequest::Connect { session: self.id, timeout: self.asked };
                 self.send(Sent::Handshake, request, env);
                 Vec::new()
             }
             (ChannelEvent::Failed, Link::Opening { connected: false, .. })
             | (ChannelEvent::Disconnected, Link::Opening { connected: true, .. } | Link::Live { .. }) => {
-                self.lose(env)
+                self.on_connection_lost(env)
             }
             (ChannelEvent::Disconnected, Link::Closing) => {
                 self.in_flight.clear();
-                self.link = Link::Closed;
+                self.transition(Link::Closed);
                 Vec::new()
             }
-            // News of a connection that was given up meanwhile.
+            // Ignore events of a connection that the client has already closed.
             _ => Vec::new(),
         }
     }
 
-    /// What this end of the ZooKeeper session asked was answered.
+    /// Handles a response from ZooKeeper.
     pub fn on_answer(
         &mut self,
         call: CallId,
         answer: Result<Response, Disconnected>,
         env: &mut Env<'_>,
     ) -> Vec<SessionEvent> {
-        // A lost call is sent again when the channel's own news comes; one of an earlier connection is of no interest.
+        // A lost request is resent after the channel reports the disconnect. Responses on old connections are ignored.
         let Ok(Response::ZooKeeper(response)) = answer else { return Vec::new() };
         let sent = match self.in_flight.front() {
             Some((first, sent)) if *first == call => *sent,
             _ => return Vec::new(),
         };
         self.in_flight.pop_front();
-        // Not the handshake's: what happened while there was no connection has not been seen yet.
+        // Skip the handshake's zxid: the client has not seen the changes made while it was disconnected.
         if !matches!(sent, Sent::Handshake) {
             self.zxid = self.zxid.max(response.zxid);
         }
@@ -311,14 +310,16 @@ impl Session {
             (Sent::Close, ZooKeeperAnswer::Closed) => {
                 self.disconnect(env);
                 self.id = None;
-                self.link = Link::Closed;
+                self.transition(Link::Closed);
                 Vec::new()
             }
-            (sent, answer) => unreachable!("{answer:?} answers no {sent:?}"),
+            (sent, answer) => {
+                unreachable!("the ZooKeeper response {answer:?} does not match the request {sent:?}")
+            }
         }
     }
 
-    /// ZooKeeper pushed a watch event.
+    /// Handles a watch notification from ZooKeeper.
     pub fn on_pushed(&mut self, event: WatchEvent) -> Vec<SessionEvent> {
         let Watched { data, exists, children } = &mut self.watched;
         let watched = match event.kind {
@@ -330,22 +331,22 @@ impl Session {
                 data.remove(&event.path) | exists.remove(&event.path) | children.remove(&event.path)
             }
         };
-        // What nobody watches any more belongs to a session that is gone, or was told already.
+        // A notification without a watch belongs to an expired session, or was already delivered.
         if watched { vec![SessionEvent::Watch(event)] } else { Vec::new() }
     }
 
-    /// Time has passed: pings, reconnects.
+    /// Handles expired timers: sends pings, times out the connection, and reconnects.
     pub fn on_wake(&mut self, env: &mut Env<'_>) -> Vec<SessionEvent> {
         let mut events = Vec::new();
         match self.link {
             Link::BackingOff { until } if until <= env.now => self.connect(env),
             Link::Opening { until, .. } if until <= env.now => {
                 self.disconnect(env);
-                events = self.lose(env);
+                events = self.on_connection_lost(env);
             }
             Link::Live { heard, .. } if heard + self.read_timeout() <= env.now => {
                 self.disconnect(env);
-                events = self.lose(env);
+                events = self.on_connection_lost(env);
             }
             Link::Live { sent, .. } if sent + self.ping_interval() <= env.now => {
                 self.send(Sent::Ping, ZooKeeperRequest::Ping, env);
@@ -356,7 +357,7 @@ impl Session {
         events
     }
 
-    /// When it next wants to be woken.
+    /// Returns the time at which the client next needs to be woken.
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         if self.submissions.front().is_some_and(|first| first.unanswered == 0) {
@@ -379,7 +380,7 @@ impl Session {
         ping_interval(self.timeout)
     }
 
-    /// Its last ping was elsewhere in its period.
+    /// Moves the time of the last ping to the point in the ping interval that `phase` selects.
     pub fn shift_phases(&mut self, now: Time, phase: Phase<'_>) {
         let last = now - phase(Periodic::Session, self.ping_interval());
         if let Link::Live { heard, sent } = &mut self.link {
@@ -387,10 +388,29 @@ impl Session {
         }
     }
 
+    /// Changes the state of the connection.
+    fn transition(&mut self, to: Link) {
+        let from = self.link;
+        let is_valid = match to {
+            Link::Idle => false,
+            Link::BackingOff { .. } => matches!(from, Link::Opening { .. } | Link::Live { .. }),
+            // The client also reconnects directly when the server reports that the session has expired.
+            Link::Opening { connected: false, .. } => {
+                !matches!(from, Link::Opening { connected: false, .. } | Link::Closing | Link::Closed)
+            }
+            Link::Opening { connected: true, .. } => matches!(from, Link::Opening { connected: false, .. }),
+            Link::Live { .. } => matches!(from, Link::Opening { connected: true, .. }),
+            Link::Closing => matches!(from, Link::Live { .. }),
+            Link::Closed => !matches!(from, Link::Live { .. } | Link::Closed),
+        };
+        assert!(is_valid, "invalid ZooKeeper session state transition from {from:?} to {to:?}");
+        self.link = to;
+    }
+
     fn connect(&mut self, env: &mut Env<'_>) {
         let (to, channel) = ZOOKEEPER;
         env.push(Effect::Connect { to, channel });
-        self.link = Link::Opening { connected: false, until: env.now + self.timeout };
+        self.transition(Link::Opening { connected: false, until: env.now + self.timeout });
     }
 
     fn disconnect(&mut self, env: &mut Env<'_>) {
@@ -411,7 +431,7 @@ impl Session {
         env.push(Effect::Send { to, channel, call, version: 0, expects_answer: true, request });
     }
 
-    /// Sends what of a submission has no answer yet.
+    /// Sends the operations of a submission that have no result yet.
     fn send_submission(&mut self, ticket: Ticket, env: &mut Env<'_>) {
         let submission = self.submission(ticket);
         if submission.unanswered == 0 {
@@ -436,12 +456,16 @@ impl Session {
         &mut self.submissions[index]
     }
 
-    /// Takes the answered submissions from the front: they are answered in order.
+    /// Removes the completed submissions from the front of the queue, and returns their events in order.
     fn completed(&mut self) -> Vec<SessionEvent> {
         let mut events = Vec::new();
         while self.submissions.front().is_some_and(|first| first.unanswered == 0) {
-            let Submission { user, results, .. } = self.submissions.pop_front().expect("there is one");
-            let outcome = results.into_iter().map(|result| result.expect("all are answered")).collect();
+            let Submission { user, results, .. } =
+                self.submissions.pop_front().expect("the queue has a first submission");
+            let outcome = results
+                .into_iter()
+                .map(|result| result.expect("a completed submission has all its results"))
+                .collect();
             events.push(SessionEvent::Answer { user, ticket: Ticket(self.answered), outcome });
             self.answered += 1;
         }
@@ -461,13 +485,16 @@ impl Session {
         kind.insert(path.clone());
     }
 
-    /// A session stands on the connection.
+    /// Handles a successful handshake: restores the watches and sends the pending submissions.
     fn connected(&mut self, session: SessionId, timeout: Micros, env: &mut Env<'_>) -> Vec<SessionEvent> {
         let fresh = self.id != Some(session);
-        assert!(!fresh || self.id.is_none(), "ZooKeeper goes on with the session that was named, or refuses");
+        assert!(
+            !fresh || self.id.is_none(),
+            "ZooKeeper must resume the requested session or report that it has expired"
+        );
         self.id = Some(session);
         self.timeout = timeout;
-        self.link = Link::Live { heard: env.now, sent: env.now };
+        self.transition(Link::Live { heard: env.now, sent: env.now });
         if let Some(watches) = self.watched.paths() {
             let request = ZooKeeperRequest::SetWatches { zxid: self.zxid, watches: Box::new(watches) };
             self.send(Sent::Watches, request, env);
@@ -478,19 +505,19 @@ impl Session {
         vec![SessionEvent::Connected { session, fresh }]
     }
 
-    /// The connection is gone: try again later.
-    fn lose(&mut self, env: &mut Env<'_>) -> Vec<SessionEvent> {
+    /// Handles a lost or failed connection by backing off before the next attempt.
+    fn on_connection_lost(&mut self, env: &mut Env<'_>) -> Vec<SessionEvent> {
         self.in_flight.clear();
-        let stood = matches!(self.link, Link::Live { .. });
+        let was_live = matches!(self.link, Link::Live { .. });
         let mut wait = BACK_OFF;
         if self.connected_before {
             wait = wait + Micros(env.entropy.draw(Purpose::BackOff) % BACK_OFF.0);
         }
-        self.link = Link::BackingOff { until: env.now + wait };
-        if stood { vec![SessionEvent::ConnectionLost] } else { Vec::new() }
+        self.transition(Link::BackingOff { until: env.now + wait });
+        if was_live { vec![SessionEvent::ConnectionLost] } else { Vec::new() }
     }
 
-    /// The session is gone.
+    /// Handles session expiry: fails the pending submissions and, unless the client is closing, opens a new session.
     fn expire(&mut self, env: &mut Env<'_>) -> Vec<SessionEvent> {
         let closing = matches!(self.link, Link::Closing);
         self.id = None;
@@ -503,11 +530,11 @@ impl Session {
         }
         self.disconnect(env);
         if closing {
-            self.link = Link::Closed;
+            self.transition(Link::Closed);
             return events;
         }
         events.push(SessionEvent::Expired);
-        // A new client handle: it asks anew, and its first connection does not wait.
+        // Like a new client handle, request the configured timeout again and connect without a backoff.
         self.timeout = self.asked;
         self.connected_before = false;
         self.connect(env);
@@ -516,7 +543,7 @@ impl Session {
 }
 
 impl Watched {
-    /// All of them, unless there are none.
+    /// Returns all watched paths, or `None` if there are none.
     fn paths(&self) -> Option<WatchedPaths> {
         let list = |paths: &BTreeSet<Path>| paths.iter().cloned().collect::<Vec<Path>>();
         let none = self.data.is_empty() && self.exists.is_empty() && self.children.is_empty();

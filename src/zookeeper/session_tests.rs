@@ -1,4 +1,4 @@
-//! The client's side, against the server.
+//! Tests of the ZooKeeper client against the simulated server.
 
 use super::bench::Bench;
 use super::session::{Outcome, Session, SessionEvent, SessionUser, Ticket};
@@ -9,7 +9,7 @@ use crate::node::{Channel, Env, Input, Node};
 use crate::time::{Micros, Time};
 use crate::zookeeper::znode::ZnodeData;
 
-/// A node that is nothing but a session.
+/// A node that has only a ZooKeeper session and records its events.
 struct Holder {
     session: Session,
     events: Vec<SessionEvent>,
@@ -87,7 +87,7 @@ fn fired(path: &str, kind: WatchKind) -> SessionEvent {
     SessionEvent::Watch(WatchEvent { path: path.into(), kind })
 }
 
-/// A session of somebody else, through which a test changes the tree.
+/// Executes a write from another client's session.
 fn change(bench: &mut Bench<Holder>, op: Op) {
     let connect = ZooKeeperRequest::Connect { session: None, timeout: MS(40_000) };
     assert!(matches!(bench.ask(1, connect), ZooKeeperAnswer::Connected { .. }));
@@ -150,7 +150,7 @@ fn a_lost_connection_keeps_the_session_and_what_was_not_answered_is_sent_again()
     submit(&mut bench, 0, vec![ephemeral("/controller")]);
     bench.nodes[0].told();
 
-    // Carried out, but the answers are lost with the connection.
+    // The operations are executed, but their responses are lost with the connection.
     bench.deaf.insert(0);
     submit(&mut bench, 0, vec![ephemeral("/brokers/ids/1"), exists("/controller")]);
     bench.reset(0);
@@ -192,7 +192,7 @@ fn only_operations_without_an_answer_are_sent_again() {
 }
 
 #[test]
-fn silence_for_two_thirds_of_the_time_out_ends_the_connection() {
+fn silence_for_two_thirds_of_the_timeout_ends_the_connection() {
     let mut bench = bench(&[6000]);
     bench.nodes[0].told();
     bench.cut.insert(0);
@@ -205,12 +205,12 @@ fn silence_for_two_thirds_of_the_time_out_ends_the_connection() {
     assert_eq!(
         bench.nodes[0].told(),
         [connected(1, false)],
-        "in time: it was heard last at 0, and 8 s is the bucket"
+        "the session was last active at time 0, so it expires only at 8 s"
     );
 }
 
 #[test]
-fn expiry_answers_everything_says_so_and_begins_anew() {
+fn expiry_fails_pending_submissions_and_opens_a_new_session() {
     let mut bench = bench(&[4000]);
     submit(&mut bench, 0, vec![ephemeral("/controller"), watch("/brokers/ids")]);
     bench.nodes[0].told();
@@ -218,7 +218,11 @@ fn expiry_answers_everything_says_so_and_begins_anew() {
     submit(&mut bench, 0, vec![exists("/a"), exists("/b")]);
     bench.advance(MS(6000));
     submit(&mut bench, 0, vec![exists("/c")]);
-    assert_eq!(bench.nodes[0].told(), [SessionEvent::ConnectionLost], "who is cut off knows nothing");
+    assert_eq!(
+        bench.nodes[0].told(),
+        [SessionEvent::ConnectionLost],
+        "an isolated client does not learn of the expiry"
+    );
     assert!(bench.zookeeper.get("/controller").is_none());
 
     bench.cut.clear();
@@ -228,7 +232,7 @@ fn expiry_answers_everything_says_so_and_begins_anew() {
     assert_eq!(answers(&told), [(1, &vec![gone.clone(); 2]), (2, &vec![gone; 1])]);
     assert_eq!(told[2..], [SessionEvent::Expired, connected(2, true)]);
 
-    // Its watches went with the session.
+    // The watches of the expired session are gone.
     change(&mut bench, ephemeral("/brokers/ids/9"));
     bench.reset(0);
     bench.advance(MS(3000));
@@ -237,7 +241,7 @@ fn expiry_answers_everything_says_so_and_begins_anew() {
 }
 
 #[test]
-fn an_expired_session_is_hung_up_and_learns_why_when_it_comes_back() {
+fn an_expired_client_is_disconnected_and_learns_of_the_expiry_on_reconnecting() {
     let mut bench = bench(&[30_000, 30_000]);
     submit(&mut bench, 0, vec![ephemeral("/brokers/ids/1")]);
     submit(&mut bench, 1, vec![watch("/brokers/ids")]);
@@ -277,7 +281,7 @@ fn watches_survive_a_lost_connection_and_fire_for_what_was_missed() {
             fired("/brokers/ids", WatchKind::ChildrenChanged),
         ]
     );
-    // Fired once; the others stand again.
+    // The watches that fired are gone, and the others are set again.
     change(&mut bench, ephemeral("/brokers/ids/8"));
     change(&mut bench, ephemeral("/never"));
     change(&mut bench, Op::SetData { path: "/admin".into(), data: ZnodeData::Empty, version: None });
@@ -304,7 +308,7 @@ fn a_closed_session_is_over_at_once() {
 }
 
 #[test]
-fn who_cannot_connect_tries_again_every_second() {
+fn a_client_that_cannot_connect_keeps_retrying() {
     let mut late = Bench::new(vec![Holder::new(4000)]);
     late.expire(0);
     late.cut.insert(0);

@@ -1,58 +1,58 @@
-//! The server's sessions and when they expire (`SessionTrackerImpl`).
+//! The server's sessions and their expiry (`SessionTrackerImpl`).
 //!
-//! 1. A session is granted a time-out between 2 and 20 ticks.
-//! 2. Every request of it, pings included, puts its expiry off to `now` plus the time-out, rounded *up* to the next
-//!    tick boundary: sessions expire in buckets, up to one tick later than their time-out says.
-//! 3. At the boundary every session of the bucket ends, whatever may be waiting in the network.
+//! 1. The negotiated session timeout is between 2 and 20 ticks.
+//! 2. Every request, including a ping, moves the session's expiry to `now` plus the timeout, rounded *up* to the next
+//!    tick. Sessions therefore expire in buckets, up to one tick after their timeout.
+//! 3. At the tick, every session in the bucket expires, even if a request from it is still in the network.
 
 use crate::ids::{ConnectionId, NodeId};
 use crate::messages::zookeeper::{Path, SessionId};
 use crate::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// `tickTime`, its usual value.
+/// ZooKeeper's `tickTime`, with its usual value.
 pub(super) const TICK: Micros = Micros::from_millis(2000);
 
-/// A session that lives.
+/// A live session, as the server tracks it.
 #[derive(Clone, Debug)]
 pub(super) struct ServerSession {
-    /// Whose.
+    /// The client node that owns the session.
     pub node: NodeId,
-    /// The time-out granted.
+    /// The negotiated session timeout.
     pub timeout: Micros,
-    /// The bucket it expires in.
+    /// The tick at which the session expires.
     expires_at: Time,
-    /// The connection it is on, if it is on one.
+    /// The session's connection, if it has one.
     pub connection: Option<ConnectionId>,
-    /// Its ephemeral znodes.
+    /// The paths of the session's ephemeral znodes.
     pub ephemerals: BTreeSet<Path>,
 }
 
-/// All sessions that live.
+/// All live sessions on the server.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions {
     alive: BTreeMap<SessionId, ServerSession>,
     by_connection: BTreeMap<ConnectionId, SessionId>,
     opened: i64,
-    /// When one of the ticks is.
+    /// The time of any one tick, which fixes the phase of all ticks.
     a_tick: Time,
-    /// The first bucket: asked for at every step, and another only once a tick.
+    /// The earliest expiry of any session. Cached, because it is read at every step and changes about once per tick.
     next_expiry: Option<Time>,
 }
 
-/// The time-out granted to who asks for this one (`minSessionTimeout`, `maxSessionTimeout`).
+/// Returns the negotiated timeout for a requested one (`minSessionTimeout`, `maxSessionTimeout`).
 fn granted(asked: Micros) -> Micros {
     Micros(asked.0.clamp(2 * TICK.0, 20 * TICK.0))
 }
 
 impl Sessions {
-    /// The tick after this moment (`roundToInterval`).
+    /// Returns the first tick after `time` (`roundToInterval`).
     fn bucket(&self, time: Time) -> Time {
         time.next_in_step(self.a_tick, TICK)
     }
 
-    /// From now on ticks come in step with another moment, and each client was heard of so long ago as `silent_for` says, given its
-    /// node and time-out.
+    /// Aligns the ticks with `a_tick` and recomputes every expiry. `silent_for` takes a client's node and timeout, and
+    /// returns how long ago that client was last active.
     pub fn shift(&mut self, now: Time, a_tick: Time, silent_for: impl Fn(NodeId, Micros) -> Micros) {
         self.a_tick = a_tick;
         for session in self.alive.values_mut() {
@@ -62,7 +62,7 @@ impl Sessions {
         self.find_next_expiry();
     }
 
-    /// Begins a session on a connection.
+    /// Opens a session on a connection. Returns its id and the negotiated timeout.
     pub fn open(
         &mut self,
         node: NodeId,
@@ -88,7 +88,7 @@ impl Sessions {
         (session, timeout)
     }
 
-    /// Moves a session that lives to another connection; says what its time-out is and which connection it left.
+    /// Moves a live session to another connection. Returns its timeout and its previous connection.
     pub fn reopen(
         &mut self,
         id: SessionId,
@@ -106,29 +106,29 @@ impl Sessions {
         Some((timeout, left))
     }
 
-    /// The session on a connection.
+    /// Returns the session that uses a connection.
     pub fn on(&self, connection: ConnectionId) -> Option<SessionId> {
         self.by_connection.get(&connection).copied()
     }
 
-    /// A session that lives.
+    /// Returns a session, which must be live.
     pub fn get(&self, session: SessionId) -> &ServerSession {
         &self.alive[&session]
     }
 
-    /// A session that lives.
+    /// Returns a mutable reference to a session, which must be live.
     pub fn get_mut(&mut self, session: SessionId) -> &mut ServerSession {
-        self.alive.get_mut(&session).expect("only sessions that live are asked for")
+        self.alive.get_mut(&session).expect("the ZooKeeper session must be live")
     }
 
-    /// An ephemeral znode was deleted by somebody.
+    /// Removes a deleted znode from the ephemeral znodes of its session.
     pub fn forget_ephemeral(&mut self, path: &Path) {
         for session in self.alive.values_mut() {
             session.ephemerals.remove(path);
         }
     }
 
-    /// The session was heard from.
+    /// Postpones a session's expiry after a request from it.
     pub fn touch(&mut self, session: SessionId, now: Time) {
         let expires_at = self.bucket(now + self.get(session).timeout);
         let session = self.get_mut(session);
@@ -140,7 +140,7 @@ impl Sessions {
         }
     }
 
-    /// A connection is gone; its session lives on without one.
+    /// Detaches a closed connection from its session. The session stays live.
     pub fn disconnect(&mut self, connection: ConnectionId) {
         if let Some(session) = self.by_connection.remove(&connection) {
             self.get_mut(session).connection = None;
@@ -149,7 +149,7 @@ impl Sessions {
 
     /// Ends a session.
     pub fn end(&mut self, session: SessionId) -> ServerSession {
-        let ended = self.alive.remove(&session).expect("only a session that lives can end");
+        let ended = self.alive.remove(&session).expect("only a live ZooKeeper session can end");
         if let Some(connection) = ended.connection {
             self.by_connection.remove(&connection);
         }
@@ -157,12 +157,12 @@ impl Sessions {
         ended
     }
 
-    /// The sessions of a node.
+    /// Returns the live sessions of a client node.
     pub fn of(&self, node: NodeId) -> Vec<SessionId> {
         self.alive.iter().filter(|(_, session)| session.node == node).map(|(id, _)| *id).collect()
     }
 
-    /// When the next bucket is due.
+    /// Returns the earliest time at which a session expires.
     pub fn next_expiry(&self) -> Option<Time> {
         self.next_expiry
     }
@@ -171,7 +171,7 @@ impl Sessions {
         self.next_expiry = self.alive.values().map(|session| session.expires_at).min();
     }
 
-    /// A session whose time has come: the earliest bucket first, in it the smallest id.
+    /// Returns a session that has expired by `now`: the one with the smallest id in the earliest bucket.
     pub fn expired(&self, now: Time) -> Option<SessionId> {
         let due = self.next_expiry.filter(|due| *due <= now)?;
         self.alive.iter().find(|(_, session)| session.expires_at == due).map(|(id, _)| *id)

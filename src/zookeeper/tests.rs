@@ -1,10 +1,10 @@
-//! The server's side: the tree, watches, sessions.
+//! Tests of the ZooKeeper server: the znode tree, watches and sessions.
 
 use super::*;
 use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch};
 use crate::testing::TestEnv;
 
-/// ZooKeeper and clients that speak to it in bare requests; a client's connection and node have its number.
+/// A ZooKeeper server that tests send raw requests to. A client's number is also its connection id and node id.
 struct Server {
     zookeeper: ZooKeeper,
     env: TestEnv,
@@ -24,7 +24,7 @@ impl Server {
         self.env.step(&mut self.zookeeper, input)
     }
 
-    /// A request: all that it brought about, notes apart, in order.
+    /// Sends a request and returns its effects in order, without the notes.
     fn effects(&mut self, client: u32, request: ZooKeeperRequest) -> Vec<Effect> {
         let request = Input::Request {
             reply_to: ReplyTo { connection: ConnectionId(client), ordinal: 0 },
@@ -110,7 +110,7 @@ fn pushed(effects: &[Effect]) -> Vec<(u32, &str, WatchKind)> {
 }
 
 #[test]
-fn writes_are_refused_for_the_reasons_zookeeper_has_and_change_nothing_then() {
+fn invalid_writes_fail_with_zookeepers_errors_and_change_nothing() {
     let mut server = Server::new();
     server.open(1, 6000);
     assert_eq!(server.op(1, create("/no/parent")), Err(ZkError::NoNode));
@@ -256,19 +256,19 @@ fn a_watch_fires_once_and_before_the_answer_that_shows_the_change() {
     assert!(matches!(effects.last(), Some(Effect::Reply { .. })), "the answer comes last");
     assert_eq!(pushed(&server.effects(2, ZooKeeperRequest::Op(set("/c", 1, None)))), [], "one shot");
 
-    // Its own change is told too, before its own answer.
+    // A client is also notified of its own change, before the response to its write.
     watch(&mut server);
     let effects = server.effects(1, ZooKeeperRequest::Op(set("/c", 2, None)));
     assert!(matches!(effects[..], [Effect::Push { .. }, Effect::Reply { .. }]));
     assert_eq!(pushed(&effects), [(1, "/c", WatchKind::DataChanged)]);
 
-    // A refused write fires nothing, and a read of a znode that is not there sets no watch.
+    // A failed write fires no watch, and GetData on a missing znode sets no watch.
     watch(&mut server);
     assert_eq!(pushed(&server.effects(2, ZooKeeperRequest::Op(set("/c", 3, Some(9))))), []);
     assert_eq!(server.op(1, Op::GetData { path: "/d".into(), watch: true }), Err(ZkError::NoNode));
     assert_eq!(pushed(&server.effects(2, ZooKeeperRequest::Op(create("/d")))), []);
 
-    // Data and children watched by one connection: one deletion, one event. The parent's list is another matter.
+    // A connection with both a data and a child watch gets one event for the deletion. The parent's watch fires too.
     server.op(1, Op::GetChildren { path: "/c".into(), watch: true }).expect("there");
     server.op(2, Op::GetChildren { path: "/".into(), watch: true }).expect("there");
     let effects = server.effects(2, ZooKeeperRequest::Op(delete("/c", None)));
@@ -276,7 +276,7 @@ fn a_watch_fires_once_and_before_the_answer_that_shows_the_change() {
 }
 
 #[test]
-fn sessions_expire_at_the_tick_after_their_time_out() {
+fn sessions_expire_at_the_tick_after_their_timeout() {
     let mut server = Server::new();
     assert_eq!(server.open(1, 1).1, Micros::from_millis(4000), "at least two ticks");
     assert_eq!(server.open(2, 3_600_000).1, Micros::from_millis(40_000), "at most twenty");
@@ -285,7 +285,7 @@ fn sessions_expire_at_the_tick_after_their_time_out() {
     server.ask(1, ZooKeeperRequest::Ping);
     server.op(1, ephemeral("/controller")).expect("new");
     assert_eq!(server.zookeeper.deadline(), Some(Time(6_000_000)));
-    // A ping on the very boundary belongs to the next bucket.
+    // A ping exactly on a tick moves the session to the next bucket.
     server.at(2000).ask(1, ZooKeeperRequest::Ping);
     assert_eq!(server.zookeeper.deadline(), Some(Time(8_000_000)));
     server.at(7999).step(Input::Wake);
@@ -301,7 +301,7 @@ fn sessions_expire_at_the_tick_after_their_time_out() {
 }
 
 #[test]
-fn a_request_does_not_save_a_session_whose_time_has_come() {
+fn a_request_at_the_expiry_time_does_not_keep_the_session_alive() {
     let mut server = Server::new();
     server.open(1, 4000);
     server.op(1, ephemeral("/controller")).expect("new");
@@ -311,7 +311,7 @@ fn a_request_does_not_save_a_session_whose_time_has_come() {
 }
 
 #[test]
-fn ephemeral_znodes_go_with_their_session_and_watchers_hear_of_it() {
+fn ending_a_session_deletes_its_ephemeral_znodes_and_fires_watches() {
     for by in ["expiry", "close", "command"] {
         let mut server = Server::new();
         let (session, _) = server.open(1, 4000);
@@ -324,7 +324,7 @@ fn ephemeral_znodes_go_with_their_session_and_watchers_hear_of_it() {
         assert_eq!(stat.ephemeral_owner, Some(session));
         server.op(2, Op::GetChildren { path: "/brokers/ids".into(), watch: true }).expect("there");
         server.op(2, Op::GetData { path: "/controller".into(), watch: true }).expect("there");
-        // The controller watches its own znode: told before its connection is closed.
+        // The controller watches its own znode, and is notified before its connection is closed.
         server.op(1, Op::GetData { path: "/controller".into(), watch: true }).expect("there");
         let effects = match by {
             "expiry" => server.at(6000).step(Input::Wake),
@@ -348,7 +348,7 @@ fn ephemeral_znodes_go_with_their_session_and_watchers_hear_of_it() {
 }
 
 #[test]
-fn somebody_else_may_delete_an_ephemeral_znode() {
+fn another_session_may_delete_an_ephemeral_znode() {
     let mut server = Server::new();
     server.open(1, 4000);
     server.open(2, 40_000);
@@ -372,7 +372,7 @@ fn a_session_moves_to_another_connection_and_its_watches_do_not() {
     assert_eq!(answer(effects.into_iter().next_back()), ZooKeeperAnswer::Connected { session, timeout });
     assert!(server.zookeeper.get("/controller").is_some());
     assert_eq!(pushed(&server.effects(2, ZooKeeperRequest::Op(set("/controller", 1, None)))), []);
-    // What was still under way on the old connection finds nobody.
+    // A request that was still in flight on the old connection finds no session.
     assert_eq!(server.ask(1, ZooKeeperRequest::Ping), ZooKeeperAnswer::SessionExpired);
     server.step(Input::PeerGone { connection: ConnectionId(1) });
     assert_eq!(server.ask(101, ZooKeeperRequest::Ping), ZooKeeperAnswer::Pong);
@@ -420,7 +420,7 @@ fn watches_set_again_fire_at_once_where_something_changed_meanwhile() {
 }
 
 #[test]
-fn every_write_is_a_transaction_and_its_number_a_brokers_epoch() {
+fn every_write_is_a_transaction_whose_zxid_can_serve_as_a_broker_epoch() {
     let mut server = Server::new();
     server.open(1, 4000);
     let mut zxids = Vec::new();

@@ -1,7 +1,7 @@
-//! The tree of znodes (`DataTree`), and what a transaction does to it (`PrepRequestProcessor`).
+//! The znode tree (`DataTree`) and the execution of transactions on it (`PrepRequestProcessor`).
 //!
-//! Each write first looks for every reason to refuse, then changes the tree and says what changed; nobody but
-//! [`Tree::put`] touches a znode, so that the index of partition states is never behind, and a multi can be taken back.
+//! Each write is validated first, then changes the tree and returns what changed. Only [`Tree::put`] modifies a znode,
+//! so the index of partition states is always current and a multi can be rolled back.
 //!
 //! Left out: ACLs, quotas, containers, time-to-live, and children of ephemeral znodes (Kafka has none).
 
@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The root's path.
 const ROOT: &str = "/";
 
-/// So many changes of partition states and assignments are remembered: more than one event makes.
+/// The number of recent partition state and assignment changes to keep. It is more than one event makes.
 const RECENT: usize = 64;
 
 /// One znode.
@@ -23,11 +23,11 @@ const RECENT: usize = 64;
 pub(super) struct Znode {
     pub data: ZnodeData,
     pub stat: Stat,
-    /// The transaction that changed its list of children last (`pzxid`).
+    /// The zxid of the last transaction that changed this znode's children (`pzxid`).
     pub children_zxid: i64,
-    /// The names of its children.
+    /// The names of this znode's children.
     pub children: BTreeSet<Path>,
-    /// How many children were ever created: the next number of a sequential one (`cversion`).
+    /// The number of children ever created, which is the suffix of the next sequential child (`cversion`).
     created_children: u32,
 }
 
@@ -46,11 +46,11 @@ impl Znode {
 /// What a write changed.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Change {
-    /// A new znode.
+    /// The znode was created.
     Created(Path),
-    /// New data.
+    /// The znode's data was set.
     Changed(Path),
-    /// A znode is gone.
+    /// The znode was deleted.
     Deleted(Path),
 }
 
@@ -58,26 +58,26 @@ pub(super) enum Change {
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     znodes: BTreeMap<Path, Arc<Znode>>,
-    /// The partition states among them.
+    /// An index of the partition state znodes.
     states: PartitionMap<Arc<Znode>>,
     states_version: u64,
     assignments_version: u64,
-    /// What `states_version` counted last.
+    /// The most recent changes that `states_version` has counted, oldest first.
     recent: VecDeque<Recent>,
-    /// Whether partitions were ever reassigned by `/admin/reassign_partitions`, which no version counts.
-    is_reassigned_aside: bool,
-    /// While a multi runs: what it replaced, in order.
+    /// Whether `/admin/reassign_partitions` has ever been written. No version counter tracks that znode.
+    has_reassignment_znode: bool,
+    /// During a multi, the replaced znodes in order, for rolling back.
     journal: Option<Vec<(Path, Option<Arc<Znode>>)>>,
 }
 
-/// A partition's state has changed, or the assignment of a whole topic.
+/// A change to one partition's state or to a topic's assignment.
 #[derive(Copy, Clone, Debug)]
 enum Recent {
     State(TopicPartition),
     Assignment(Topic),
 }
 
-/// The path of a znode's parent; the root has none.
+/// Returns the path of a znode's parent, or `None` for the root.
 pub(super) fn parent(path: &str) -> Option<&str> {
     match path.rsplit_once('/') {
         Some(("", "")) | None => None,
@@ -86,7 +86,7 @@ pub(super) fn parent(path: &str) -> Option<&str> {
     }
 }
 
-/// The partition whose state stands at this path.
+/// Returns the partition whose state znode has this path.
 fn partition_of(path: &str) -> Option<TopicPartition> {
     let (topic, rest) = path.strip_prefix(TOPICS)?.strip_prefix('/')?.split_once("/partitions/")?;
     let number = rest.strip_suffix("/state")?.parse().ok().filter(|number| *number >= 0)?;
@@ -94,7 +94,7 @@ fn partition_of(path: &str) -> Option<TopicPartition> {
 }
 
 impl Tree {
-    /// A tree that has its root and nothing else.
+    /// Creates a tree with only the root znode.
     pub fn new() -> Tree {
         let root = Arc::new(Znode::new(ZnodeData::Empty, 0, None));
         Tree {
@@ -103,7 +103,7 @@ impl Tree {
             states_version: 0,
             assignments_version: 0,
             recent: VecDeque::new(),
-            is_reassigned_aside: false,
+            has_reassignment_znode: false,
             journal: None,
         }
     }
@@ -120,22 +120,22 @@ impl Tree {
         let znode = self.states.get(partition)?;
         match &znode.data {
             ZnodeData::PartitionState(state) => Some((state, znode.stat.version)),
-            _ => unreachable!("the index holds partition states only"),
+            _ => unreachable!("the partition state index holds only partition states"),
         }
     }
 
-    /// Counts the changes of partition states, and of assignments.
+    /// Returns a counter of changes to partition states and assignments.
     pub fn states_version(&self) -> u64 {
         self.states_version
     }
 
-    /// Counts the changes of assignments.
+    /// Returns a counter of changes to partition assignments.
     pub fn assignments_version(&self) -> u64 {
         self.assignments_version
     }
 
-    /// The partitions whose state or assignment may be another than when `states_version` was this, in order; `None` if
-    /// that was too long ago, or may be any.
+    /// Returns, sorted, the partitions whose state or assignment may have changed since `states_version` was `version`.
+    /// Returns `None` if that version is too old or any partition may have changed.
     pub fn changed_since(&self, version: u64) -> Option<Vec<TopicPartition>> {
         let count = usize::try_from(self.states_version.checked_sub(version)?).ok()?;
         let first = self.recent.len().checked_sub(count)?;
@@ -143,7 +143,7 @@ impl Tree {
         for recent in self.recent.range(first..) {
             match *recent {
                 Recent::State(partition) => changed.push(partition),
-                Recent::Assignment(_) if self.is_reassigned_aside => return None,
+                Recent::Assignment(_) if self.has_reassignment_znode => return None,
                 Recent::Assignment(topic) => changed.extend(self.states.keys_of(topic)),
             }
         }
@@ -160,12 +160,12 @@ impl Tree {
         self.recent.push_back(change);
     }
 
-    /// Every partition that has a state.
+    /// Returns every partition that has a state znode.
     pub fn partitions(&self) -> impl Iterator<Item = TopicPartition> + '_ {
         self.states.keys()
     }
 
-    /// Carries out a write: one operation of its own, or one of a multi.
+    /// Executes one write operation, on its own or as part of a multi.
     pub fn write(
         &mut self,
         op: Op,
@@ -192,12 +192,12 @@ impl Tree {
                 Ok((OpResult::Checked, None))
             }
             Op::GetData { .. } | Op::Exists { .. } | Op::GetChildren { .. } => {
-                unreachable!("a read is no transaction")
+                unreachable!("a ZooKeeper read operation was passed to `write`")
             }
         }
     }
 
-    /// Carries out all of these or none; says which failed and why.
+    /// Executes a multi atomically. On failure, returns the index of the failed operation and its error.
     pub fn write_all(
         &mut self,
         ops: Vec<Op>,
@@ -214,12 +214,12 @@ impl Tree {
                     changes.extend(change);
                 }
                 Err(error) => {
-                    let journal = self.journal.take().expect("this multi keeps one");
+                    let journal = self.journal.take().expect("a running multi has a journal");
                     for (path, former) in journal.into_iter().rev() {
                         self.put(path, former);
                     }
-                    let taken_back = (self.states_version - versions.0) as usize;
-                    self.recent.truncate(self.recent.len().saturating_sub(taken_back));
+                    let rolled_back = (self.states_version - versions.0) as usize;
+                    self.recent.truncate(self.recent.len().saturating_sub(rolled_back));
                     (self.states_version, self.assignments_version) = versions;
                     return Err((index, error));
                 }
@@ -282,6 +282,7 @@ impl Tree {
     ) -> Result<Stat, ZkError> {
         let former = self.get(path).ok_or(ZkError::NoNode)?;
         expect_version(former, version)?;
+        assert!(zxid >= former.stat.mzxid, "the zxid of znode {path} must not decrease");
 
         let mut znode = former.clone();
         znode.data = data;
@@ -292,7 +293,7 @@ impl Tree {
         Ok(stat)
     }
 
-    /// Puts a znode in its place, or takes it away.
+    /// Inserts, replaces or removes a znode, and updates the index, the change counters and the journal.
     fn put(&mut self, path: Path, znode: Option<Arc<Znode>>) {
         let is_state = znode.as_ref().is_some_and(|znode| matches!(znode.data, ZnodeData::PartitionState(_)));
         let former = match &znode {
@@ -307,7 +308,7 @@ impl Tree {
             self.count_change(Recent::Assignment(Topic::new(super::znode::name(&path))));
             self.assignments_version += 1;
         }
-        self.is_reassigned_aside |=
+        self.has_reassignment_znode |=
             znode.as_ref().is_some_and(|znode| matches!(znode.data, ZnodeData::ReassignPartitions(_)));
         let was_state =
             former.as_ref().is_some_and(|znode| matches!(znode.data, ZnodeData::PartitionState(_)));

@@ -1,8 +1,8 @@
-//! The server's watches (`WatchManager`): who is told, once, when a znode changes.
+//! The server's watches (`WatchManager`): one-time notifications of znode changes.
 //!
-//! A watch stands on a connection: with the connection it is gone, and a client that reconnects sets it again. Reading
-//! data or existence sets a *data* watch, listing children a *child* watch. Several watches of one connection on one
-//! znode are one, and fire as one.
+//! A watch belongs to a connection. It is removed when the connection closes, and the client sets it again after
+//! reconnecting. GetData and Exists set a *data* watch, and GetChildren sets a *child* watch. Several watches of one
+//! connection on the same znode are merged and fire once.
 
 use super::tree::{Change, parent};
 use crate::ids::ConnectionId;
@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 type Table = BTreeMap<Path, BTreeSet<ConnectionId>>;
 
-/// All watches.
+/// All data watches and child watches on the server.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Watches {
     data: Table,
@@ -19,7 +19,7 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    /// Watches a znode, or for one to appear.
+    /// Sets a data watch on a znode, which need not exist yet.
     pub fn watch_data(&mut self, path: Path, connection: ConnectionId) {
         self.data.entry(path).or_default().insert(connection);
     }
@@ -29,38 +29,38 @@ impl Watches {
         self.children.entry(path).or_default().insert(connection);
     }
 
-    /// Takes the watches that a change fires, in the order in which their events go out.
+    /// Removes the watches that a change triggers, and returns their notifications in the order of sending.
     pub fn fire(&mut self, change: &Change) -> Vec<(ConnectionId, WatchEvent)> {
         let mut fired = Vec::new();
-        let mut tell = |watchers: Option<BTreeSet<ConnectionId>>, path: &Path, kind| {
+        let mut notify = |watchers: Option<BTreeSet<ConnectionId>>, path: &Path, kind| {
             for connection in watchers.into_iter().flatten() {
                 fired.push((connection, WatchEvent { path: path.clone(), kind }));
             }
         };
         let path = match change {
             Change::Changed(path) => {
-                tell(self.data.remove(path), path, WatchKind::DataChanged);
+                notify(self.data.remove(path), path, WatchKind::DataChanged);
                 return fired;
             }
             Change::Created(path) => {
-                tell(self.data.remove(path), path, WatchKind::Created);
+                notify(self.data.remove(path), path, WatchKind::Created);
                 path
             }
             Change::Deleted(path) => {
                 let mut watchers = self.data.remove(path).unwrap_or_default();
-                // Who watches both data and children hears of the deletion once.
+                // A connection that watches both the data and the children gets only one deletion event.
                 watchers.extend(self.children.remove(path).unwrap_or_default());
-                tell(Some(watchers), path, WatchKind::Deleted);
+                notify(Some(watchers), path, WatchKind::Deleted);
                 path
             }
         };
         if let Some((parent, watchers)) = parent(path).and_then(|parent| self.children.remove_entry(parent)) {
-            tell(Some(watchers), &parent, WatchKind::ChildrenChanged);
+            notify(Some(watchers), &parent, WatchKind::ChildrenChanged);
         }
         fired
     }
 
-    /// A connection is gone, and its watches with it.
+    /// Removes all watches of a closed connection.
     pub fn forget(&mut self, connection: ConnectionId) {
         for table in [&mut self.data, &mut self.children] {
             table.retain(|_, watchers| {
