@@ -49,8 +49,8 @@ pub struct LogRules {
     pub producer_memory: ProducerMemory,
     /// Rule `first-sequence`.
     pub first_sequence: FirstSequence,
-    /// Rule `marker-only`: the error for an out-of-order batch from a producer whose only state is a transaction
-    /// marker.
+    /// Rule `producer-known-only-from-marker`: the error for an out-of-order batch from a producer whose only state is
+    /// a transaction marker.
     pub marker_only: MarkerOnly,
     /// Rule `marker-memory`.
     pub marker_memory: MarkerMemory,
