@@ -242,10 +242,10 @@ fn anomalies_caused_by_a_loss_are_explained() {
     let anomalies = crate::checkers::client_side::anomalies(&result.world.checks);
     let why = |kind: &str| {
         let anomaly = anomalies.iter().find(|anomaly| anomaly.kind.name() == kind).expect(kind);
-        (anomaly.about.join(" "), anomaly.because(&[]).expect("no property says so"))
+        (anomaly.about.join(" "), anomaly.because(&[]).expect("no property is violated"))
     };
-    assert_eq!(why("unseen"), ("m2".to_owned(), "lost before anybody read it"));
-    let reused = "what stood behind it was lost, and its offset is used again";
+    assert_eq!(why("unseen"), ("m2".to_owned(), "lost before any consumer read it"));
+    let reused = "an earlier record was lost, and its offset was reused";
     assert_eq!(why("nonmonotonic-send"), ("m3".to_owned(), reused));
 }
 
