@@ -136,7 +136,7 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
                 let Some((rule, value)) = value.split_once('=') else {
                     return Err(Problem::new(format!("`{word}` has no value; expected rule=NAME=VALUE")));
                 };
-                rules.push((rule.to_owned(), value.to_owned()));
+                rules.push((kafka::rules::original_name(rule).to_owned(), value.to_owned()));
                 false
             }
             "cluster" => cluster.replace(unescape_word(value)).is_some(),

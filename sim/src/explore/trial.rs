@@ -157,7 +157,9 @@ impl Question {
         check_properties(properties)?;
         let profile = read_profile(profile)?;
         profile.check(&era)?;
-        let (rules, properties) = (rules.to_vec(), properties.to_vec());
+        let original =
+            |(rule, value): &(String, String)| (kafka::rules::original_name(rule).to_owned(), value.clone());
+        let (rules, properties) = (rules.iter().map(original).collect(), properties.to_vec());
         Ok(Question { era, rules, profile, properties, ground: Ground::default(), phases: Phases::Drawn })
     }
 

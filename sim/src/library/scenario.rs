@@ -62,7 +62,7 @@ impl ScenarioCheck {
 
     /// Overrides one rule of the release. The file's verdicts then do not apply, and the run must hold.
     pub fn rule(mut self, rule: &str, value: &str) -> Self {
-        self.rules.push((rule.to_owned(), value.to_owned()));
+        self.rules.push((kafka::rules::original_name(rule).to_owned(), value.to_owned()));
         self
     }
 
