@@ -162,7 +162,7 @@ impl Cluster {
         format!("{role} end {} hw {} isr {isr:?}", view.log.end_offset(), view.high_watermark)
     }
 
-    fn said(&self, node: usize, name: &str) -> usize {
+    fn note_count(&self, node: usize, name: &str) -> usize {
         self.notes.iter().filter(|(by, note)| *by == node && note.name() == name).count()
     }
 }
@@ -213,7 +213,7 @@ fn controlled_shutdown_moves_leadership_first_in_every_era() {
         cluster.step(2, Input::Command(Command::ShutDown));
         cluster.run(12_000);
         assert_eq!(cluster.exits, [(2, ExitReason::ShutDown)], "{release}");
-        assert_eq!(cluster.said(2, "ShutdownAnswered"), 1, "{release}");
+        assert_eq!(cluster.note_count(2, "ShutdownAnswered"), 1, "{release}");
         assert_eq!(cluster.leader("t-0"), Some(3), "{release}");
         let gone = cluster.zookeeper().get("/brokers/ids/2").is_none();
         assert!(gone, "{release}: the session was closed, not left to expire");
@@ -273,8 +273,8 @@ fn a_broker_whose_session_expires_keeps_running_and_registers_again() {
         assert!(is_acked(cluster.produce("t-0", "m1")), "{release}");
         cluster.step(0, Input::Command(Command::ExpireSession(NodeId(2))));
         cluster.run(30_000);
-        assert_eq!(cluster.said(2, "SessionExpired"), 1, "{release}");
-        assert_eq!(cluster.said(2, "Registered"), 2, "{release}");
+        assert_eq!(cluster.note_count(2, "SessionExpired"), 1, "{release}");
+        assert_eq!(cluster.note_count(2, "Registered"), 2, "{release}");
         assert!(cluster.zookeeper().get("/brokers/ids/2").is_some(), "{release}");
         assert!(is_acked(cluster.produce("t-0", "m2")), "{release}");
         assert_eq!(cluster.replica(2, "t-0"), "follows 3 end 2 hw 2 isr []", "{release}");

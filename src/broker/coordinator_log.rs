@@ -26,7 +26,7 @@ impl DataPlane {
                 Err(error) => {
                     reading.end = End::Failed;
                     self.replicas.log_error(error);
-                    self.replicas.settle(env);
+                    self.replicas.exit_if_failed(env);
                     return reading;
                 }
             };

@@ -4,11 +4,12 @@
 //!
 //! | the control plane | through                    | ZooKeeper mode                     | KRaft mode                 |
 //! |-------------------|----------------------------|------------------------------------|----------------------------|
-//! | assigns roles     | `DataPlane::take_roles`    | LeaderAndIsr                       | Partition, PartitionChange |
-//! | stops replicas    | `DataPlane::stop_replicas` | StopReplica                        | those two, RemoveTopic     |
-//! | updates metadata  | `replicas.metadata`        | UpdateMetadata                     | all records                |
-//! | provides configs  | [`ConfigRepository`]       | `/config/topics`                   | Config                     |
-//! | takes requests    | `DataPlane::next_wish`     | state znodes; 2.7+: AlterPartition | AlterPartition             |
+//! | assigns roles     | `DataPlane::apply_roles`    | LeaderAndIsr                       | Partition, PartitionChange
+//! | | stops replicas    | `DataPlane::stop_replicas` | StopReplica                        | those two, RemoveTopic
+//! | | updates metadata  | `replicas.metadata`        | UpdateMetadata                     | all records
+//! | | provides configs  | [`ConfigRepository`]       | `/config/topics`                   | Config
+//! | | takes requests    | `DataPlane::next_control_request`     | state znodes; 2.7+: AlterPartition | AlterPartition
+//! |
 //!
 //! The control plane validates epochs and senders. The code behind this interface does not know which control plane is
 //! in use.
@@ -128,7 +129,7 @@ impl DataPlane {
     /// Returns the next request for the control plane. From 2.7 on, ISR changes instead wait in the replica manager
     /// ([`ReplicaManager::take_alter_partition_request`]) until the previous AlterPartition has completed.
     #[inline]
-    pub(in crate::broker) fn next_wish(&mut self) -> Option<Wish> {
+    pub(in crate::broker) fn next_control_request(&mut self) -> Option<Wish> {
         if let Some(write) = self.replicas.take_isr_write() {
             return Some(Wish::WriteIsr(write));
         }
@@ -140,7 +141,7 @@ impl DataPlane {
 
     /// Makes replicas leaders and followers as the controller has decided. Returns the partitions that failed with a
     /// disk error.
-    pub(in crate::broker) fn take_roles(
+    pub(in crate::broker) fn apply_roles(
         &mut self,
         to_lead: &[LeaderAndIsrPartition],
         to_follow: &[LeaderAndIsrPartition],
@@ -157,7 +158,7 @@ impl DataPlane {
         }
         // A replica whose new leader is unavailable has kept its role, so the coordinators are not notified.
         for state in to_follow.iter().filter(works) {
-            if self.place_of(state.leader, leaders).is_some() {
+            if self.leader_address(state.leader, leaders).is_some() {
                 self.on_leadership(state.partition, None, env);
             }
         }
@@ -165,8 +166,8 @@ impl DataPlane {
         failed
     }
 
-    /// Like `take_roles`, but aborts after `count` replicas: no fetcher starts, and the coordinators are not notified.
-    pub(in crate::broker) fn take_first_roles(
+    /// Like `apply_roles`, but aborts after `count` replicas: no fetcher starts, and the coordinators are not notified.
+    pub(in crate::broker) fn apply_first_roles(
         &mut self,
         count: usize,
         to_lead: &[LeaderAndIsrPartition],
@@ -203,7 +204,7 @@ impl DataPlane {
     }
 
     /// Returns `None` if a replica cannot follow this leader. Otherwise returns the leader's address, if it is known.
-    fn place_of(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
+    fn leader_address(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
         match leaders {
             Leaders::Alive => self.replicas.metadata.live_broker(leader).map(Some),
             Leaders::Registered(place) => Some(place(leader)),
@@ -222,7 +223,7 @@ impl DataPlane {
             let partition = state.partition;
             let topic = configs.topic_config(partition.topic);
             let (leader, epoch) = (state.leader, state.leader_epoch);
-            let done = match self.place_of(leader, leaders) {
+            let done = match self.leader_address(leader, leaders) {
                 Some(node) => self.replicas.make_follower(state, topic, env).map(|restarts| match node {
                     _ if !restarts => {}
                     Some(node) => to_fetch.push(ToFetch { partition, leader, node, epoch }),
@@ -242,7 +243,7 @@ impl DataPlane {
             failed.extend(done.err().map(|error| (partition, error)));
         }
         to_fetch.iter().for_each(|follower| self.fetchers.remove(follower.partition));
-        self.cut_at_high_watermarks(&mut to_fetch, env);
+        self.truncate_to_high_watermarks(&mut to_fetch, env);
         if !self.is_shutting_down {
             self.fetchers.add(&to_fetch, &mut self.replicas, env);
         }
@@ -250,7 +251,7 @@ impl DataPlane {
     }
 
     /// Truncates the logs of new followers to their own high watermarks, as releases before KIP-101 do.
-    fn cut_at_high_watermarks(&mut self, followers: &mut Vec<ToFetch>, env: &mut Env<'_>) {
+    fn truncate_to_high_watermarks(&mut self, followers: &mut Vec<ToFetch>, env: &mut Env<'_>) {
         let rule = self.era.rules.truncation;
         if truncation::cuts_on_becoming_follower(rule) {
             followers.retain(|follower| {

@@ -47,26 +47,26 @@ pub(super) struct Groups {
     coordinator: Arc<GroupCoordinator>,
     deadline: Option<Time>,
     /// Whether `deadline` is up to date.
-    is_known: bool,
+    is_deadline_cached: bool,
 }
 
 impl Groups {
     /// Wraps a coordinator whose deadline is not cached yet.
     pub(super) fn new(coordinator: GroupCoordinator) -> Groups {
-        Groups { coordinator: Arc::new(coordinator), deadline: None, is_known: false }
+        Groups { coordinator: Arc::new(coordinator), deadline: None, is_deadline_cached: false }
     }
 
     /// Returns the coordinator for modification, and invalidates the cached deadline.
     pub(super) fn make_mut(&mut self) -> &mut GroupCoordinator {
-        self.is_known = false;
+        self.is_deadline_cached = false;
         Arc::make_mut(&mut self.coordinator)
     }
 
     /// Recomputes the cached deadline at the end of a step, if the coordinator was modified.
     #[inline]
-    pub(super) fn settle(&mut self) {
-        if !self.is_known {
-            (self.deadline, self.is_known) = (self.coordinator.deadline(), true);
+    pub(super) fn refresh_deadline(&mut self) {
+        if !self.is_deadline_cached {
+            (self.deadline, self.is_deadline_cached) = (self.coordinator.deadline(), true);
         }
     }
 }
@@ -120,7 +120,8 @@ impl DataPlane {
         self.groups.on_offset_fetch(context.asker(), request, env);
     }
 
-    /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their error.
+    /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their
+    /// error.
     pub(super) fn remove_unknown(
         &self,
         partitions: &mut Vec<OffsetCommitPartition>,
@@ -238,7 +239,7 @@ impl DataPlane {
     /// Returns the next time at which the group coordinator has work to do.
     #[inline]
     pub(super) fn groups_deadline(&self) -> Option<Time> {
-        if self.groups.is_known { self.groups.deadline } else { self.groups.coordinator.deadline() }
+        if self.groups.is_deadline_cached { self.groups.deadline } else { self.groups.coordinator.deadline() }
     }
 
     /// Loads the offsets partitions that this broker has become leader of, and handles the group timeouts that are due.

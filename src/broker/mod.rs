@@ -158,7 +158,7 @@ impl Broker {
 
     /// Returns whether a delayed produce for this partition could be completed but is still in the purgatory.
     pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {
-        self.data.replicas.has_ripe_produce(partition)
+        self.data.replicas.has_completable_produce(partition)
     }
 
     /// Returns the controller epoch if this broker is the active controller in ZooKeeper mode.
@@ -249,7 +249,7 @@ impl Broker {
             self.data.serve_groups(env);
         }
         self.control.serve(&mut self.data, env);
-        self.data.groups.settle();
+        self.data.groups.refresh_deadline();
         self.data.replicas.end_step(env);
     }
 }
@@ -278,7 +278,7 @@ impl Node for Broker {
             // Delayed requests of a closed connection still complete, but their responses are dropped.
             Input::PeerGone { .. } => {}
             Input::Command(Command::ShutDown) => self.control.start_shutdown(&mut self.data, env),
-            Input::Command(Command::ExpireSession(node)) => self.control.give_up(node, env),
+            Input::Command(Command::ExpireSession(node)) => self.control.expire_session(node, env),
             // Other commands do not apply to brokers.
             Input::Command(_) => {}
         }

@@ -13,7 +13,7 @@
 use crate::broker::apis::RequestContext;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::replica::produce::Owner;
-use crate::broker::txn_markers::Writing;
+use crate::broker::txn_markers::MarkerAppends;
 use crate::broker::verification::Verifications;
 use crate::client::connections::Route;
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Readiness};
@@ -68,7 +68,7 @@ pub(super) struct Transactions {
     /// The brokers that recently refused markers, each with the time of the next attempt and the backoff after that.
     refusing: BTreeMap<NodeId, (Time, Micros)>,
     /// The markers that this broker is appending as a partition leader.
-    pub writing: Writing,
+    pub appends: MarkerAppends,
     /// The requests that are waiting for the verification of their transaction.
     pub verifications: Verifications,
 }
@@ -92,7 +92,7 @@ impl Transactions {
             sent: Vec::new(),
             retry_at: Time::NEVER,
             refusing: BTreeMap::new(),
-            writing: Writing::default(),
+            appends: MarkerAppends::default(),
             verifications: Verifications::default(),
         }
     }

@@ -23,11 +23,11 @@ use std::collections::BTreeMap;
 
 /// The WriteTxnMarkers requests whose markers are being appended.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Writing {
+pub(super) struct MarkerAppends {
     tickets: u64,
     /// The marker that each append ticket belongs to.
     markers: BTreeMap<u64, Marker>,
-    requests: BTreeMap<u64, Asked>,
+    requests: BTreeMap<u64, PendingRequest>,
 }
 
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ struct Marker {
 }
 
 #[derive(Clone, Debug)]
-struct Asked {
+struct PendingRequest {
     reply_to: ReplyTo,
     answer: WriteTxnMarkersResponse,
     /// The number of appends that have not completed yet.
@@ -65,20 +65,20 @@ impl DataPlane {
         if left == 0 {
             return env.reply(reply_to, answer.into());
         }
-        let writing = &mut self.with_transactions().writing;
-        writing.tickets += 1;
-        let asked = writing.tickets;
-        writing.requests.insert(asked, Asked { reply_to, answer, left });
+        let appends = &mut self.with_transactions().appends;
+        appends.tickets += 1;
+        let pending = appends.tickets;
+        appends.requests.insert(pending, PendingRequest { reply_to, answer, left });
         for (place, marker) in request.markers.into_iter().enumerate() {
             for (at, partition) in marker.partitions.iter().enumerate() {
-                self.write_marker(asked, (place, at), *partition, &marker, env);
+                self.write_marker(pending, (place, at), *partition, &marker, env);
             }
         }
     }
 
     /// Handles DescribeProducers: returns the producers and open transactions of partitions that this broker leads.
     pub(super) fn describe_producers(&self, request: &DescribeProducersRequest) -> DescribeProducersResponse {
-        let told = |partition: &TopicPartition| {
+        let describe = |partition: &TopicPartition| {
             let replica = self.replicas.hosted(*partition)?;
             if !replica.is_leader() {
                 return Err(KafkaError::NotLeaderOrFollower);
@@ -93,7 +93,7 @@ impl DataPlane {
                 })
                 .collect())
         };
-        let partitions = request.partitions.iter().map(|partition| (*partition, told(partition)));
+        let partitions = request.partitions.iter().map(|partition| (*partition, describe(partition)));
         DescribeProducersResponse { partitions: partitions.collect() }
     }
 
@@ -107,10 +107,10 @@ impl DataPlane {
     ) {
         let TxnMarker { producer, committed, coordinator_epoch, transaction_version, .. } = *marker;
         let (timeout, own) = (self.config.request_timeout, self.node);
-        let writing = &mut self.with_transactions().writing;
-        writing.tickets += 1;
-        let ticket = writing.tickets;
-        writing.markers.insert(ticket, Marker { request, place, partition, producer, committed });
+        let appends = &mut self.with_transactions().appends;
+        appends.tickets += 1;
+        let ticket = appends.tickets;
+        appends.markers.insert(ticket, Marker { request, place, partition, producer, committed });
         let record = match committed {
             true => ControlRecord::Commit { coordinator_epoch },
             false => ControlRecord::Abort { coordinator_epoch },
@@ -141,18 +141,18 @@ impl DataPlane {
     }
 
     fn on_marker_written(&mut self, ticket: u64, written: Result<Offset, KafkaError>, env: &mut Env<'_>) {
-        let writing = &mut self.with_transactions().writing;
-        let Some(marker) = writing.markers.remove(&ticket) else { return };
-        let Some(asked) = writing.requests.get_mut(&marker.request) else { return };
+        let appends = &mut self.with_transactions().appends;
+        let Some(marker) = appends.markers.remove(&ticket) else { return };
+        let Some(pending) = appends.requests.get_mut(&marker.request) else { return };
         let (place, at) = marker.place;
-        asked.answer.markers[place].1[at].1 = written.err();
-        asked.left -= 1;
-        let done = if asked.left == 0 { writing.requests.remove(&marker.request) } else { None };
+        pending.answer.markers[place].1[at].1 = written.err();
+        pending.left -= 1;
+        let done = if pending.left == 0 { appends.requests.remove(&marker.request) } else { None };
         if written.is_ok() && marker.partition.topic == self.groups.topic() {
             let (partition, producer) = (marker.partition.partition, marker.producer.0);
             self.groups.make_mut().on_transaction_completed(partition, producer, marker.committed, env);
         }
-        if let Some(Asked { reply_to, answer, .. }) = done {
+        if let Some(PendingRequest { reply_to, answer, .. }) = done {
             env.reply(reply_to, answer.into());
         }
     }

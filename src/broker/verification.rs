@@ -50,17 +50,17 @@ type Refused = Vec<(TopicPartition, KafkaError)>;
 
 /// A request that is waiting for the verification of its transaction.
 #[derive(Clone, Debug)]
-pub(super) enum Held {
+pub(super) enum HeldRequest {
     /// A Produce request, and its partitions that were refused before verification.
     Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest, invalid: Refused },
     /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
     Offsets { asker: Asker, request: TxnOffsetCommitRequest, unknown: Refused },
 }
 
-impl Held {
+impl HeldRequest {
     /// Returns the base sequence of the request's records for a partition. An offset commit has none.
     fn sequence_in(&self, partition: TopicPartition) -> Option<i32> {
-        let Held::Produce { request, .. } = self else { return None };
+        let HeldRequest::Produce { request, .. } = self else { return None };
         let (_, records) = request.partitions.iter().find(|(of, _)| *of == partition)?;
         Some(records.entries().first()?.header.base_sequence)
     }
@@ -68,8 +68,8 @@ impl Held {
 
 /// A pending verification: one AddPartitionsToTxn request to the transaction coordinator.
 #[derive(Clone, Debug)]
-struct Verifying {
-    held: Held,
+struct Verification {
+    held: HeldRequest,
     id: Arc<str>,
     producer: ProducerIdAndEpoch,
     /// Whether the coordinator adds the partitions to the transaction instead of only verifying them.
@@ -86,7 +86,7 @@ struct Verifying {
 /// A leader's pending transaction verifications.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Verifications {
-    asked: Vec<Verifying>,
+    pending: Vec<Verification>,
     /// For producers that a partition has no state for yet: the producer epoch, and the lowest sequence tried in it.
     lowest: BTreeMap<(TopicPartition, i64), (i16, i32)>,
 }
@@ -95,9 +95,9 @@ impl Verifications {
     /// Records that a marker has ended a producer's transaction in a partition.
     pub fn on_marker(&mut self, partition: TopicPartition, producer_id: i64) {
         self.lowest.remove(&(partition, producer_id));
-        for asked in self.asked.iter_mut().filter(|asked| asked.producer.0 == producer_id) {
-            if asked.partitions.contains(&partition) {
-                asked.ended.push(partition);
+        for pending in self.pending.iter_mut().filter(|pending| pending.producer.0 == producer_id) {
+            if pending.partitions.contains(&partition) {
+                pending.ended.push(partition);
             }
         }
     }
@@ -106,13 +106,18 @@ impl Verifications {
     /// same name does not accept a verification that started in the deleted log.
     pub fn on_replica_deleted(&mut self, partition: TopicPartition) {
         self.lowest.retain(|(of, _), _| *of != partition);
-        for asked in self.asked.iter_mut().filter(|asked| asked.partitions.contains(&partition)) {
-            asked.ended.push(partition);
+        for pending in self.pending.iter_mut().filter(|pending| pending.partitions.contains(&partition)) {
+            pending.ended.push(partition);
         }
     }
 
     /// Records the first sequence that an unknown producer tries. Returns the lowest that it has tried in its epoch.
-    fn tries(&mut self, partition: TopicPartition, (id, epoch): ProducerIdAndEpoch, sequence: i32) -> i32 {
+    fn record_attempt(
+        &mut self,
+        partition: TopicPartition,
+        (id, epoch): ProducerIdAndEpoch,
+        sequence: i32,
+    ) -> i32 {
         let lowest = self.lowest.entry((partition, id)).or_insert((epoch, sequence));
         if epoch > lowest.0 || epoch == lowest.0 && sequence < lowest.1 {
             *lowest = (epoch, sequence);
@@ -122,8 +127,8 @@ impl Verifications {
 
     /// Returns the next time at which a verification is retried.
     pub fn deadline(&self) -> Time {
-        let waiting = self.asked.iter().filter(|asked| asked.call.is_none());
-        waiting.map(|asked| asked.not_before).filter(|at| *at != Time::ZERO).min().unwrap_or(Time::NEVER)
+        let waiting = self.pending.iter().filter(|pending| pending.call.is_none());
+        waiting.map(|pending| pending.not_before).filter(|at| *at != Time::ZERO).min().unwrap_or(Time::NEVER)
     }
 }
 
@@ -146,7 +151,7 @@ impl DataPlane {
             };
             producer = Some((header.producer_id, header.producer_epoch));
             let is_valid = invalid.iter().all(|(refused, _)| refused != partition);
-            if is_valid && self.is_first_of(*partition, (header.producer_id, header.producer_epoch)) {
+            if is_valid && self.starts_transaction(*partition, (header.producer_id, header.producer_epoch)) {
                 partitions.push(*partition);
             }
         }
@@ -154,7 +159,7 @@ impl DataPlane {
             .filter(|_| !partitions.is_empty() && asks && (adds || self.config.transactions.verifies))
         {
             Some(producer) => {
-                let held = Held::Produce { reply_to, from, version, request, invalid };
+                let held = HeldRequest::Produce { reply_to, from, version, request, invalid };
                 self.verify(held, id, producer, partitions, adds, env);
             }
             None => self.replicas.on_produce_verified(reply_to, from, version, request, invalid, env),
@@ -178,10 +183,17 @@ impl DataPlane {
         // A request that the group coordinator refuses as a whole does not add its partition to the transaction.
         let is_served =
             !request.partitions.is_empty() && self.groups.check_status(&request.group.group).is_ok();
-        let is_first = self.is_first_of(partition, request.producer);
+        let is_first = self.starts_transaction(partition, request.producer);
         if is_served && is_first && asks && (adds || self.config.transactions.verifies) {
             let (id, producer) = (request.transactional_id.clone(), request.producer);
-            self.verify(Held::Offsets { asker, request, unknown }, id, producer, vec![partition], adds, env);
+            self.verify(
+                HeldRequest::Offsets { asker, request, unknown },
+                id,
+                producer,
+                vec![partition],
+                adds,
+                env,
+            );
         } else {
             self.groups.make_mut().commit_txn_offsets(asker, request, unknown, None, env);
         }
@@ -189,7 +201,7 @@ impl DataPlane {
 
     /// Returns whether this broker leads the partition and the log has no record of the producer's current transaction.
     /// The marker of the previous transaction may still be in flight.
-    fn is_first_of(&self, partition: TopicPartition, producer: ProducerIdAndEpoch) -> bool {
+    fn starts_transaction(&self, partition: TopicPartition, producer: ProducerIdAndEpoch) -> bool {
         let Some(replica) = self.replicas.partition(partition).filter(|replica| replica.is_leader()) else {
             return false;
         };
@@ -199,7 +211,7 @@ impl DataPlane {
 
     fn verify(
         &mut self,
-        held: Held,
+        held: HeldRequest,
         id: Arc<str>,
         producer: ProducerIdAndEpoch,
         partitions: Vec<TopicPartition>,
@@ -208,8 +220,9 @@ impl DataPlane {
     ) {
         let until = if adds { env.now + RETRY_FOR } else { env.now };
         let (call, not_before, ended) = (None, Time::ZERO, Vec::new());
-        let verifying = Verifying { held, id, producer, adds, partitions, call, not_before, until, ended };
-        self.with_transactions().verifications.asked.push(verifying);
+        let verification =
+            Verification { held, id, producer, adds, partitions, call, not_before, until, ended };
+        self.with_transactions().verifications.pending.push(verification);
     }
 
     /// Sends the pending verification requests that are not backing off.
@@ -217,13 +230,13 @@ impl DataPlane {
         let mut lost = Vec::new();
         let Some(transactions) = &mut self.transactions else { return };
         let (coordinator, network) = (&transactions.coordinator, &mut transactions.network);
-        for (place, asked) in transactions.verifications.asked.iter_mut().enumerate() {
-            if asked.call.is_some() || asked.not_before > env.now {
+        for (place, pending) in transactions.verifications.pending.iter_mut().enumerate() {
+            if pending.call.is_some() || pending.not_before > env.now {
                 continue;
             }
             // The backoff has ended. The request now waits only for the connection.
-            asked.not_before = Time::ZERO;
-            let partition = coordinator.partition_of(&asked.id);
+            pending.not_before = Time::ZERO;
+            let partition = coordinator.partition_of(&pending.id);
             let Some((_, node)) = self.replicas.metadata.live_leader(partition) else {
                 lost.push((place, Some(KafkaError::CoordinatorNotAvailable)));
                 continue;
@@ -246,18 +259,18 @@ impl DataPlane {
                 continue;
             }
             let request = AddPartitionsToTxnRequest {
-                transactional_id: asked.id.clone(),
-                producer: asked.producer,
-                verify_only: !asked.adds,
-                partitions: asked.partitions.clone(),
+                transactional_id: pending.id.clone(),
+                producer: pending.producer,
+                verify_only: !pending.adds,
+                partitions: pending.partitions.clone(),
             };
-            asked.call = Some(network.send(route, version, request.into(), true, env));
+            pending.call = Some(network.send(route, version, request.into(), true, env));
         }
         for (place, error) in lost.into_iter().rev() {
-            let asked = self.with_transactions().verifications.asked.remove(place);
-            let partitions = asked.partitions.iter();
+            let pending = self.with_transactions().verifications.pending.remove(place);
+            let partitions = pending.partitions.iter();
             let errors = partitions.filter_map(|partition| Some((*partition, error?))).collect();
-            self.go_on(asked, errors, env);
+            self.resume_request(pending, errors, env);
         }
     }
 
@@ -269,8 +282,8 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         let Some(transactions) = &mut self.transactions else { return };
-        let all = &mut transactions.verifications.asked;
-        let Some(place) = all.iter().position(|asked| asked.call == Some(call)) else { return };
+        let all = &mut transactions.verifications.pending;
+        let Some(place) = all.iter().position(|pending| pending.call == Some(call)) else { return };
         let errors: Vec<(TopicPartition, KafkaError)> = match answer {
             Some(answer) => {
                 let refused = answer.partitions.into_iter();
@@ -288,13 +301,18 @@ impl DataPlane {
             all[place].ended.clear();
             return;
         }
-        let asked = all.remove(place);
-        self.go_on(asked, errors, env);
+        let pending = all.remove(place);
+        self.resume_request(pending, errors, env);
     }
 
     /// Resumes the request that was waiting for verification. The partitions that failed it get an error.
-    fn go_on(&mut self, asked: Verifying, errors: Vec<(TopicPartition, KafkaError)>, env: &mut Env<'_>) {
-        let Verifying { held, ended, adds, producer, partitions, .. } = asked;
+    fn resume_request(
+        &mut self,
+        pending: Verification,
+        errors: Vec<(TopicPartition, KafkaError)>,
+        env: &mut Env<'_>,
+    ) {
+        let Verification { held, ended, adds, producer, partitions, .. } = pending;
         let mut refused = Vec::new();
         for partition in partitions {
             let log = self.replicas.partition(partition).map(|replica| &replica.log);
@@ -306,16 +324,16 @@ impl DataPlane {
                 // refused.
                 verifications.lowest.remove(&(partition, producer.0));
             }
-            let tried = sequence.map(|own| (own, verifications.tries(partition, producer, own)));
+            let tried = sequence.map(|own| (own, verifications.record_attempt(partition, producer, own)));
             let rules = &self.era.rules;
             let error = errors.iter().find(|(of, _)| *of == partition).map(|(_, error)| *error);
             let error = match (error, &held) {
                 (Some(KafkaError::NetworkException), _) => {
-                    let of_offsets = matches!(held, Held::Offsets { .. });
+                    let of_offsets = matches!(held, HeldRequest::Offsets { .. });
                     env.decide(rules.lost_verification, |rule| rule.error(of_offsets))
                 }
-                (Some(error), Held::Produce { version, .. }) => of_produce(error, *version, adds),
-                (Some(error), Held::Offsets { .. }) => of_offsets(error),
+                (Some(error), HeldRequest::Produce { version, .. }) => produce_error(error, *version, adds),
+                (Some(error), HeldRequest::Offsets { .. }) => offset_commit_error(error),
                 (None, _) if ended.contains(&partition) => {
                     env.decide(rules.ended_meanwhile, |rule| rule.error(known > Some(producer.1)))
                 }
@@ -332,11 +350,11 @@ impl DataPlane {
             refused.push((partition, error));
         }
         match held {
-            Held::Produce { reply_to, from, version, request, invalid } => {
+            HeldRequest::Produce { reply_to, from, version, request, invalid } => {
                 refused.extend(invalid);
                 self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
             }
-            Held::Offsets { asker, request, unknown } => {
+            HeldRequest::Offsets { asker, request, unknown } => {
                 let unverified = refused.first().map(|(_, error)| *error);
                 self.groups.make_mut().commit_txn_offsets(asker, request, unknown, unverified, env);
             }
@@ -345,7 +363,7 @@ impl DataPlane {
 }
 
 /// Maps a coordinator's verification error to the error in the Produce response.
-fn of_produce(error: KafkaError, version: i16, adds: bool) -> KafkaError {
+fn produce_error(error: KafkaError, version: i16, adds: bool) -> KafkaError {
     match error {
         KafkaError::InvalidTxnState | KafkaError::TransactionAbortable if version >= KNOWS_ABORTABLE => {
             KafkaError::TransactionAbortable
@@ -362,7 +380,7 @@ fn of_produce(error: KafkaError, version: i16, adds: bool) -> KafkaError {
 }
 
 /// Maps a coordinator's verification error to the error in the TxnOffsetCommit response.
-fn of_offsets(error: KafkaError) -> KafkaError {
+fn offset_commit_error(error: KafkaError) -> KafkaError {
     match error {
         KafkaError::ProducerFenced => KafkaError::InvalidProducerEpoch,
         KafkaError::NotCoordinator | KafkaError::UnknownTopicOrPartition => {

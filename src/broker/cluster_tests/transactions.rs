@@ -154,7 +154,7 @@ fn a_new_coordinator_loads_the_transaction_and_fences_the_old_producer() {
         let next = cluster.init(second);
         assert_eq!(next, Ok((producer.0, 2)), "{release}");
         assert!(cluster.write(producer, false).is_err(), "{release}: the old producer is fenced");
-        let state_changes = cluster.said(second, "StateChanged");
+        let state_changes = cluster.note_count(second, "StateChanged");
         assert!(state_changes >= 3, "{release}: PrepareAbort, CompleteAbort, and the new producer's epoch");
     }
 }

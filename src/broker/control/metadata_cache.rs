@@ -24,11 +24,11 @@ pub const LEADER_DURING_DELETE: BrokerId = BrokerId(-2);
 /// A broker's cache of cluster metadata. Clones of a broker share the data until the next UpdateMetadata.
 #[derive(Clone, Debug, Default)]
 pub struct MetadataCache {
-    told: Arc<Told>,
+    snapshot: Arc<MetadataSnapshot>,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Told {
+struct MetadataSnapshot {
     topics: BTreeMap<Topic, BTreeMap<i32, LeaderAndIsrPartition>>,
     topic_ids: BTreeMap<Topic, TopicId>,
     live: Vec<(BrokerId, NodeId)>,
@@ -39,79 +39,80 @@ struct Told {
 impl MetadataCache {
     /// Applies an UpdateMetadata request to the cache.
     pub fn update(&mut self, request: UpdateMetadataRequest) {
-        let told = Arc::make_mut(&mut self.told);
-        told.controller = (request.controller.0 >= 0).then_some(request.controller);
-        told.live = request.live_brokers;
-        told.racks = request.racks;
-        told.live.sort_unstable_by_key(|(broker, _)| *broker);
+        let snapshot = Arc::make_mut(&mut self.snapshot);
+        snapshot.controller = (request.controller.0 >= 0).then_some(request.controller);
+        snapshot.live = request.live_brokers;
+        snapshot.racks = request.racks;
+        snapshot.live.sort_unstable_by_key(|(broker, _)| *broker);
         for state in request.partitions {
             let (topic, number) = (state.partition.topic, state.partition.partition);
             if state.leader != LEADER_DURING_DELETE {
-                told.topics.entry(topic).or_default().insert(number, state);
-            } else if let Some(partitions) = told.topics.get_mut(&topic) {
+                snapshot.topics.entry(topic).or_default().insert(number, state);
+            } else if let Some(partitions) = snapshot.topics.get_mut(&topic) {
                 partitions.remove(&number);
                 if partitions.is_empty() {
-                    told.topics.remove(&topic);
-                    told.topic_ids.remove(&topic);
+                    snapshot.topics.remove(&topic);
+                    snapshot.topic_ids.remove(&topic);
                 }
             }
         }
-        told.topic_ids
-            .extend(request.topic_ids.into_iter().filter(|(topic, _)| told.topics.contains_key(topic)));
+        snapshot
+            .topic_ids
+            .extend(request.topic_ids.into_iter().filter(|(topic, _)| snapshot.topics.contains_key(topic)));
     }
 
     /// Returns whether the cache contains this partition.
     pub fn contains(&self, partition: TopicPartition) -> bool {
-        let known = self.told.topics.get(&partition.topic);
+        let known = self.snapshot.topics.get(&partition.topic);
         known.is_some_and(|partitions| partitions.contains_key(&partition.partition))
     }
 
     /// The id of a topic, if the controller has sent one.
     pub(in crate::broker) fn topic_id(&self, topic: Topic) -> Option<TopicId> {
-        self.told.topic_ids.get(&topic).copied()
+        self.snapshot.topic_ids.get(&topic).copied()
     }
 
     /// Returns the partition count of a topic, if the cache contains the topic.
     pub fn partitions_of(&self, topic: Topic) -> Option<i32> {
-        self.told.topics.get(&topic).map(|partitions| partitions.len() as i32)
+        self.snapshot.topics.get(&topic).map(|partitions| partitions.len() as i32)
     }
 
     /// Returns the id and address of a partition's leader, if the leader is a live broker.
     pub fn live_leader(&self, partition: TopicPartition) -> Option<(BrokerId, NodeId)> {
-        let leader = self.told.topics.get(&partition.topic)?.get(&partition.partition)?.leader;
+        let leader = self.snapshot.topics.get(&partition.topic)?.get(&partition.partition)?.leader;
         Some((leader, self.live_broker(leader)?))
     }
 
     /// Returns the cached leader and leader epoch of a partition.
     pub fn leader_and_epoch(&self, partition: TopicPartition) -> Option<(BrokerId, crate::ids::LeaderEpoch)> {
-        let state = self.told.topics.get(&partition.topic)?.get(&partition.partition)?;
+        let state = self.snapshot.topics.get(&partition.topic)?.get(&partition.partition)?;
         Some((state.leader, state.leader_epoch))
     }
 
     /// Returns the number of live brokers.
     pub fn live_count(&self) -> usize {
-        self.told.live.len()
+        self.snapshot.live.len()
     }
 
     /// Returns the ids and addresses of the live brokers.
     pub fn live(&self) -> &[(BrokerId, NodeId)] {
-        &self.told.live
+        &self.snapshot.live
     }
 
     /// Returns the address of a broker, if it is live.
     pub fn live_broker(&self, broker: BrokerId) -> Option<NodeId> {
-        let live = &self.told.live;
+        let live = &self.snapshot.live;
         live.binary_search_by_key(&broker, |(known, _)| *known).ok().map(|index| live[index].1)
     }
 
     /// Returns whether a live broker is in this rack.
     pub fn is_in_rack(&self, broker: BrokerId, rack: &str) -> bool {
-        self.told.racks.iter().any(|(known, of)| *known == broker && **of == *rack)
+        self.snapshot.racks.iter().any(|(known, of)| *known == broker && **of == *rack)
     }
 
     /// Returns the id and address of the controller, if it is a live broker.
     pub fn controller(&self) -> Option<(BrokerId, NodeId)> {
-        let controller = self.told.controller?;
+        let controller = self.snapshot.controller?;
         Some((controller, self.live_broker(controller)?))
     }
 
@@ -126,23 +127,23 @@ impl MetadataCache {
     ) -> MetadataResponse {
         let error = rules.leaderless_error.error(version, self.live_broker(itself).is_some());
         let topics = match &request.topics {
-            None => self.told.topics.keys().map(|topic| self.topic(*topic, error, rules)).collect(),
+            None => self.snapshot.topics.keys().map(|topic| self.topic(*topic, error, rules)).collect(),
             Some(named) => named.iter().map(|topic| self.topic(*topic, error, rules)).collect(),
         };
         MetadataResponse {
-            brokers: self.told.live.clone(),
-            racks: self.told.racks.clone(),
-            controller: self.told.controller,
+            brokers: self.snapshot.live.clone(),
+            racks: self.snapshot.racks.clone(),
+            controller: self.snapshot.controller,
             topics,
         }
     }
 
     fn topic(&self, topic: Topic, leaderless: KafkaError, rules: &Rules) -> TopicMetadata {
-        let partitions = match self.told.topics.get(&topic) {
+        let partitions = match self.snapshot.topics.get(&topic) {
             None => Err(KafkaError::UnknownTopicOrPartition),
             Some(known) => Ok(known.values().map(|state| self.partition(state, leaderless, rules)).collect()),
         };
-        TopicMetadata { topic, topic_id: self.told.topic_ids.get(&topic).copied(), partitions }
+        TopicMetadata { topic, topic_id: self.snapshot.topic_ids.get(&topic).copied(), partitions }
     }
 
     fn partition(
@@ -192,7 +193,7 @@ mod tests {
         }
     }
 
-    fn told(live: &[i32], partitions: Vec<LeaderAndIsrPartition>) -> UpdateMetadataRequest {
+    fn update_request(live: &[i32], partitions: Vec<LeaderAndIsrPartition>) -> UpdateMetadataRequest {
         UpdateMetadataRequest {
             controller: BrokerId(1),
             controller_epoch: ControllerEpoch(1),
@@ -208,16 +209,16 @@ mod tests {
     fn a_leader_that_is_not_live_is_not_available() {
         let orders = TopicPartition::new("orders", 0);
         let mut cache = MetadataCache::default();
-        cache.update(told(&[2, 1], vec![state(orders, 2, 4)]));
+        cache.update(update_request(&[2, 1], vec![state(orders, 2, 4)]));
         let all = MetadataRequest { topics: None };
-        let heard = answer(&cache, &all, Release::new(2, 7, 0));
-        assert_eq!(heard.brokers, [(BrokerId(1), NodeId(1)), (BrokerId(2), NodeId(2))]);
-        let partition = &heard.topics[0].partitions.as_ref().expect("known")[0];
+        let response = answer(&cache, &all, Release::new(2, 7, 0));
+        assert_eq!(response.brokers, [(BrokerId(1), NodeId(1)), (BrokerId(2), NodeId(2))]);
+        let partition = &response.topics[0].partitions.as_ref().expect("known")[0];
         assert_eq!((partition.leader, partition.leader_epoch), (Some(BrokerId(2)), Some(LeaderEpoch(4))));
 
-        cache.update(told(&[1], vec![]));
-        let heard = answer(&cache, &all, Release::new(2, 7, 0));
-        let partition = &heard.topics[0].partitions.as_ref().expect("known")[0];
+        cache.update(update_request(&[1], vec![]));
+        let response = answer(&cache, &all, Release::new(2, 7, 0));
+        let partition = &response.topics[0].partitions.as_ref().expect("known")[0];
         assert_eq!((partition.leader, partition.error), (None, Some(KafkaError::LeaderNotAvailable)));
         assert_eq!((partition.isr.len(), partition.leader_epoch), (2, Some(LeaderEpoch(4))));
         let older = answer(&cache, &all, Release::new(2, 6, 3));
@@ -230,8 +231,8 @@ mod tests {
     fn a_topic_that_is_deleted_becomes_unknown() {
         let orders = TopicPartition::new("orders", 0);
         let mut cache = MetadataCache::default();
-        cache.update(told(&[1, 2], vec![state(orders, 2, 4)]));
-        cache.update(told(&[1, 2], vec![state(orders, LEADER_DURING_DELETE.0, 4)]));
+        cache.update(update_request(&[1, 2], vec![state(orders, 2, 4)]));
+        cache.update(update_request(&[1, 2], vec![state(orders, LEADER_DURING_DELETE.0, 4)]));
         let release = Release::new(2, 3, 0);
         assert!(answer(&cache, &MetadataRequest { topics: None }, release).topics.is_empty());
         let named = answer(&cache, &MetadataRequest { topics: Some(vec![orders.topic]) }, release);
@@ -242,9 +243,9 @@ mod tests {
     fn the_controller_is_returned_only_while_it_is_live() {
         let mut cache = MetadataCache::default();
         assert_eq!(cache.controller(), None);
-        cache.update(told(&[1], vec![]));
+        cache.update(update_request(&[1], vec![]));
         assert_eq!(cache.controller(), Some((BrokerId(1), NodeId(1))));
-        cache.update(told(&[2], vec![]));
+        cache.update(update_request(&[2], vec![]));
         assert_eq!(cache.controller(), None);
     }
 }

@@ -72,9 +72,9 @@ impl ControlPlane {
     }
 
     /// Makes the KRaft controller in this process, if there is one, treat the broker on `node` as dead.
-    pub fn give_up(&mut self, node: NodeId, env: &mut Env<'_>) {
+    pub fn expire_session(&mut self, node: NodeId, env: &mut Env<'_>) {
         if let ControlPlane::KRaft(control) = self {
-            control.give_up(node, env);
+            control.expire_session(node, env);
         }
     }
 

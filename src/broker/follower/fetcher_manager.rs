@@ -127,7 +127,7 @@ impl FetcherManager {
 
     /// Returns whether a fetcher is blocked waiting for the process to exit (rule `halting-follower`).
     pub(in crate::broker) fn is_exiting(&self) -> bool {
-        self.fetchers.iter().any(|fetcher| fetcher.exits)
+        self.fetchers.iter().any(|fetcher| fetcher.is_exiting)
     }
 
     /// Shuts down all fetchers when the broker stops.

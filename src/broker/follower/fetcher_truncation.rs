@@ -5,7 +5,7 @@
 
 use crate::broker::follower::fetch_state::{FetchState, FetchStates, Phase};
 use crate::broker::follower::fetcher_manager::Calls;
-use crate::broker::follower::replica_fetcher::{Connection, ErrandKind, ReplicaFetcher, Versions};
+use crate::broker::follower::replica_fetcher::{Connection, ReplicaFetcher, RequestKind, Versions};
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::era::Era;
 use crate::error::KafkaError;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 /// Finding the truncation offset from leader epochs.
 impl ReplicaFetcher {
-    pub(in crate::broker) fn ask_epoch_ends(
+    pub(in crate::broker) fn request_epoch_ends(
         &mut self,
         versions: Versions,
         calls: &mut Calls,
@@ -40,7 +40,7 @@ impl ReplicaFetcher {
         for state in waiting {
             let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
             let newest = replica.log.latest_epoch();
-            let questions = versions.questions.is_some();
+            let questions = versions.epoch_end.is_some();
             match truncation::begin(rules.truncation, rules.empty_epoch_cache, newest, questions, finds) {
                 Beginning::Ask(epoch) => asked.push((state.partition, epoch, state.epoch)),
                 Beginning::CutAtHighWatermark => {
@@ -49,7 +49,7 @@ impl ReplicaFetcher {
                         _ => Decided::by(rules.truncation),
                     };
                     let to = state.offset.min(replica.log.end_offset());
-                    self.cut_to(state, to, Phase::Fetching, decided, replicas, env);
+                    self.truncate_to(state, to, Phase::Fetching, decided, replicas, env);
                 }
                 Beginning::Fetch => {
                     let offset = replica.log.end_offset();
@@ -58,7 +58,7 @@ impl ReplicaFetcher {
                 }
             }
         }
-        let Some(version) = versions.questions.filter(|_| !asked.is_empty()) else { return };
+        let Some(version) = versions.epoch_end.filter(|_| !asked.is_empty()) else { return };
         let leader = self.leader;
         for (partition, epoch, _) in &asked {
             env.note(|| Note::Replica(*partition, ReplicaNote::AskedEpochEnd { leader, epoch: *epoch }));
@@ -70,7 +70,7 @@ impl ReplicaFetcher {
         });
         let request =
             OffsetsForLeaderEpochRequest { replica: self.config.id, partitions: questions.collect() };
-        self.send(ErrandKind::Questions(asked), version, request.into(), calls, env);
+        self.send(RequestKind::EpochEnds(asked), version, request.into(), calls, env);
     }
 
     pub(in crate::broker) fn on_epoch_ends(
@@ -82,9 +82,10 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         let leader = self.leader;
-        for (partition, epoch, asked_in) in asked.iter().copied() {
+        for (partition, epoch, requested_epoch) in asked.iter().copied() {
             let Some(state) = self.partitions.get(partition) else { continue };
-            let counts = stale_epoch_answer::counts(era.rules.stale_epoch_answer, asked_in, state.epoch);
+            let counts =
+                stale_epoch_answer::counts(era.rules.stale_epoch_answer, requested_epoch, state.epoch);
             if state.phase != Phase::Truncating || !counts {
                 continue;
             }
@@ -98,8 +99,8 @@ impl ReplicaFetcher {
                 Note::Replica(partition, ReplicaNote::ToldEpochEnd { leader, asked: epoch, answer: told })
             });
             match told {
-                Ok(end) => self.cut(partition, end, false, era, replicas, env),
-                Err(KafkaError::FencedLeaderEpoch) => self.on_fenced(partition, asked_in, era, env),
+                Ok(end) => self.truncate_to_epoch_end(partition, end, false, era, replicas, env),
+                Err(KafkaError::FencedLeaderEpoch) => self.on_fenced(partition, requested_epoch, era, env),
                 Err(_) => self.delay(partition, env.now),
             }
         }
@@ -107,7 +108,7 @@ impl ReplicaFetcher {
 
     /// Truncates the log according to the leader's epoch end offset. `diverging` is true if that came in a Fetch
     /// response.
-    pub(in crate::broker) fn cut(
+    pub(in crate::broker) fn truncate_to_epoch_end(
         &mut self,
         partition: TopicPartition,
         answer: EpochEndOffset,
@@ -131,10 +132,10 @@ impl ReplicaFetcher {
         let to = if planted.cuts_one_short() { replica.log.end_offset().min(to + 1) } else { to };
         let fetches = truncation::fetches_after_cut(rule, cut, diverging);
         let phase = if fetches { Phase::Fetching } else { Phase::Truncating };
-        self.cut_to(state, to, phase, Decided::by(rule), replicas, env);
+        self.truncate_to(state, to, phase, Decided::by(rule), replicas, env);
     }
 
-    pub(in crate::broker) fn cut_to(
+    pub(in crate::broker) fn truncate_to(
         &mut self,
         state: FetchState,
         to: Offset,
@@ -144,14 +145,19 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         match replicas.truncate(state.partition, to, decided, env) {
-            Ok(()) => self.go_on(state, phase, replicas),
+            Ok(()) => self.resume_at_log_end(state, phase, replicas),
             // The partition has failed. It is not fetched until the controller sends a new state.
             Err(_) => self.partitions.remove(state.partition),
         }
     }
 
     /// Puts the partition into `phase`, starting from its current log end offset.
-    pub(in crate::broker) fn go_on(&mut self, state: FetchState, phase: Phase, replicas: &ReplicaManager) {
+    pub(in crate::broker) fn resume_at_log_end(
+        &mut self,
+        state: FetchState,
+        phase: Phase,
+        replicas: &ReplicaManager,
+    ) {
         let log = &replicas.partition(state.partition).expect("a fetched partition is hosted").log;
         let (offset, last_fetched_epoch) = (log.end_offset(), log.latest_epoch());
         self.partitions.put(FetchState { offset, last_fetched_epoch, phase, ..state });
@@ -160,10 +166,10 @@ impl ReplicaFetcher {
 
 /// Handling of OFFSET_OUT_OF_RANGE.
 impl ReplicaFetcher {
-    pub(in crate::broker) fn ask_offset(
+    pub(in crate::broker) fn request_offset(
         &mut self,
         query: OffsetQuery,
-        kind: ErrandKind,
+        kind: RequestKind,
         versions: Versions,
         calls: &mut Calls,
         env: &mut Env<'_>,
@@ -178,7 +184,7 @@ impl ReplicaFetcher {
 
     pub(in crate::broker) fn on_offset(
         &mut self,
-        kind: &ErrandKind,
+        kind: &RequestKind,
         response: &ListOffsetsResponse,
         calls: &mut Calls,
         replicas: &mut ReplicaManager,
@@ -205,14 +211,14 @@ impl ReplicaFetcher {
         let (rule, overtaken) = (era.rules.follower_out_of_range, era.rules.overtaken_follower);
         let replica = replicas.partition(partition).expect("a fetched partition is hosted");
         let end = replica.log.end_offset();
-        if let ErrandKind::LeaderStart = kind {
+        if let RequestKind::LeaderStart = kind {
             self.out_of_range.remove(0);
             match overtaken_follower::decide(overtaken, listed, end) {
-                Restart::Continue => self.go_on(state, Phase::Fetching, replicas),
+                Restart::Continue => self.resume_at_log_end(state, Phase::Fetching, replicas),
                 Restart::StartAt(start) => {
                     match replicas.truncate_fully_and_start_at(partition, start, Decided::by(overtaken), env)
                     {
-                        Ok(()) => self.go_on(state, Phase::Fetching, replicas),
+                        Ok(()) => self.resume_at_log_end(state, Phase::Fetching, replicas),
                         Err(_) => self.partitions.remove(partition),
                     }
                 }
@@ -221,8 +227,8 @@ impl ReplicaFetcher {
         }
         match follower_out_of_range::decide(rule, listed, end, replica.log.config().unclean_leader_election) {
             OutOfRange::Halt if env.decide(era.rules.halting_follower, |rule| rule.hangs()) => {
-                self.ended = true;
-                self.exits = true;
+                self.is_dead = true;
+                self.is_exiting = true;
             }
             OutOfRange::Halt => {
                 self.out_of_range.clear();
@@ -231,11 +237,17 @@ impl ReplicaFetcher {
             }
             OutOfRange::TruncateTo(to) => {
                 self.out_of_range.remove(0);
-                self.cut_to(state, to, Phase::Fetching, Decided::by(rule), replicas, env);
+                self.truncate_to(state, to, Phase::Fetching, Decided::by(rule), replicas, env);
             }
             OutOfRange::AskLeaderStart => {
                 if let Connection::Connected(versions) = self.connection {
-                    self.ask_offset(OffsetQuery::Earliest, ErrandKind::LeaderStart, versions, calls, env);
+                    self.request_offset(
+                        OffsetQuery::Earliest,
+                        RequestKind::LeaderStart,
+                        versions,
+                        calls,
+                        env,
+                    );
                 }
             }
         }

@@ -23,6 +23,9 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// If a batch cannot be appended. Earlier batches stay appended. After a disk failure the broker exits.
+    ///
+    /// # Panics
+    /// If the replica is the leader.
     pub fn follower_append(
         &mut self,
         tp: TopicPartition,
@@ -34,9 +37,9 @@ impl ReplicaManager {
     ) -> Result<(), LogError> {
         if let Some(first) = batches.first() {
             self.check_sizes(tp, batches)?;
-            let fits = self.make_fit(tp, first, env);
+            let fits = self.handle_overlapping_batch(tp, first, env);
             if fits.is_err() {
-                return self.end_log_work(fits, env);
+                return self.finish_log_operation(fits, env);
             }
         }
         let Some(partition) = self.partitions.get_mut(tp) else { return Ok(()) };
@@ -47,9 +50,13 @@ impl ReplicaManager {
             && !self.era.rules.planted.takes_any_high_watermark()
             && leader_log_start.is_none_or(|start| start <= partition.log.start_offset())
         {
-            return self.end_log_work(Ok(()), env);
+            return self.finish_log_operation(Ok(()), env);
         }
         let partition = Arc::make_mut(partition);
+        assert!(
+            !partition.is_leader(),
+            "{tp}: a leader cannot append fetched records or take a high watermark"
+        );
         partition.lost_high_watermark = false;
         let mut appended = Ok(());
         let mut count = 0;
@@ -75,7 +82,7 @@ impl ReplicaManager {
         } else {
             partition.log.end_offset()
         };
-        let rose = learns && learn_high_watermark(partition, leader_high_watermark, bound, env);
+        let rose = learns && update_high_watermark(partition, leader_high_watermark, bound, env);
         let may_rise = |start: &Offset| *start <= partition.high_watermark && !planted.learns_no_log_start();
         if let (Ok(()), Some(start)) = (appended, leader_log_start.filter(may_rise)) {
             appended = self.raise_log_start(tp, start, leader, None, env);
@@ -83,7 +90,7 @@ impl ReplicaManager {
         if rose && self.era.rules.follower_reads.replication_wakes() {
             self.complete_fetches(tp, env);
         }
-        self.end_log_work(appended, env)
+        self.finish_log_operation(appended, env)
     }
 
     /// Checks the size of all batches before any is appended.
@@ -95,7 +102,7 @@ impl ReplicaManager {
     }
 
     /// Handles a batch that starts below the log end offset: restarts the log at that batch, or returns an error.
-    fn make_fit(
+    fn handle_overlapping_batch(
         &mut self,
         tp: TopicPartition,
         batch: &RecordBatch,
@@ -112,8 +119,8 @@ impl ReplicaManager {
             Misfit::End => Err(LogError::NotNext),
             Misfit::StartAt(at) => {
                 let log = &mut Arc::make_mut(partition).log;
-                let cut = log.truncate_fully_and_start_at(at, &mut *env.disk).map(|()| Vec::new());
-                self.after_cut(tp, from, cut, Decided::by(rule), env)
+                let truncated = log.truncate_fully_and_start_at(at, &mut *env.disk).map(|()| Vec::new());
+                self.after_truncation(tp, from, truncated, Decided::by(rule), env)
             }
         }
     }
@@ -123,6 +130,9 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// If the disk failed. The broker then exits.
+    ///
+    /// # Panics
+    /// If the replica is the leader.
     pub fn truncate(
         &mut self,
         tp: TopicPartition,
@@ -136,9 +146,9 @@ impl ReplicaManager {
         let trims = truncate_at_log_end::trims_epochs(self.era.rules.truncate_at_log_end);
         let Some(partition) = self.partitions.get_mut(tp).map(Arc::make_mut) else { return Ok(()) };
         let from = partition.log.end_offset();
-        let cut = partition.log.truncate_to(to, trims, &mut *env.disk);
-        let done = self.after_cut(tp, from, cut, decided, env);
-        self.end_log_work(done, env)
+        let truncated = partition.log.truncate_to(to, trims, &mut *env.disk);
+        let done = self.after_truncation(tp, from, truncated, decided, env);
+        self.finish_log_operation(done, env)
     }
 
     /// Empties a follower's log and restarts it at `at`. Used when the leader's log starts beyond the follower's log
@@ -146,6 +156,9 @@ impl ReplicaManager {
     ///
     /// # Errors
     /// If the disk failed. The broker then exits.
+    ///
+    /// # Panics
+    /// If the replica is the leader.
     pub fn truncate_fully_and_start_at(
         &mut self,
         tp: TopicPartition,
@@ -156,25 +169,26 @@ impl ReplicaManager {
         let Some(partition) = self.partitions.get_mut(tp).map(Arc::make_mut) else { return Ok(()) };
         let (from, start) = (partition.log.end_offset(), partition.log.start_offset());
         partition.lost_high_watermark = self.era.rules.emptied_log.loses(partition.high_watermark, at);
-        let cut = partition.log.truncate_to(start, true, &mut *env.disk).and_then(|dropped| {
+        let truncated = partition.log.truncate_to(start, true, &mut *env.disk).and_then(|dropped| {
             partition.log.truncate_fully_and_start_at(at, &mut *env.disk)?;
             Ok(dropped)
         });
-        let done = self.after_cut(tp, from, cut, decided, env);
-        self.end_log_work(done, env)
+        let done = self.after_truncation(tp, from, truncated, decided, env);
+        self.finish_log_operation(done, env)
     }
 
-    fn after_cut(
+    fn after_truncation(
         &mut self,
         tp: TopicPartition,
         from: Offset,
-        cut: Result<Vec<RecordBatch>, LogError>,
+        truncated: Result<Vec<RecordBatch>, LogError>,
         decided: Decided,
         env: &mut Env<'_>,
     ) -> Result<(), LogError> {
-        let dropped = cut?;
+        let dropped = truncated?;
         let partition =
             self.partitions.get_mut(tp).map(Arc::make_mut).expect("a truncated partition is hosted");
+        assert!(!partition.is_leader(), "{tp}: a leader cannot truncate its log");
         partition.high_watermark = partition.bounded(partition.high_watermark);
         let to = partition.log.end_offset();
         let shorter = !dropped.is_empty() || to != from;
@@ -190,17 +204,21 @@ impl ReplicaManager {
         Ok(())
     }
 
-    fn end_log_work(&mut self, done: Result<(), LogError>, env: &mut Env<'_>) -> Result<(), LogError> {
+    fn finish_log_operation(
+        &mut self,
+        done: Result<(), LogError>,
+        env: &mut Env<'_>,
+    ) -> Result<(), LogError> {
         if let Err(LogError::Disk(_)) = done {
             self.fail();
         }
-        self.settle(env);
+        self.exit_if_failed(env);
         done
     }
 }
 
 /// Sets a follower's high watermark to the leader's, limited to `bound`. Returns whether it increased.
-fn learn_high_watermark(
+fn update_high_watermark(
     partition: &mut Partition,
     leaders: Offset,
     bound: Offset,

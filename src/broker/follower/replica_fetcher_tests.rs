@@ -27,43 +27,43 @@ fn batch(offset: i64, epoch: i32) -> RecordBatch {
 }
 
 /// A follower with its fetchers, and the requests that they sent last.
-struct Desk {
+struct Fixture {
     era: Era,
     replicas: ReplicaManager,
     fetchers: FetcherManager,
     topic: TopicConfig,
     env: TestEnv,
     call: Option<CallId>,
-    said: Vec<String>,
+    actions: Vec<String>,
 }
 
-impl Desk {
-    fn with(era: Era, settings: &[(&str, &str)]) -> Desk {
+impl Fixture {
+    fn with(era: Era, settings: &[(&str, &str)]) -> Fixture {
         let settings: Vec<_> =
             settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let config = Arc::new(BrokerConfig::new(&era, OWN, &settings).expect("settings"));
         let shared = Arc::new(era.clone());
-        let mut desk = Desk {
+        let mut fixture = Fixture {
             replicas: ReplicaManager::new(&config, &shared),
             fetchers: FetcherManager::new(&config, &shared, 3),
             topic: config.topic_defaults.clone(),
             env: TestEnv::new(),
             call: None,
-            said: Vec::new(),
+            actions: Vec::new(),
             era,
         };
-        desk.replicas.load(&mut desk.env.env()).expect("an empty disk");
-        desk
+        fixture.replicas.load(&mut fixture.env.env()).expect("an empty disk");
+        fixture
     }
 
-    fn new(release: &str) -> Desk {
-        Desk::with(Era::parse(release).expect("a release"), &[])
+    fn new(release: &str) -> Fixture {
+        Fixture::with(Era::parse(release).expect("a release"), &[])
     }
 
     /// Creates a follower replica with this high watermark and one record per entry of `log` (the record's epoch), and
     /// starts fetching.
     fn follows(&mut self, partition: &str, log: &[i32], high_watermark: i64, epoch: i32) {
-        self.is_told(partition, epoch - 1);
+        self.make_follower(partition, epoch - 1);
         let tp = TopicPartition::parse(partition).expect("a partition");
         let batches: Vec<_> =
             log.iter().enumerate().map(|(offset, epoch)| batch(offset as i64, *epoch)).collect();
@@ -72,7 +72,7 @@ impl Desk {
         self.starts(partition, epoch);
     }
 
-    fn is_told(&mut self, partition: &str, epoch: i32) {
+    fn make_follower(&mut self, partition: &str, epoch: i32) {
         let state = LeaderAndIsrPartition {
             partition: TopicPartition::parse(partition).expect("a partition"),
             controller_epoch: ControllerEpoch(1),
@@ -92,7 +92,7 @@ impl Desk {
 
     /// Applies a new leader epoch from the controller, and restarts the partition's fetcher.
     fn starts(&mut self, partition: &str, epoch: i32) {
-        self.is_told(partition, epoch);
+        self.make_follower(partition, epoch);
         let partition = TopicPartition::parse(partition).expect("a partition");
         self.fetchers.remove(partition);
         let to_fetch = ToFetch { partition, leader: LEADER, node: NodeId(2), epoch: LeaderEpoch(epoch) };
@@ -103,13 +103,13 @@ impl Desk {
     fn note_effects(&mut self) {
         for effect in std::mem::take(&mut self.env.effects) {
             match effect {
-                Effect::Connect { .. } => self.said.push("connect".to_owned()),
-                Effect::Disconnect { .. } => self.said.push("disconnect".to_owned()),
-                Effect::Exit(reason) => self.said.push(format!("EXIT {reason:?}")),
+                Effect::Connect { .. } => self.actions.push("connect".to_owned()),
+                Effect::Disconnect { .. } => self.actions.push("disconnect".to_owned()),
+                Effect::Exit(reason) => self.actions.push(format!("EXIT {reason:?}")),
                 Effect::Note(_) => {}
                 Effect::Send { call, request, .. } => {
                     self.call = Some(call);
-                    self.said.push(describe(&request));
+                    self.actions.push(describe(&request));
                 }
                 other => panic!("{other:?}"),
             }
@@ -117,8 +117,8 @@ impl Desk {
     }
 
     /// Returns the fetchers' effects since the last call, as text.
-    fn said(&mut self) -> String {
-        std::mem::take(&mut self.said).join("; ")
+    fn actions(&mut self) -> String {
+        std::mem::take(&mut self.actions).join("; ")
     }
 
     fn channel(&mut self, event: ChannelEvent) {
@@ -132,14 +132,14 @@ impl Desk {
 
     fn connected_to(&mut self, peer: Era) -> String {
         self.channel(ChannelEvent::Connected { peer, transaction_version: 0 });
-        self.said()
+        self.actions()
     }
 
     fn answer(&mut self, answer: Result<Response, Disconnected>) -> String {
         let call = self.call.take().expect("a request is in flight");
         self.fetchers.on_answer(call, answer, &mut self.replicas, &mut self.env.env());
         self.note_effects();
-        self.said()
+        self.actions()
     }
 
     fn epoch_end(&mut self, partition: &str, epoch: i32, end: i64) -> String {
@@ -164,7 +164,7 @@ impl Desk {
         self.env.now = self.fetchers.deadline().expect("something to wait for");
         self.fetchers.on_wake(&mut self.replicas, &mut self.env.env());
         self.note_effects();
-        format!("{} ms: {}", self.env.now.since(before).millis(), self.said())
+        format!("{} ms: {}", self.env.now.since(before).millis(), self.actions())
     }
 
     /// The epochs of a replica's records.
@@ -222,10 +222,10 @@ fn refused(partition: &str, error: KafkaError) -> FetchedPartition {
 fn the_first_request_of_a_follower_in_each_era() {
     let mut table = String::new();
     for release in ["0.10.2", "0.11.0", "1.1", "2.0", "2.1", "2.7", "2.8", "3.0"] {
-        let mut desk = Desk::new(release);
-        desk.follows("t-0", &[0, 0, 1], 1, 3);
-        assert_eq!(desk.said(), "connect");
-        table += &format!("{release}: {}\n", desk.connected());
+        let mut fixture = Fixture::new(release);
+        fixture.follows("t-0", &[0, 0, 1], 1, 3);
+        assert_eq!(fixture.actions(), "connect");
+        table += &format!("{release}: {}\n", fixture.connected());
     }
     let expected = "\
 0.10.2: Fetch t-0@3 e- last -
@@ -243,35 +243,35 @@ fn the_first_request_of_a_follower_in_each_era() {
 #[test]
 fn a_follower_without_epochs_still_requests_the_epoch_end_up_to_2_0() {
     for (release, expected) in [("1.1", "EpochEnd t-0 e-1"), ("2.4", "Fetch t-0@0 e3 last -")] {
-        let mut desk = Desk::new(release);
-        desk.follows("t-0", &[], 0, 3);
-        desk.said();
-        assert_eq!(desk.connected(), expected, "{release}");
+        let mut fixture = Fixture::new(release);
+        fixture.follows("t-0", &[], 0, 3);
+        fixture.actions();
+        assert_eq!(fixture.connected(), expected, "{release}");
     }
 }
 
 #[test]
 fn kip_279_needs_two_requests_and_kip_101_diverges() {
     // The leader's log is 0 1 3; epoch 2 never reached it.
-    let mut old = Desk::new("1.1");
+    let mut old = Fixture::new("1.1");
     old.follows("t-0", &[0, 2, 2], 1, 3);
-    old.said();
+    old.actions();
     assert_eq!(old.connected(), "EpochEnd t-0 e2");
     assert_eq!(old.epoch_end("t-0", 1, 2), "Fetch t-0@2 e- last -");
     assert_eq!(old.log("t-0"), "0 2");
 
-    let mut new = Desk::new("2.0");
+    let mut new = Fixture::new("2.0");
     new.follows("t-0", &[0, 2, 2], 1, 3);
-    new.said();
+    new.actions();
     assert_eq!(new.connected(), "EpochEnd t-0 e2");
     assert_eq!(new.epoch_end("t-0", 1, 2), "", "the fetch step finds no partition to fetch");
     assert_eq!(new.wake(), "1000 ms: EpochEnd t-0 e0");
     assert_eq!(new.epoch_end("t-0", 0, 1), "Fetch t-0@1 e- last -");
     assert_eq!(new.log("t-0"), "0");
 
-    let mut newest = Desk::new("2.8");
+    let mut newest = Fixture::new("2.8");
     newest.follows("t-0", &[0, 2, 2], 1, 3);
-    newest.said();
+    newest.actions();
     assert_eq!(newest.connected(), "Fetch t-0@3 e3 last 2");
     let diverging_epoch = Some(DivergingEpoch { epoch: LeaderEpoch(1), end_offset: Offset(2) });
     let diverged = FetchedPartition { diverging_epoch, ..part("t-0", 1, vec![]) };
@@ -281,202 +281,202 @@ fn kip_279_needs_two_requests_and_kip_101_diverges() {
 
 #[test]
 fn a_leader_too_old_to_find_divergence_gets_offsets_for_leader_epoch() {
-    let mut desk = Desk::new("3.0");
-    desk.follows("t-0", &[0, 0], 1, 3);
-    desk.said();
-    assert_eq!(desk.connected_to(Era::parse("2.6").expect("a release")), "EpochEnd t-0 e0");
-    let mut desk = Desk::new("1.1");
-    desk.follows("t-0", &[0, 0], 1, 3);
-    desk.said();
-    assert_eq!(desk.connected_to(Era::parse("0.10.2").expect("a release")), "Fetch t-0@1 e- last -");
-    assert_eq!(desk.log("t-0"), "0");
+    let mut fixture = Fixture::new("3.0");
+    fixture.follows("t-0", &[0, 0], 1, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected_to(Era::parse("2.6").expect("a release")), "EpochEnd t-0 e0");
+    let mut fixture = Fixture::new("1.1");
+    fixture.follows("t-0", &[0, 0], 1, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected_to(Era::parse("0.10.2").expect("a release")), "Fetch t-0@1 e- last -");
+    assert_eq!(fixture.log("t-0"), "0");
 }
 
 #[test]
 fn fetched_batches_are_appended_and_the_fetch_offset_advances() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("t-0", &[0], 0, 3);
-    desk.said();
-    desk.connected();
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("t-0", &[0], 0, 3);
+    fixture.actions();
+    fixture.connected();
     let records = vec![batch(1, 0), batch(2, 3)];
-    assert_eq!(desk.fetched(vec![part("t-0", 2, records)]), "Fetch t-0@3 e3 last 3");
-    assert_eq!(desk.log("t-0"), "0 0 3");
-    let replica = desk.replicas.partition(TopicPartition::new("t", 0)).expect("hosted");
+    assert_eq!(fixture.fetched(vec![part("t-0", 2, records)]), "Fetch t-0@3 e3 last 3");
+    assert_eq!(fixture.log("t-0"), "0 0 3");
+    let replica = fixture.replicas.partition(TopicPartition::new("t", 0)).expect("hosted");
     assert_eq!(replica.high_watermark, Offset(2));
 }
 
 #[test]
 fn a_partition_with_an_error_is_delayed_while_the_others_are_fetched() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.follows("b-0", &[0], 0, 3);
-    desk.said();
-    assert_eq!(desk.connected(), "Fetch a-0@1 e3 last 0, b-0@1 e3 last 0");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.follows("b-0", &[0], 0, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected(), "Fetch a-0@1 e3 last 0, b-0@1 e3 last 0");
     let answer = vec![refused("a-0", KafkaError::NotLeaderOrFollower), part("b-0", 0, vec![batch(1, 3)])];
-    assert_eq!(desk.fetched(answer), "Fetch b-0@2 e3 last 3");
-    desk.env.now += Micros::from_millis(400);
-    assert_eq!(desk.fetched(vec![part("b-0", 0, vec![])]), "Fetch b-0@2 e3 last 3");
-    desk.env.now += Micros::from_millis(600);
-    assert_eq!(desk.fetched(vec![part("b-0", 0, vec![])]), "Fetch b-0@2 e3 last 3, a-0@1 e3 last 0");
+    assert_eq!(fixture.fetched(answer), "Fetch b-0@2 e3 last 3");
+    fixture.env.now += Micros::from_millis(400);
+    assert_eq!(fixture.fetched(vec![part("b-0", 0, vec![])]), "Fetch b-0@2 e3 last 3");
+    fixture.env.now += Micros::from_millis(600);
+    assert_eq!(fixture.fetched(vec![part("b-0", 0, vec![])]), "Fetch b-0@2 e3 last 3, a-0@1 e3 last 0");
 }
 
 #[test]
 fn a_failed_fetch_backs_off_twice_unless_a_partition_is_added() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.said();
-    desk.connected();
-    assert_eq!(desk.answer(Err(Disconnected)), "");
-    desk.channel(ChannelEvent::Disconnected);
-    assert_eq!(desk.said(), "");
-    assert_eq!(desk.wake(), "1000 ms: ");
-    assert_eq!(desk.wake(), "1000 ms: connect");
-    desk.channel(ChannelEvent::Failed);
-    assert_eq!(desk.said(), "");
-    desk.follows("b-0", &[], 0, 3);
-    assert_eq!(desk.said(), "connect");
-    assert_eq!(desk.connected(), "Fetch b-0@0 e3 last -", "the delay of a-0 has just started");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.actions();
+    fixture.connected();
+    assert_eq!(fixture.answer(Err(Disconnected)), "");
+    fixture.channel(ChannelEvent::Disconnected);
+    assert_eq!(fixture.actions(), "");
+    assert_eq!(fixture.wake(), "1000 ms: ");
+    assert_eq!(fixture.wake(), "1000 ms: connect");
+    fixture.channel(ChannelEvent::Failed);
+    assert_eq!(fixture.actions(), "");
+    fixture.follows("b-0", &[], 0, 3);
+    assert_eq!(fixture.actions(), "connect");
+    assert_eq!(fixture.connected(), "Fetch b-0@0 e3 last -", "the delay of a-0 has just started");
 }
 
 #[test]
 fn from_3_1_on_a_failed_fetch_backs_off_once() {
-    let mut desk = Desk::new("3.1");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.said();
-    desk.connected();
-    assert_eq!(desk.answer(Err(Disconnected)), "");
-    desk.channel(ChannelEvent::Disconnected);
-    assert_eq!(desk.wake(), "1000 ms: connect");
+    let mut fixture = Fixture::new("3.1");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.actions();
+    fixture.connected();
+    assert_eq!(fixture.answer(Err(Disconnected)), "");
+    fixture.channel(ChannelEvent::Disconnected);
+    assert_eq!(fixture.wake(), "1000 ms: connect");
 }
 
 #[test]
 fn between_two_epoch_requests_for_one_partition_the_others_are_fetched() {
-    let mut desk = Desk::new("2.4");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.follows("t-0", &[0, 2, 2], 1, 3);
-    desk.said();
-    assert_eq!(desk.connected(), "EpochEnd a-0 e0, t-0 e2");
+    let mut fixture = Fixture::new("2.4");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.follows("t-0", &[0, 2, 2], 1, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected(), "EpochEnd a-0 e0, t-0 e2");
     let end =
         |epoch, end| Ok(EpochEndOffset { leader_epoch: Some(LeaderEpoch(epoch)), end_offset: Offset(end) });
     let partitions = vec![(TopicPartition::new("a", 0), end(0, 1)), (TopicPartition::new("t", 0), end(1, 2))];
     let told = OffsetsForLeaderEpochResponse { partitions };
-    assert_eq!(desk.answer(Ok(told.into())), "Fetch a-0@1 e3 last -");
-    assert_eq!(desk.fetched(vec![part("a-0", 1, vec![])]), "EpochEnd t-0 e0");
+    assert_eq!(fixture.answer(Ok(told.into())), "Fetch a-0@1 e3 last -");
+    assert_eq!(fixture.fetched(vec![part("a-0", 1, vec![])]), "EpochEnd t-0 e0");
 }
 
 #[test]
 fn connecting_and_fetching_time_out_if_the_leader_is_silent() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.said();
-    assert_eq!(desk.wake(), "30000 ms: disconnect", "while connecting");
-    assert_eq!(desk.wake(), "1000 ms: ");
-    assert_eq!(desk.wake(), "1000 ms: connect");
-    desk.connected();
-    assert_eq!(desk.wake(), "30000 ms: disconnect");
-    assert_eq!(desk.fetchers.deadline(), None, "the request has not failed yet");
-    assert_eq!(desk.answer(Err(Disconnected)), "");
-    assert_eq!(desk.wake(), "1000 ms: ");
-    assert_eq!(desk.wake(), "1000 ms: connect");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.actions();
+    assert_eq!(fixture.wake(), "30000 ms: disconnect", "while connecting");
+    assert_eq!(fixture.wake(), "1000 ms: ");
+    assert_eq!(fixture.wake(), "1000 ms: connect");
+    fixture.connected();
+    assert_eq!(fixture.wake(), "30000 ms: disconnect");
+    assert_eq!(fixture.fetchers.deadline(), None, "the request has not failed yet");
+    assert_eq!(fixture.answer(Err(Disconnected)), "");
+    assert_eq!(fixture.wake(), "1000 ms: ");
+    assert_eq!(fixture.wake(), "1000 ms: connect");
 }
 
 #[test]
 fn a_response_from_an_earlier_epoch_is_ignored() {
-    let mut desk = Desk::new("2.4");
-    desk.follows("a-0", &[0, 0], 1, 3);
-    desk.said();
-    desk.connected();
-    assert_eq!(desk.epoch_end("a-0", 0, 2), "Fetch a-0@2 e3 last -");
-    let fetch = desk.call;
-    desk.starts("a-0", 4);
-    assert_eq!(desk.said(), "", "one request at a time");
-    assert_eq!(desk.call, fetch);
-    assert_eq!(desk.fetched(vec![part("a-0", 2, vec![batch(2, 3)])]), "EpochEnd a-0 e0");
-    assert_eq!(desk.log("a-0"), "0 0");
+    let mut fixture = Fixture::new("2.4");
+    fixture.follows("a-0", &[0, 0], 1, 3);
+    fixture.actions();
+    fixture.connected();
+    assert_eq!(fixture.epoch_end("a-0", 0, 2), "Fetch a-0@2 e3 last -");
+    let fetch = fixture.call;
+    fixture.starts("a-0", 4);
+    assert_eq!(fixture.actions(), "", "one request at a time");
+    assert_eq!(fixture.call, fetch);
+    assert_eq!(fixture.fetched(vec![part("a-0", 2, vec![batch(2, 3)])]), "EpochEnd a-0 e0");
+    assert_eq!(fixture.log("a-0"), "0 0");
     // An OffsetsForLeaderEpoch response to a request from the previous epoch is ignored too.
-    desk.starts("a-0", 5);
-    assert_eq!(desk.epoch_end("a-0", 0, 1), "");
-    assert_eq!(desk.wake(), "1000 ms: EpochEnd a-0 e0");
-    assert_eq!(desk.log("a-0"), "0 0");
+    fixture.starts("a-0", 5);
+    assert_eq!(fixture.epoch_end("a-0", 0, 1), "");
+    assert_eq!(fixture.wake(), "1000 ms: EpochEnd a-0 e0");
+    assert_eq!(fixture.log("a-0"), "0 0");
 
-    let mut desk = Desk::new("2.0");
-    desk.follows("a-0", &[0, 0], 1, 3);
-    desk.said();
-    desk.connected();
-    desk.starts("a-0", 5);
-    assert_eq!(desk.epoch_end("a-0", 0, 1), "applied before KIP-320", "before KIP-320 it did");
-    assert_eq!(desk.log("a-0"), "0");
+    let mut fixture = Fixture::new("2.0");
+    fixture.follows("a-0", &[0, 0], 1, 3);
+    fixture.actions();
+    fixture.connected();
+    fixture.starts("a-0", 5);
+    assert_eq!(fixture.epoch_end("a-0", 0, 1), "applied before KIP-320", "before KIP-320 it did");
+    assert_eq!(fixture.log("a-0"), "0");
 }
 
 #[test]
 fn batches_fetched_in_an_earlier_epoch_are_appended_up_to_3_9_0() {
     for (release, log) in [("3.9.0", "0 0"), ("3.9.1", "0")] {
-        let mut desk = Desk::new(release);
-        desk.follows("a-0", &[0], 1, 3);
-        desk.said();
-        desk.connected();
-        desk.starts("a-0", 5);
-        desk.fetched(vec![part("a-0", 1, vec![batch(1, 0)])]);
-        assert_eq!(desk.log("a-0"), log, "{release}");
+        let mut fixture = Fixture::new(release);
+        fixture.follows("a-0", &[0], 1, 3);
+        fixture.actions();
+        fixture.connected();
+        fixture.starts("a-0", 5);
+        fixture.fetched(vec![part("a-0", 1, vec![batch(1, 0)])]);
+        assert_eq!(fixture.log("a-0"), log, "{release}");
     }
 }
 
 #[test]
 fn a_fenced_partition_is_not_fetched_until_the_next_leader_and_isr() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.said();
-    desk.connected();
-    assert_eq!(desk.fetched(vec![refused("a-0", KafkaError::FencedLeaderEpoch)]), "");
-    assert_eq!(desk.fetchers.deadline(), None);
-    desk.starts("a-0", 4);
-    assert_eq!(desk.said(), "Fetch a-0@1 e4 last 0");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.actions();
+    fixture.connected();
+    assert_eq!(fixture.fetched(vec![refused("a-0", KafkaError::FencedLeaderEpoch)]), "");
+    assert_eq!(fixture.fetchers.deadline(), None);
+    fixture.starts("a-0", 4);
+    assert_eq!(fixture.actions(), "Fetch a-0@1 e4 last 0");
 }
 
 #[test]
 fn out_of_range_truncates_to_the_leaders_log_end() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0, 0, 0], 1, 3);
-    desk.said();
-    desk.connected();
-    assert_eq!(desk.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]), "ListOffsets a-0 Latest");
-    assert_eq!(desk.listed("a-0", 2), "Fetch a-0@2 e3 last 0");
-    assert_eq!(desk.log("a-0"), "0 0");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0, 0, 0], 1, 3);
+    fixture.actions();
+    fixture.connected();
+    assert_eq!(fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]), "ListOffsets a-0 Latest");
+    assert_eq!(fixture.listed("a-0", 2), "Fetch a-0@2 e3 last 0");
+    assert_eq!(fixture.log("a-0"), "0 0");
 }
 
 #[test]
 fn out_of_range_exits_the_process_up_to_2_0_0_unless_unclean() {
     for (unclean, expected) in [("false", "EXIT FollowerAheadOfLeader"), ("true", "Fetch a-0@2 e- last -")] {
         let era = Era::parse("2.0.0").expect("a release");
-        let mut desk = Desk::with(era, &[("unclean.leader.election.enable", unclean)]);
-        desk.follows("a-0", &[0, 0, 0], 1, 3);
-        desk.said();
-        desk.connected();
-        desk.epoch_end("a-0", 0, 9);
-        desk.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
-        assert_eq!(desk.listed("a-0", 2), expected);
+        let mut fixture = Fixture::with(era, &[("unclean.leader.election.enable", unclean)]);
+        fixture.follows("a-0", &[0, 0, 0], 1, 3);
+        fixture.actions();
+        fixture.connected();
+        fixture.epoch_end("a-0", 0, 9);
+        fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+        assert_eq!(fixture.listed("a-0", 2), expected);
     }
 }
 
 #[test]
 fn out_of_range_restarts_the_log_only_below_the_leaders_log_start() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0, 0], 1, 3);
-    desk.said();
-    desk.connected();
-    desk.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
-    assert_eq!(desk.listed("a-0", 9), "ListOffsets a-0 Earliest");
-    assert_eq!(desk.listed("a-0", 7), "Fetch a-0@7 e3 last -");
-    assert_eq!(desk.log("a-0"), "");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0, 0], 1, 3);
+    fixture.actions();
+    fixture.connected();
+    fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+    assert_eq!(fixture.listed("a-0", 9), "ListOffsets a-0 Earliest");
+    assert_eq!(fixture.listed("a-0", 7), "Fetch a-0@7 e3 last -");
+    assert_eq!(fixture.log("a-0"), "");
 
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0, 0], 1, 3);
-    desk.said();
-    desk.connected();
-    desk.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
-    desk.listed("a-0", 9);
-    assert_eq!(desk.listed("a-0", 1), "Fetch a-0@2 e3 last 0");
-    assert_eq!(desk.log("a-0"), "0 0");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0, 0], 1, 3);
+    fixture.actions();
+    fixture.connected();
+    fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+    fixture.listed("a-0", 9);
+    assert_eq!(fixture.listed("a-0", 1), "Fetch a-0@2 e3 last 0");
+    assert_eq!(fixture.log("a-0"), "0 0");
 }
 
 #[test]
@@ -485,24 +485,24 @@ fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log
     for (release, ends) in
         [("0.11.0.2", true), ("1.0.1", true), ("1.0.2", false), ("1.1.0", true), ("2.8", false)]
     {
-        let mut desk = Desk::new(release);
-        desk.follows("a-0", &[0, 0], 2, 0);
-        desk.said();
-        if !desk.connected().starts_with("Fetch") {
-            desk.epoch_end("a-0", 0, 2);
+        let mut fixture = Fixture::new(release);
+        fixture.follows("a-0", &[0, 0], 2, 0);
+        fixture.actions();
+        if !fixture.connected().starts_with("Fetch") {
+            fixture.epoch_end("a-0", 0, 2);
         }
-        desk.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
-        desk.listed("a-0", 9);
-        desk.listed("a-0", 7);
+        fixture.fetched(vec![refused("a-0", KafkaError::OffsetOutOfRange)]);
+        fixture.listed("a-0", 9);
+        fixture.listed("a-0", 7);
         // The leader's log starts in the middle of a batch from 5 to 8.
         let mut long = batch(5, 0);
         (long.header.last_offset_delta, long.header.records_count) = (3, 4);
         long.header.crc = long.header.compute_crc(&long.records);
-        let next = desk.fetched(vec![FetchedPartition {
+        let next = fixture.fetched(vec![FetchedPartition {
             log_start_offset: Some(Offset(7)),
             ..part("a-0", 9, vec![long])
         }]);
-        let log = &desk.replicas.partition(TopicPartition::new("a", 0)).expect("hosted").log;
+        let log = &fixture.replicas.partition(TopicPartition::new("a", 0)).expect("hosted").log;
         let (start, end) = (log.start_offset().0, log.end_offset().0);
         assert_eq!(
             (next.is_empty(), start, end),
@@ -510,57 +510,57 @@ fn a_batch_below_the_start_of_an_empty_log_kills_the_fetcher_or_restarts_the_log
             "{release}"
         );
         if ends {
-            desk.starts("a-0", 1);
-            assert_eq!(desk.said(), "", "{release}: the fetcher thread is dead");
-            assert_eq!(desk.fetchers.deadline(), None, "{release}");
+            fixture.starts("a-0", 1);
+            assert_eq!(fixture.actions(), "", "{release}: the fetcher thread is dead");
+            assert_eq!(fixture.fetchers.deadline(), None, "{release}");
         }
     }
 }
 
 #[test]
 fn a_fetcher_without_partitions_is_shut_down() {
-    let mut desk = Desk::new("2.8");
-    desk.follows("a-0", &[0], 0, 3);
-    desk.said();
-    desk.connected();
-    desk.fetchers.remove(TopicPartition::new("a", 0));
-    desk.fetchers.shut_down_idle(&mut desk.env.env());
-    desk.note_effects();
-    assert_eq!(desk.said(), "disconnect");
-    assert_eq!(desk.answer(Err(Disconnected)), "");
-    assert_eq!(desk.fetchers.deadline(), None);
-    desk.starts("a-0", 4);
-    assert_eq!(desk.said(), "connect");
+    let mut fixture = Fixture::new("2.8");
+    fixture.follows("a-0", &[0], 0, 3);
+    fixture.actions();
+    fixture.connected();
+    fixture.fetchers.remove(TopicPartition::new("a", 0));
+    fixture.fetchers.shut_down_idle(&mut fixture.env.env());
+    fixture.note_effects();
+    assert_eq!(fixture.actions(), "disconnect");
+    assert_eq!(fixture.answer(Err(Disconnected)), "");
+    assert_eq!(fixture.fetchers.deadline(), None);
+    fixture.starts("a-0", 4);
+    assert_eq!(fixture.actions(), "connect");
 }
 
 #[test]
 fn an_overridden_rule_applies_in_a_release_whose_protocol_lacks_it() {
     let mut era = Era::parse("0.10.2").expect("a release");
     assert_eq!(era.rules.set("truncation", "to-epoch-end"), Ok(()));
-    let mut desk = Desk::with(era, &[]);
-    desk.follows("t-0", &[0, 0], 1, 3);
-    desk.said();
-    assert_eq!(desk.connected(), "EpochEnd t-0 e0");
-    assert_eq!(desk.epoch_end("t-0", 0, 2), "Fetch t-0@2 e- last -");
-    assert_eq!(desk.log("t-0"), "0 0");
+    let mut fixture = Fixture::with(era, &[]);
+    fixture.follows("t-0", &[0, 0], 1, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected(), "EpochEnd t-0 e0");
+    assert_eq!(fixture.epoch_end("t-0", 0, 2), "Fetch t-0@2 e- last -");
+    assert_eq!(fixture.log("t-0"), "0 0");
 }
 
 #[test]
 fn an_incremental_fetch_lists_changes_and_forgets_delayed_partitions() {
-    let mut desk = Desk::new("3.0");
-    desk.follows("t-0", &[0], 1, 3);
-    desk.said();
-    assert_eq!(desk.connected(), "Fetch t-0@1 e3 last 0");
+    let mut fixture = Fixture::new("3.0");
+    fixture.follows("t-0", &[0], 1, 3);
+    fixture.actions();
+    assert_eq!(fixture.connected(), "Fetch t-0@1 e3 last 0");
     let in_session = |partitions| Ok(FetchResponse { session: 7, ..FetchResponse::of(partitions) }.into());
-    assert_eq!(desk.answer(in_session(vec![part("t-0", 1, vec![])])), "Fetch", "nothing has changed");
-    assert_eq!(desk.answer(in_session(vec![part("t-0", 2, vec![batch(1, 3)])])), "Fetch t-0@2 e3 last 3");
+    assert_eq!(fixture.answer(in_session(vec![part("t-0", 1, vec![])])), "Fetch", "nothing has changed");
+    assert_eq!(fixture.answer(in_session(vec![part("t-0", 2, vec![batch(1, 3)])])), "Fetch t-0@2 e3 last 3");
     // After the error t-0 is delayed, so the follower removes it from the session.
     let refusal = refused("t-0", KafkaError::NotLeaderOrFollower);
-    assert_eq!(desk.answer(in_session(vec![refusal])), "Fetch -t-0");
-    assert_eq!(desk.fetched(vec![]), "");
-    assert_eq!(desk.wake(), "1000 ms: Fetch t-0@2 e3 last 3");
+    assert_eq!(fixture.answer(in_session(vec![refusal])), "Fetch -t-0");
+    assert_eq!(fixture.fetched(vec![]), "");
+    assert_eq!(fixture.wake(), "1000 ms: Fetch t-0@2 e3 last 3");
     // After FETCH_SESSION_ID_NOT_FOUND the follower immediately sends a full fetch.
     let unknown =
         FetchResponse { error: Some(KafkaError::FetchSessionIdNotFound), ..FetchResponse::of(vec![]) };
-    assert_eq!(desk.answer(Ok(unknown.into())), "Fetch t-0@2 e3 last 3");
+    assert_eq!(fixture.answer(Ok(unknown.into())), "Fetch t-0@2 e3 last 3");
 }

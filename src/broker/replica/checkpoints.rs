@@ -77,7 +77,7 @@ impl ReplicaManager {
         let written = if has_recovery_points { self.checkpoint_recovery_points(env) } else { Ok(()) };
         if written.and_then(|()| self.checkpoint_start_offsets(env)).is_err() {
             self.fail();
-            self.settle(env);
+            self.exit_if_failed(env);
         }
     }
 
@@ -106,7 +106,7 @@ impl ReplicaManager {
         self.timers.set(key, env.now + self.log_period(key));
         let done = match key {
             TimerKey::HighWatermarkCheckpoint => {
-                self.forget_producers(env);
+                self.expire_producers(env);
                 self.checkpoint_high_watermarks(env)
             }
             TimerKey::FlushLogs => self.flush_dirty_logs(env),
@@ -129,7 +129,7 @@ impl ReplicaManager {
             Ok(()) => self.halt(),
             Err(_) => {
                 self.fail();
-                self.settle(env);
+                self.exit_if_failed(env);
             }
         }
     }
@@ -147,14 +147,14 @@ impl ReplicaManager {
 
     /// Removes old completed transactions from the producer state and, every ten minutes, expires inactive producers
     /// (`ProducerStateManager.removeExpiredProducers`).
-    fn forget_producers(&mut self, env: &mut Env<'_>) {
+    fn expire_producers(&mut self, env: &mut Env<'_>) {
         let is_due = env.now.since(self.producers_checked) >= PRODUCER_CHECK;
         if is_due {
             self.producers_checked = env.now;
         }
-        let patience = self.config.transactions.producer_expiration;
-        let is_due = is_due && patience > Micros::ZERO;
-        let silent_since = is_due.then(|| Timestamp(env.wall.0 - patience.millis() as i64));
+        let expiration = self.config.transactions.producer_expiration;
+        let is_due = is_due && expiration > Micros::ZERO;
+        let silent_since = is_due.then(|| Timestamp(env.wall.0 - expiration.millis() as i64));
         for (tp, partition) in self.partitions.iter_mut() {
             let high_watermark = partition.high_watermark;
             if partition.log.has_forgettable(high_watermark, silent_since) {
@@ -179,8 +179,8 @@ impl ReplicaManager {
         }
         let hosted = self.partitions.iter().filter(|(_, partition)| partition.hosted);
         let ahead = self.era.rules.planted.checkpoints_the_log_end();
-        let told = |of: &Partition| if ahead { of.log.end_offset() } else { of.high_watermark };
-        let lines = hosted.map(|(tp, partition)| (tp, told(partition)));
+        let checkpointed = |of: &Partition| if ahead { of.log.end_offset() } else { of.high_watermark };
+        let lines = hosted.map(|(tp, partition)| (tp, checkpointed(partition)));
         let logs = self.logs.as_ref().expect("the log directory is open");
         logs.checkpoint_high_watermarks_again(lines, &mut self.high_watermarks_written, &mut *env.disk)
     }

@@ -25,6 +25,6 @@ impl ReplicaManager {
 }
 
 /// Returns whether a Fetch response contains the current leader. Only consumers use it.
-pub(super) fn is_told(replica: BrokerId, version: i16) -> bool {
+pub(super) fn is_in_fetch_response(replica: BrokerId, version: i16) -> bool {
     replica == BrokerId::NONE && version >= FETCH_NAMES_LEADER
 }

@@ -30,12 +30,12 @@ use std::sync::Arc;
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct DelayedDeleteRecords {
     reply_to: ReplyTo,
-    partitions: Vec<Deleted>,
+    partitions: Vec<PartitionStatus>,
 }
 
 /// The status of one partition in a delayed DeleteRecords request.
 #[derive(Clone, Debug)]
-struct Deleted {
+struct PartitionStatus {
     partition: TopicPartition,
     /// The low watermark that the partition must reach.
     required: Offset,
@@ -47,7 +47,7 @@ struct Deleted {
 
 impl Delayed for DelayedDeleteRecords {
     fn watched(&self) -> impl Iterator<Item = TopicPartition> {
-        self.partitions.iter().map(|deleted| deleted.partition)
+        self.partitions.iter().map(|status| status.partition)
     }
 }
 
@@ -56,7 +56,7 @@ impl ReplicaManager {
     pub fn on_delete_records(&mut self, reply_to: ReplyTo, request: DeleteRecordsRequest, env: &mut Env<'_>) {
         if !self.is_halted() {
             self.delete_records(reply_to, request, env);
-            self.settle(env);
+            self.exit_if_failed(env);
         }
     }
 
@@ -79,13 +79,13 @@ impl ReplicaManager {
             let outcome = done.and_then(|_| self.low_watermark(tp));
             let required = done.unwrap_or(Offset::NONE);
             let waits = outcome.is_ok_and(|low_watermark| low_watermark < required);
-            partitions.push(Deleted { partition: tp, required, outcome, waits });
+            partitions.push(PartitionStatus { partition: tp, required, outcome, waits });
         }
         let delayed = DelayedDeleteRecords { reply_to, partitions };
-        if delayed.partitions.iter().any(|deleted| deleted.waits) {
+        if delayed.partitions.iter().any(|status| status.waits) {
             self.deletes.park(delayed, env.now + request.timeout);
         } else {
-            self.answer_deleted(delayed, env);
+            self.complete_delete(delayed, env);
         }
     }
 
@@ -162,35 +162,31 @@ impl ReplicaManager {
     pub(in crate::broker) fn complete_deletes(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
         for id in self.deletes.watching(tp) {
             let mut partitions = std::mem::take(&mut self.deletes.get_mut(id).partitions);
-            for deleted in partitions.iter_mut().filter(|deleted| deleted.waits) {
-                let low_watermark = self.low_watermark(deleted.partition);
-                deleted.waits = low_watermark.is_ok_and(|low_watermark| low_watermark < deleted.required);
-                deleted.outcome = low_watermark;
+            for status in partitions.iter_mut().filter(|status| status.waits) {
+                let low_watermark = self.low_watermark(status.partition);
+                status.waits = low_watermark.is_ok_and(|low_watermark| low_watermark < status.required);
+                status.outcome = low_watermark;
             }
-            let waits = partitions.iter().any(|deleted| deleted.waits);
+            let waits = partitions.iter().any(|status| status.waits);
             self.deletes.get_mut(id).partitions = partitions;
             if !waits {
                 let delayed = self.deletes.take(id);
-                self.answer_deleted(delayed, env);
+                self.complete_delete(delayed, env);
             }
         }
     }
 
     /// Expires a delayed DeleteRecords request: the partitions that are still waiting get REQUEST_TIMED_OUT.
-    pub(in crate::broker) fn give_up_deleting(
-        &mut self,
-        mut delayed: DelayedDeleteRecords,
-        env: &mut Env<'_>,
-    ) {
-        for deleted in delayed.partitions.iter_mut().filter(|deleted| deleted.waits) {
-            deleted.outcome = Err(KafkaError::RequestTimedOut);
+    pub(in crate::broker) fn expire_delete(&mut self, mut delayed: DelayedDeleteRecords, env: &mut Env<'_>) {
+        for status in delayed.partitions.iter_mut().filter(|status| status.waits) {
+            status.outcome = Err(KafkaError::RequestTimedOut);
         }
-        self.answer_deleted(delayed, env);
+        self.complete_delete(delayed, env);
     }
 
-    fn answer_deleted(&mut self, delayed: DelayedDeleteRecords, env: &mut Env<'_>) {
+    fn complete_delete(&mut self, delayed: DelayedDeleteRecords, env: &mut Env<'_>) {
         let partitions =
-            delayed.partitions.into_iter().map(|deleted| (deleted.partition, deleted.outcome)).collect();
+            delayed.partitions.into_iter().map(|status| (status.partition, status.outcome)).collect();
         self.reply(delayed.reply_to, DeleteRecordsResponse { partitions }, env);
     }
 }

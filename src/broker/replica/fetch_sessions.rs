@@ -17,7 +17,7 @@
 //! Left out: up to 2.4, active sessions can be evicted as unused (KAFKA-9137); from 3.8 on there are eight caches, each
 //! with an eighth of the slots (KAFKA-9401); throttling.
 
-use super::fetch::Found;
+use super::fetch_read::CheckedPartition;
 use crate::config::BrokerConfig;
 use crate::error::KafkaError;
 use crate::ids::{BrokerId, Offset, TopicPartition};
@@ -32,7 +32,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The time after which a session may be evicted (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
-const IDLE: Micros = Micros::from_millis(120_000);
+const EVICTION_AGE: Micros = Micros::from_millis(120_000);
 
 /// An upper bound on the number of partitions of one topic in a simulated cluster.
 const MAX_PARTITIONS: i32 = 1 << 20;
@@ -42,7 +42,7 @@ const MAX_PARTITIONS: i32 = 1 << 20;
 /// Checking every partition on every fetch would almost always find nothing new. As an optimization, a session marks a
 /// partition with nothing new as *idle* until the replica or the requested values change. A follower's request for only
 /// idle partitions just updates the last fetch time. That update is *deferred*: it is applied to each partition only
-/// when the value is needed ([`FetchSessions::take_heard`]).
+/// when the value is needed ([`FetchSessions::take_deferred`]).
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct FetchSessions {
     /// The sessions, by session id.
@@ -50,7 +50,7 @@ pub(in crate::broker) struct FetchSessions {
     /// The ids of the sessions that contain each partition.
     readers: PartitionMap<Vec<i32>>,
     /// The followers that have deferred fetch times, each with its session id.
-    heard: Vec<(BrokerId, i32)>,
+    deferred: Vec<(BrokerId, i32)>,
     /// The maximum number of sessions.
     slots: usize,
     epochs: SessionEpochs,
@@ -67,40 +67,40 @@ pub(super) struct FetchSession {
     epoch: i32,
     partitions: Vec<CachedPartition>,
     /// Whether all partitions of the session are idle.
-    settled: bool,
+    idle: bool,
     /// The cached partition list for the next request, valid unless that request changes the session.
-    asked: Option<Arc<Vec<FetchPartition>>>,
+    requested: Option<Arc<Vec<FetchPartition>>>,
     /// The session's partitions in any order, as a watch list for the purgatory.
     watched: Arc<[TopicPartition]>,
-    /// The number of follower fetches in this session. `heard_at` is the time of the last one.
+    /// The number of follower fetches in this session. `last_fetch_time` is the time of the last one.
     requests: u32,
-    heard_at: Timestamp,
+    last_fetch_time: Timestamp,
 }
 
 /// A partition in a fetch session: the requested values, and the offsets that were last sent to the fetcher.
 #[derive(Clone, Debug)]
 struct CachedPartition {
-    asked: FetchPartition,
+    requested: FetchPartition,
     high_watermark: Offset,
     log_start: Offset,
-    goes_last: bool,
+    moves_to_end: bool,
     /// Whether the partition has nothing new to return.
-    settled: bool,
+    idle: bool,
     /// The session's request count when the follower's fetch time was last applied to this partition.
-    heard: u32,
+    applied_requests: u32,
 }
 
 /// The partitions that a fetch reads. For an incremental fetch, these are all partitions of its session.
 #[derive(Clone, Debug)]
-pub(in crate::broker) struct Asked {
+pub(in crate::broker) struct RequestedPartitions {
     pub partitions: Arc<Vec<FetchPartition>>,
     /// The session's shared watch list, which later requests reuse. `None` for a full fetch.
     pub standing: Option<Arc<[TopicPartition]>>,
 }
 
-impl Asked {
-    fn once(partitions: Vec<FetchPartition>) -> Asked {
-        Asked { partitions: Arc::new(partitions), standing: None }
+impl RequestedPartitions {
+    fn once(partitions: Vec<FetchPartition>) -> RequestedPartitions {
+        RequestedPartitions { partitions: Arc::new(partitions), standing: None }
     }
 }
 
@@ -121,7 +121,7 @@ impl FetchSessions {
         FetchSessions {
             sessions: BTreeMap::new(),
             readers: PartitionMap::default(),
-            heard: Vec::new(),
+            deferred: Vec::new(),
             slots: config.fetch_sessions as usize,
             epochs: rules.session_epochs,
             order: rules.session_order,
@@ -136,7 +136,7 @@ impl FetchSessions {
         &mut self,
         request: &mut FetchRequest,
         now: Time,
-    ) -> Result<(FetchContext, Asked), KafkaError> {
+    ) -> Result<(FetchContext, RequestedPartitions), KafkaError> {
         let Some(metadata) = request.session.filter(|metadata| !metadata.is_full()) else {
             let context = match request.session {
                 Some(metadata) => {
@@ -148,7 +148,7 @@ impl FetchSessions {
                 }
                 None => FetchContext::Sessionless,
             };
-            return Ok((context, Asked::once(std::mem::take(&mut request.partitions))));
+            return Ok((context, RequestedPartitions::once(std::mem::take(&mut request.partitions))));
         };
         let session = self.sessions.get_mut(&metadata.session).ok_or(KafkaError::FetchSessionIdNotFound)?;
         if session.epoch != metadata.epoch {
@@ -156,89 +156,98 @@ impl FetchSessions {
         }
         if !request.partitions.is_empty() || !request.forgotten.is_empty() {
             let before = session.partitions.len();
-            (session.settled, session.asked) = (false, None);
-            for asked in request.partitions.drain(..) {
-                let asked = self.epochs.remembered(asked);
-                match session.partitions.iter_mut().find(|known| known.asked.partition == asked.partition) {
-                    Some(known) => (known.asked, known.settled) = (asked, false),
+            (session.idle, session.requested) = (false, None);
+            for requested in request.partitions.drain(..) {
+                let requested = self.epochs.remembered(requested);
+                match session
+                    .partitions
+                    .iter_mut()
+                    .find(|known| known.requested.partition == requested.partition)
+                {
+                    Some(known) => (known.requested, known.idle) = (requested, false),
                     None => {
-                        let heard = session.requests;
-                        session.partitions.push(CachedPartition { heard, ..CachedPartition::new(asked) });
-                        enter(&mut self.readers, asked.partition, metadata.session);
+                        let applied_requests = session.requests;
+                        session
+                            .partitions
+                            .push(CachedPartition { applied_requests, ..CachedPartition::new(requested) });
+                        add_reader(&mut self.readers, requested.partition, metadata.session);
                     }
                 }
             }
             let forgets = !request.forgotten.is_empty();
             if forgets {
-                session.partitions.retain(|known| !request.forgotten.contains(&known.asked.partition));
-                request.forgotten.iter().for_each(|gone| leave(&mut self.readers, *gone, metadata.session));
+                session.partitions.retain(|known| !request.forgotten.contains(&known.requested.partition));
+                request
+                    .forgotten
+                    .iter()
+                    .for_each(|gone| remove_reader(&mut self.readers, *gone, metadata.session));
             }
             if forgets || session.partitions.len() != before {
-                session.watched = session.partitions.iter().map(|known| known.asked.partition).collect();
+                session.watched = session.partitions.iter().map(|known| known.requested.partition).collect();
             }
         }
         if session.partitions.is_empty() {
             self.end(metadata.session);
-            return Ok((FetchContext::Sessionless, Asked::once(Vec::new())));
+            return Ok((FetchContext::Sessionless, RequestedPartitions::once(Vec::new())));
         }
         session.last_used = now;
         session.epoch = metadata.next().epoch;
-        let listed = || Arc::new(session.partitions.iter().map(|known| known.asked).collect());
-        let partitions = Arc::clone(session.asked.get_or_insert_with(listed));
-        let asked = Asked { partitions, standing: Some(Arc::clone(&session.watched)) };
-        Ok((FetchContext::Incremental(metadata), asked))
+        let listed = || Arc::new(session.partitions.iter().map(|known| known.requested).collect());
+        let partitions = Arc::clone(session.requested.get_or_insert_with(listed));
+        let requested = RequestedPartitions { partitions, standing: Some(Arc::clone(&session.watched)) };
+        Ok((FetchContext::Incremental(metadata), requested))
     }
 
     /// Removes unchanged partitions from a response and sets its session id. Creates the session for a full fetch.
     pub fn prune(
         &mut self,
         context: FetchContext,
-        (replica, asked): (BrokerId, &[FetchPartition]),
-        answer: &mut FetchResponse,
+        (replica, requested): (BrokerId, &[FetchPartition]),
+        response: &mut FetchResponse,
         env: &mut Env<'_>,
     ) {
         match context {
             FetchContext::Sessionless => {}
             FetchContext::Full => {
                 let is_privileged = replica.0 >= 0;
-                let size = answer.partitions.len();
-                if self.sessions.len() >= self.slots && !self.makes_room(is_privileged, size, env.now) {
+                let size = response.partitions.len();
+                if self.sessions.len() >= self.slots && !self.try_evict(is_privileged, size, env.now) {
                     return;
                 }
-                let told = asked.iter().zip(&answer.partitions);
-                let partitions = told.map(|(asked, fetched)| {
-                    let mut cached = CachedPartition::new(self.epochs.remembered(*asked));
-                    cached.tell(fetched);
+                let pairs = requested.iter().zip(&response.partitions);
+                let partitions = pairs.map(|(requested, fetched)| {
+                    let mut cached = CachedPartition::new(self.epochs.remembered(*requested));
+                    cached.record_sent(fetched);
                     cached
                 });
                 let partitions: Vec<CachedPartition> = partitions.collect();
-                answer.session = self.new_id(env.entropy);
+                response.session = self.new_id(env.entropy);
                 for known in &partitions {
-                    enter(&mut self.readers, known.asked.partition, answer.session);
+                    add_reader(&mut self.readers, known.requested.partition, response.session);
                 }
                 let session = FetchSession {
                     is_privileged,
                     created: env.now,
                     last_used: env.now,
                     epoch: FetchMetadata::INITIAL.next().epoch,
-                    watched: partitions.iter().map(|known| known.asked.partition).collect(),
+                    watched: partitions.iter().map(|known| known.requested.partition).collect(),
                     partitions,
-                    settled: false,
-                    asked: None,
+                    idle: false,
+                    requested: None,
                     requests: 0,
-                    heard_at: Timestamp(0),
+                    last_fetch_time: Timestamp(0),
                 };
-                self.sessions.insert(answer.session, session);
+                self.sessions.insert(response.session, session);
             }
             FetchContext::Incremental(metadata) => {
-                answer.session = metadata.session;
+                response.session = metadata.session;
                 // The session may have been evicted, or may have moved on to a newer request after the fetcher
                 // reconnected.
                 let session = self.sessions.get_mut(&metadata.session);
                 let Some(session) = session.filter(|session| session.epoch == metadata.next().epoch) else {
                     return;
                 };
-                session.prune(answer, self.order);
+                session.prune(response, self.order);
             }
         }
     }
@@ -246,19 +255,22 @@ impl FetchSessions {
     fn end(&mut self, id: i32) {
         let Some(session) = self.sessions.remove(&id) else { return };
         debug_assert!(
-            self.heard.iter().all(|(_, heard)| *heard != id),
+            self.deferred.iter().all(|(_, session)| *session != id),
             "fetch session {id} has a deferred fetch time"
         );
-        session.partitions.iter().for_each(|known| leave(&mut self.readers, known.asked.partition, id));
+        session
+            .partitions
+            .iter()
+            .for_each(|known| remove_reader(&mut self.readers, known.requested.partition, id));
     }
 
     /// Updates which partitions of the request's session are idle, from the results of checking them.
-    pub fn settle(&mut self, context: FetchContext, found: &[Found]) {
+    pub fn update_idle(&mut self, context: FetchContext, checked: &[CheckedPartition]) {
         let Some(session) = self.at_request_mut(context) else { return };
-        for found in found {
-            session.partitions[found.place].settled = found.look.is_ok_and(|look| look.is_settled());
+        for checked in checked {
+            session.partitions[checked.index].idle = checked.state.is_ok_and(|state| state.is_idle());
         }
-        session.settled = session.partitions.iter().all(|known| known.settled);
+        session.idle = session.partitions.iter().all(|known| known.idle);
     }
 
     /// Marks these partitions as not idle in all sessions, because their replicas have changed.
@@ -267,8 +279,8 @@ impl FetchSessions {
             for id in self.readers.get(*replica).into_iter().flatten() {
                 let session = self.sessions.get_mut(id).expect("`readers` lists only existing sessions");
                 let mut known = session.partitions.iter_mut();
-                if let Some(known) = known.find(|known| known.asked.partition == *replica) {
-                    (known.settled, session.settled) = (false, false);
+                if let Some(known) = known.find(|known| known.requested.partition == *replica) {
+                    (known.idle, session.idle) = (false, false);
                 }
             }
         }
@@ -290,67 +302,73 @@ impl FetchSessions {
 
     /// Returns whether this follower's fetch time can be deferred without overwriting an earlier one that must be
     /// applied first.
-    pub fn may_hear(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
-        let session = self.at_request(context).filter(|session| session.heard_at <= now);
+    pub fn may_defer(&self, follower: BrokerId, context: FetchContext, now: Timestamp) -> bool {
+        let session = self.at_request(context).filter(|session| session.last_fetch_time <= now);
         let is_same = |id: &i32| {
-            let heard = self.sessions.get(id);
-            session.zip(heard).is_some_and(|(session, heard)| std::ptr::eq(session, heard))
+            let other = self.sessions.get(id);
+            session.zip(other).is_some_and(|(session, other)| std::ptr::eq(session, other))
         };
-        self.heard.iter().all(|(broker, id)| *broker != follower || is_same(id))
+        self.deferred.iter().all(|(broker, id)| *broker != follower || is_same(id))
     }
 
-    /// Records a follower's fetch time for its session. It is deferred for all partitions except those in `found`,
+    /// Records a follower's fetch time for its session. It is deferred for all partitions except those in `checked`,
     /// which are already up to date.
-    pub fn hear(&mut self, follower: BrokerId, context: FetchContext, found: &[Found], now: Timestamp) {
+    pub fn defer_fetch_time(
+        &mut self,
+        follower: BrokerId,
+        context: FetchContext,
+        checked: &[CheckedPartition],
+        now: Timestamp,
+    ) {
         let Some(session) = self.at_request_mut(context) else { return };
         session.requests = session.requests.wrapping_add(1);
-        session.heard_at = now;
-        for found in found {
-            session.partitions[found.place].heard = session.requests;
+        session.last_fetch_time = now;
+        for checked in checked {
+            session.partitions[checked.index].applied_requests = session.requests;
         }
-        if found.len() < session.partitions.len()
+        if checked.len() < session.partitions.len()
             && let FetchContext::Incremental(FetchMetadata { session, .. }) = context
-            && !self.heard.iter().any(|(_, id)| *id == session)
+            && !self.deferred.iter().any(|(_, id)| *id == session)
         {
-            self.heard.push((follower, session));
+            self.deferred.push((follower, session));
         }
     }
 
     /// Returns the deferred fetch time for the partition at this index, if there is one.
     #[inline]
-    pub fn heard_before(&self, context: FetchContext, place: usize) -> Option<Timestamp> {
+    pub fn deferred_time_at(&self, context: FetchContext, index: usize) -> Option<Timestamp> {
         let session = self.at_request(context)?;
-        (session.partitions[place].heard != session.requests).then_some(session.heard_at)
+        (session.partitions[index].applied_requests != session.requests).then_some(session.last_fetch_time)
     }
 
     /// Returns whether any follower has a deferred fetch time.
     #[inline]
-    pub fn has_heard(&self) -> bool {
-        !self.heard.is_empty()
+    pub fn has_deferred(&self) -> bool {
+        !self.deferred.is_empty()
     }
 
     /// Removes and returns all deferred fetch times. The caller must apply them to the partitions.
-    pub fn take_heard(&mut self) -> Vec<(TopicPartition, BrokerId, Timestamp)> {
+    pub fn take_deferred(&mut self) -> Vec<(TopicPartition, BrokerId, Timestamp)> {
         let mut all = Vec::new();
-        for (follower, id) in std::mem::take(&mut self.heard) {
+        for (follower, id) in std::mem::take(&mut self.deferred) {
             let Some(session) = self.sessions.get_mut(&id) else { continue };
-            let (requests, at) = (session.requests, session.heard_at);
-            let late = session.partitions.iter_mut().filter(|known| known.heard != requests);
+            let (requests, at) = (session.requests, session.last_fetch_time);
+            let late = session.partitions.iter_mut().filter(|known| known.applied_requests != requests);
             all.extend(late.map(|known| {
-                known.heard = requests;
-                (known.asked.partition, follower, at)
+                known.applied_requests = requests;
+                (known.requested.partition, follower, at)
             }));
         }
         all
     }
 
     /// Returns a follower's deferred fetch time for a partition, if there is one.
-    pub fn last_heard(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
-        let of_follower = self.heard.iter().filter(|(broker, _)| *broker == follower);
+    pub fn deferred_time_of(&self, partition: TopicPartition, follower: BrokerId) -> Option<Timestamp> {
+        let of_follower = self.deferred.iter().filter(|(broker, _)| *broker == follower);
         of_follower.filter_map(|(_, id)| self.sessions.get(id)).find_map(|session| {
-            let is_late = |known: &CachedPartition| known.heard != session.requests;
-            let known = session.partitions.iter().find(|known| known.asked.partition == partition);
-            known.is_some_and(is_late).then_some(session.heard_at)
+            let is_late = |known: &CachedPartition| known.applied_requests != session.requests;
+            let known = session.partitions.iter().find(|known| known.requested.partition == partition);
+            known.is_some_and(is_late).then_some(session.last_fetch_time)
         })
     }
 
@@ -365,82 +383,84 @@ impl FetchSessions {
     }
 
     /// Evicts a session with lower priority than a new one of this size (`tryEvict`). Returns whether one was evicted.
-    fn makes_room(&mut self, is_privileged: bool, size: usize, now: Time) -> bool {
-        let idlest = self.sessions.iter().min_by_key(|(id, session)| (session.last_used, **id));
-        let idlest = idlest.filter(|(_, session)| now.since(session.last_used) > IDLE).map(|(id, _)| *id);
-        let goes = idlest.or_else(|| {
+    fn try_evict(&mut self, is_privileged: bool, size: usize, now: Time) -> bool {
+        let least_recent = self.sessions.iter().min_by_key(|(id, session)| (session.last_used, **id));
+        let least_recent = least_recent
+            .filter(|(_, session)| now.since(session.last_used) > EVICTION_AGE)
+            .map(|(id, _)| *id);
+        let evictable = least_recent.or_else(|| {
             let worth = |session: &FetchSession| (session.is_privileged, session.partitions.len());
-            let goes = |session: &FetchSession| {
-                now.since(session.created) > IDLE || is_privileged && !session.is_privileged
+            let evictable = |session: &FetchSession| {
+                now.since(session.created) > EVICTION_AGE || is_privileged && !session.is_privileged
             };
-            let may_go = self.sessions.iter().filter(|(_, session)| goes(session));
-            let (id, least) = may_go.min_by_key(|(id, session)| (worth(session), **id))?;
+            let candidates = self.sessions.iter().filter(|(_, session)| evictable(session));
+            let (id, least) = candidates.min_by_key(|(id, session)| (worth(session), **id))?;
             (worth(least) < (is_privileged, size)).then_some(*id)
         });
-        goes.inspect(|id| self.end(*id)).is_some()
+        evictable.inspect(|id| self.end(*id)).is_some()
     }
 }
 
 impl FetchSession {
     /// Returns whether all partitions of the session are idle.
-    pub fn is_settled(&self) -> bool {
-        self.settled
+    pub fn is_idle(&self) -> bool {
+        self.idle
     }
 
     /// Returns whether the partition at this index may have something new. `changing` lists the replicas that have
     /// changed in this step.
     #[inline]
-    pub fn may_tell(&self, place: usize, changing: &[TopicPartition]) -> bool {
-        let known = &self.partitions[place];
-        !known.settled || changing.contains(&known.asked.partition)
+    pub fn may_have_changed(&self, index: usize, changing: &[TopicPartition]) -> bool {
+        let known = &self.partitions[index];
+        !known.idle || changing.contains(&known.requested.partition)
     }
 
     /// Returns whether this high watermark and log start offset were the last ones sent for the partition at this
     /// index.
-    pub fn has_told(&self, place: usize, now: (Offset, Offset)) -> bool {
-        let known = &self.partitions[place];
+    pub fn has_sent(&self, index: usize, now: (Offset, Offset)) -> bool {
+        let known = &self.partitions[index];
         (known.high_watermark, known.log_start) == now
     }
 
     /// Removes unchanged partitions from a response. Some unchanged partitions may already be missing from it.
-    fn prune(&mut self, answer: &mut FetchResponse, order: SessionOrder) {
-        if answer.partitions.is_empty() {
+    fn prune(&mut self, response: &mut FetchResponse, order: SessionOrder) {
+        if response.partitions.is_empty() {
             return;
         }
-        self.partitions.iter_mut().for_each(|known| known.goes_last = false);
+        self.partitions.iter_mut().for_each(|known| known.moves_to_end = false);
         let mut known = self.partitions.iter_mut();
         let mut moves = false;
-        answer.partitions.retain(|fetched| {
-            let known = known.find(|known| known.asked.partition == fetched.partition);
+        response.partitions.retain(|fetched| {
+            let known = known.find(|known| known.requested.partition == fetched.partition);
             let known = known.expect("a response lists partitions in session order");
-            let is_news = known.tell(fetched);
-            known.goes_last = is_news && order.goes_last(!fetched.records.is_empty());
-            moves |= known.goes_last;
-            is_news
+            let has_changed = known.record_sent(fetched);
+            known.moves_to_end = has_changed && order.goes_last(!fetched.records.is_empty());
+            moves |= known.moves_to_end;
+            has_changed
         });
         if moves {
-            self.partitions.sort_by_key(|known| known.goes_last);
-            self.asked = None;
+            self.partitions.sort_by_key(|known| known.moves_to_end);
+            self.requested = None;
         }
     }
 }
 
 impl CachedPartition {
-    fn new(asked: FetchPartition) -> CachedPartition {
+    fn new(requested: FetchPartition) -> CachedPartition {
         CachedPartition {
-            asked,
+            requested,
             high_watermark: Offset::NONE,
             log_start: Offset::NONE,
-            goes_last: false,
-            settled: false,
-            heard: 0,
+            moves_to_end: false,
+            idle: false,
+            applied_requests: 0,
         }
     }
 
     /// Records the offsets that are sent to the fetcher, and returns whether the response must include the partition
     /// (`maybeUpdateResponseData`). An error has no high watermark, so the response after an error counts as changed
     /// too.
-    fn tell(&mut self, fetched: &FetchedPartition) -> bool {
+    fn record_sent(&mut self, fetched: &FetchedPartition) -> bool {
         let log_start = fetched.log_start_offset.unwrap_or(Offset::NONE);
         let moved = (self.high_watermark, self.log_start) != (fetched.high_watermark, log_start);
         (self.high_watermark, self.log_start) = (fetched.high_watermark, log_start);
@@ -454,13 +474,13 @@ impl CachedPartition {
 
 /// Records that a session contains a partition. The map allocates a slot for every number up to the highest, so
 /// impossible partition numbers are skipped. Such a partition always gets an error, and is therefore never idle.
-fn enter(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
+fn add_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if (0..MAX_PARTITIONS).contains(&partition.partition) {
         readers.get_or_insert_with(partition, Vec::new).push(session);
     }
 }
 
-fn leave(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
+fn remove_reader(readers: &mut PartitionMap<Vec<i32>>, partition: TopicPartition, session: i32) {
     if let Some(ids) = readers.get_mut(partition) {
         ids.retain(|id| *id != session);
     }
@@ -472,8 +492,13 @@ mod tests {
     use crate::testing::TestEnv;
 
     /// Sends a full fetch for this many partitions, and returns the id of the new session, if one is created.
-    fn begins(sessions: &mut FetchSessions, replica: i32, partitions: i32, env: &mut TestEnv) -> Option<i32> {
-        let asked = |partition| FetchPartition {
+    fn open_session(
+        sessions: &mut FetchSessions,
+        replica: i32,
+        partitions: i32,
+        env: &mut TestEnv,
+    ) -> Option<i32> {
+        let requested = |partition| FetchPartition {
             topic_id: None,
             partition: TopicPartition::new("t", partition),
             fetch_offset: Offset(0),
@@ -504,16 +529,16 @@ mod tests {
             max_bytes: 1,
             rack: None,
             session: Some(FetchMetadata::INITIAL),
-            partitions: (0..partitions).map(asked).collect(),
+            partitions: (0..partitions).map(requested).collect(),
             forgotten: Vec::new(),
             directory: None,
         };
-        let (context, asked) =
+        let (context, requested) =
             sessions.resolve(&mut request, env.now).expect("a full fetch is always accepted");
-        let mut answer = FetchResponse::of((0..partitions).map(fetched).collect());
-        let asked = (request.replica, &**asked.partitions);
-        sessions.prune(context, asked, &mut answer, &mut env.env());
-        Some(answer.session).filter(|session| *session != FetchMetadata::NO_SESSION)
+        let mut response = FetchResponse::of((0..partitions).map(fetched).collect());
+        let requested = (request.replica, &**requested.partitions);
+        sessions.prune(context, requested, &mut response, &mut env.env());
+        Some(response.session).filter(|session| *session != FetchMetadata::NO_SESSION)
     }
 
     #[test]
@@ -531,15 +556,15 @@ mod tests {
             let mut sessions = FetchSessions {
                 sessions: BTreeMap::new(),
                 readers: PartitionMap::default(),
-                heard: Vec::new(),
+                deferred: Vec::new(),
                 slots: 1,
                 epochs: SessionEpochs::Kept,
                 order: SessionOrder::Given,
             };
-            assert!(begins(&mut sessions, there.0, there.1, &mut env).is_some());
+            assert!(open_session(&mut sessions, there.0, there.1, &mut env).is_some());
             env.now += Micros::from_millis(seconds * 1000);
-            let found = begins(&mut sessions, comes.0, comes.1, &mut env).is_some();
-            assert_eq!(found, finds_room, "{there:?} {seconds} s {comes:?}");
+            let created = open_session(&mut sessions, comes.0, comes.1, &mut env).is_some();
+            assert_eq!(created, finds_room, "{there:?} {seconds} s {comes:?}");
             assert_eq!(sessions.sessions.len(), 1);
         }
     }

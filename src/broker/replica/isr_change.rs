@@ -6,9 +6,10 @@
 //!    until the write completes, so appends and reads wait. The lag check visits one partition at a time and waits for
 //!    each write; on a leader that is cut off from ZooKeeper it blocks at the first. A failed write leaves the ISR
 //!    unchanged until the next fetch or check.
-//! 3. From 2.7 on the leader sends the change to the controller ([`crate::broker::control::alter_partition_queue`]) without
-//!    blocking. While the change is pending, no other is proposed. A response that does not match the partition's state
-//!    leaves the change pending until the next LeaderAndIsr. After an error response, rule `isr-answer-error` decides.
+//! 3. From 2.7 on the leader sends the change to the controller ([`crate::broker::control::alter_partition_queue`])
+//!    without blocking. While the change is pending, no other is proposed. A response that does not match the
+//!    partition's state leaves the change pending until the next LeaderAndIsr. After an error response, rule
+//!    `isr-answer-error` decides.
 //!
 //! Simplifications: the number of threads that wait for the lock is unlimited (Kafka has `num.io.threads`, 8).
 //! Consumers wait for the lock in every release up to 2.6 (in Kafka only from 2.1 on). A request for several partitions
@@ -16,7 +17,7 @@
 //! fetch whose ISR expansion throws gets a normal response. Control requests that wait for the lock are queued by the
 //! control plane.
 
-use crate::broker::replica::leader::IsrProposal;
+use crate::broker::replica::leader::{IsrProposal, LeaderState};
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::error::KafkaError;
@@ -55,6 +56,18 @@ pub struct IsrWrite {
     pub controller_epoch: ControllerEpoch,
     /// The znode version that the write expects.
     pub version: ZkVersion,
+}
+
+/// Starts (`Some`) or ends (`None`) a leader's pending ISR change, and returns the change that was pending. A partition
+/// has at most one change pending. Callers discard stale responses before they end a change.
+fn transition(tp: TopicPartition, leader: &mut LeaderState, to: Option<IsrProposal>) -> Option<IsrProposal> {
+    match to {
+        Some(_) => {
+            assert!(leader.pending.is_none(), "{tp}: an ISR change was proposed while another is pending")
+        }
+        None => assert!(leader.pending.is_some(), "{tp}: an ISR change ended although none is pending"),
+    }
+    std::mem::replace(&mut leader.pending, to)
 }
 
 fn note_refusal(tp: TopicPartition, wanted: Vec<BrokerId>, error: KafkaError, env: &mut Env<'_>) {
@@ -96,7 +109,7 @@ impl ReplicaManager {
         }
         let (rule, planted) = (self.era.rules.isr_admission, self.era.rules.planted);
         // A follower that has restarted since its fetch may have lost records.
-        let is_same = remote.life.is_none() || remote.life == self.lives.get(&follower).copied();
+        let is_same = remote.life.is_none() || remote.life == self.broker_epochs.get(&follower).copied();
         let is_live = (self.metadata.live_broker(follower).is_some() && is_same) || planted.admits_the_dead();
         let epoch_start =
             if planted.ignores_the_epoch_start() { partition.high_watermark } else { leader.epoch_start };
@@ -117,7 +130,7 @@ impl ReplicaManager {
             self.isr_writes.round.extend(self.partitions.keys());
             self.isr_writes.round.reverse();
         }
-        self.go_on_checking_lag(env);
+        self.continue_lag_check(env);
     }
 
     /// Returns the time at which the last lag check was due, and the maximum lag. Returns `None` while an ISR change is
@@ -130,12 +143,12 @@ impl ReplicaManager {
         is_still.then_some((Time(last), self.config.replica_lag_time_max))
     }
 
-    fn go_on_checking_lag(&mut self, env: &mut Env<'_>) {
+    fn continue_lag_check(&mut self, env: &mut Env<'_>) {
         if self.isr_writes.waits_at.is_some_and(|tp| self.is_locked(tp)) {
             return;
         }
         self.isr_writes.waits_at = None;
-        self.take_in_heard();
+        self.apply_deferred_fetch_times();
         while let Some(tp) = self.isr_writes.round.last().copied() {
             if self.is_locked(tp) {
                 return;
@@ -172,7 +185,7 @@ impl ReplicaManager {
     fn propose_isr(&mut self, tp: TopicPartition, proposal: IsrProposal, env: &mut Env<'_>) -> bool {
         let step = self.era.rules.isr_writer.step();
         let own = self.config.id;
-        let Some(partition) = self.partitions.get_mut(tp) else { return false };
+        let partition = self.partitions.get_mut(tp).expect("only a leader proposes an ISR change");
         match step {
             IsrWriteStep::AskController => {
                 let (epoch, version) = (partition.leader_epoch, partition.zk_version);
@@ -204,11 +217,10 @@ impl ReplicaManager {
         });
         let partition = Arc::make_mut(partition);
         let leader = partition.leader_mut().expect("only a leader proposes an ISR change");
-        assert!(leader.pending.is_none(), "{tp}: an ISR change was proposed while another is pending");
         if self.era.rules.planted.takes_proposals_for_written() {
             leader.isr.clone_from(&proposal.to);
         } else {
-            leader.pending = Some(proposal);
+            transition(tp, leader, Some(proposal));
         }
         env.mark(tp);
         step == IsrWriteStep::WriteUnderLock
@@ -250,8 +262,8 @@ impl ReplicaManager {
             self.complete_deletes(tp, env);
         }
         self.unlock(tp, env);
-        self.go_on_checking_lag(env);
-        self.settle(env);
+        self.continue_lag_check(env);
+        self.exit_if_failed(env);
     }
 
     /// Returns the proposed ISR of the pending change, if this broker still leads the partition in this epoch.
@@ -261,11 +273,11 @@ impl ReplicaManager {
     }
 
     fn commit_isr(&mut self, tp: TopicPartition, isr: Vec<BrokerId>, version: ZkVersion, env: &mut Env<'_>) {
-        self.take_in_heard();
-        let Some(partition) = self.partition_mut(tp) else { return };
+        self.apply_deferred_fetch_times();
+        let partition = self.partition_mut(tp).expect("only a leader commits an ISR change");
         partition.zk_version = version;
-        let Some(leader) = partition.leader_mut() else { return };
-        leader.pending = None;
+        let leader = partition.leader_mut().expect("only a leader commits an ISR change");
+        transition(tp, leader, None);
         let from = std::mem::replace(&mut leader.isr, isr);
         self.note_isr(tp, from, env);
         env.mark(tp);
@@ -288,10 +300,9 @@ impl ReplicaManager {
 
     /// Drops the pending ISR change after an error, and keeps the committed ISR.
     fn withdraw_isr(&mut self, tp: TopicPartition, error: KafkaError, env: &mut Env<'_>) {
-        let Some(leader) = self.partition_mut(tp).and_then(|partition| partition.leader_mut()) else {
-            return;
-        };
-        let Some(proposal) = leader.pending.take() else { return };
+        let leader = self.partition_mut(tp).and_then(Partition::leader_mut);
+        let leader = leader.expect("only a leader withdraws an ISR change");
+        let proposal = transition(tp, leader, None).expect("a withdrawn ISR change was pending");
         note_refusal(tp, proposal.to, error, env);
         env.mark(tp);
     }
@@ -318,7 +329,7 @@ impl ReplicaManager {
                 self.on_isr_altered(tp, change.proposal, result, env);
             }
         }
-        self.settle(env);
+        self.exit_if_failed(env);
     }
 
     fn on_isr_altered(

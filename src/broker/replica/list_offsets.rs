@@ -32,7 +32,7 @@ impl ReplicaManager {
     ) {
         if !self.is_halted() {
             self.list_offsets(reply_to, from, version, request, env);
-            self.settle(env);
+            self.exit_if_failed(env);
         }
     }
 

@@ -6,7 +6,9 @@ pub mod delete_records;
 mod deprecated;
 pub mod epoch_end;
 pub mod fetch;
+mod fetch_read;
 pub(in crate::broker) mod fetch_sessions;
+mod high_watermark;
 pub mod isr_change;
 pub mod leader;
 pub mod list_offsets;
@@ -17,5 +19,6 @@ pub mod purgatory;
 pub mod replica_manager;
 #[cfg(test)]
 mod replica_tests;
+mod roles;
 mod topic_ids;
 pub mod view;

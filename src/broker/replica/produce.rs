@@ -40,13 +40,13 @@ const NAMES_LEADER: i16 = 10;
 /// A produce request that is waiting for the high watermark.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct DelayedProduce {
-    tells: Tells,
-    batches: Vec<Appended>,
+    recipient: Recipient,
+    batches: Vec<PartitionStatus>,
 }
 
 /// The recipient of an append's result.
 #[derive(Copy, Clone, Debug)]
-enum Tells {
+enum Recipient {
     /// A producer, which gets a Produce response.
     Producer(ReplyTo),
     /// A component of this broker, with the ticket that identifies its append.
@@ -78,7 +78,7 @@ pub(in crate::broker) struct ForCoordinator {
 
 /// The status of one partition's batch in a produce request.
 #[derive(Clone, Debug)]
-struct Appended {
+struct PartitionStatus {
     /// The partition's result so far.
     outcome: ProduceOutcome,
     /// The high watermark that the partition must reach.
@@ -90,11 +90,11 @@ struct Appended {
 }
 
 /// The position of a produced batch in the log.
-enum Landed {
+enum AppendResult {
     /// The records were appended at this offset. The record set is as the log stores it.
     Appended(Offset, RecordSet),
     /// The batch is a duplicate of the one at these offsets, and was not appended.
-    Before { first: Offset, last: Offset, timestamp: Timestamp },
+    Duplicate { first: Offset, last: Offset, timestamp: Timestamp },
 }
 
 impl Delayed for DelayedProduce {
@@ -115,7 +115,7 @@ impl ReplicaManager {
     ) {
         if !self.is_halted() {
             self.produce(reply_to, from, version, request, Vec::new(), env);
-            self.settle(env);
+            self.exit_if_failed(env);
         }
     }
 
@@ -132,7 +132,7 @@ impl ReplicaManager {
     ) {
         if !self.is_halted() {
             self.produce(reply_to, from, version, request, refused, env);
-            self.settle(env);
+            self.exit_if_failed(env);
         }
     }
 
@@ -180,21 +180,21 @@ impl ReplicaManager {
             let refused = self.check_topic_id(tp, topic_id).err().or(refused);
             batches.push(self.append(tp, records, acks, (from, version), refused, env));
         }
-        let produce = DelayedProduce { tells: Tells::Producer(reply_to), batches };
+        let produce = DelayedProduce { recipient: Recipient::Producer(reply_to), batches };
         match acks {
             Acks::None if produce.batches.iter().any(|batch| batch.outcome.result.is_err()) => {
                 env.push(Effect::HangUp { connection: reply_to.connection });
             }
             Acks::None => self.reply(reply_to, Response::None, env),
-            Acks::Leader => self.answer_appended(produce, env),
-            Acks::All => self.answer_or_park(produce, timeout, env),
+            Acks::Leader => self.complete_produce(produce, env),
+            Acks::All => self.complete_or_park(produce, timeout, env),
         }
     }
 
-    fn answer_or_park(&mut self, mut produce: DelayedProduce, timeout: Micros, env: &mut Env<'_>) {
+    fn complete_or_park(&mut self, mut produce: DelayedProduce, timeout: Micros, env: &mut Env<'_>) {
         let at_once = self.era.rules.planted.acknowledges_at_once();
         if at_once || self.is_satisfied(&mut produce, None) {
-            self.answer_appended(produce, env);
+            self.complete_produce(produce, env);
         } else {
             self.produces.park(produce, env.now + timeout);
         }
@@ -216,16 +216,16 @@ impl ReplicaManager {
         }
         let ForCoordinator { owner, ticket, records, acks, timeout, own } = append;
         let batches = vec![self.append(tp, records, acks, (own, CARRIES_LOG_START), None, env)];
-        let produce = DelayedProduce { tells: Tells::Owner(owner, ticket), batches };
+        let produce = DelayedProduce { recipient: Recipient::Owner(owner, ticket), batches };
         match acks {
-            Acks::All => self.answer_or_park(produce, timeout, env),
-            Acks::None | Acks::Leader => self.answer_appended(produce, env),
+            Acks::All => self.complete_or_park(produce, timeout, env),
+            Acks::None | Acks::Leader => self.complete_produce(produce, env),
         }
-        self.settle(env);
+        self.exit_if_failed(env);
     }
 
     /// Checks leadership and `min.insync.replicas` before an append.
-    fn refuse_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
+    fn validate_produce(partition: &Partition, rules: &Rules, acks: Acks) -> Result<(), KafkaError> {
         let leader = partition.leader().ok_or(KafkaError::NotLeaderOrFollower)?;
         let in_sync = partition.in_sync(leader.isr.len(), rules);
         if acks == Acks::All && in_sync < partition.min_insync_replicas(rules) {
@@ -235,7 +235,7 @@ impl ReplicaManager {
     }
 
     /// Returns whether the topic is compacted and a record has no key, which compaction requires.
-    fn refuse_keyless(partition: &Partition, records: &RecordSet) -> bool {
+    fn lacks_required_key(partition: &Partition, records: &RecordSet) -> bool {
         let lacks_key = |batch: &RecordBatch| batch.records().flatten().any(|record| record.key.is_none());
         partition.log.config().cleanup.compact && records.entries().iter().any(lacks_key)
     }
@@ -248,11 +248,11 @@ impl ReplicaManager {
         (from, version): (NodeId, i16),
         refused: Option<KafkaError>,
         env: &mut Env<'_>,
-    ) -> Appended {
+    ) -> PartitionStatus {
         let rules = &self.era.rules;
         let accepted = refused.map_or_else(|| self.hosted(tp), Err).and_then(|hosted| {
-            Self::refuse_produce(hosted, rules, acks)?;
-            match Self::refuse_keyless(hosted, &records) {
+            Self::validate_produce(hosted, rules, acks)?;
+            match Self::lacks_required_key(hosted, &records) {
                 true => Err(rules.compacted_topic.refusal(version)),
                 false => Ok(()),
             }
@@ -269,15 +269,15 @@ impl ReplicaManager {
             let error = *error;
             env.note(|| Note::Replica(tp, ReplicaNote::ProduceRefused { from, error }));
         }
-        let is_new = matches!(&appended, Ok(Landed::Appended(..)));
-        let appended = appended.map(|landed| match landed {
-            Landed::Appended(base_offset, records) => {
+        let is_new = matches!(&appended, Ok(AppendResult::Appended(..)));
+        let appended = appended.map(|result| match result {
+            AppendResult::Appended(base_offset, records) => {
                 let last = records.entries().last().expect("an append has at least one record");
                 let (next_offset, largest) = (last.header.next_offset(), last.header.max_timestamp);
                 env.note(|| Note::Replica(tp, ReplicaNote::AppendedAsLeader { records, from }));
                 (base_offset, next_offset, largest)
             }
-            Landed::Before { first, last, timestamp } => {
+            AppendResult::Duplicate { first, last, timestamp } => {
                 env.note(|| Note::Replica(tp, ReplicaNote::DuplicateProduced { from, offset: first }));
                 (first, last + 1, timestamp)
             }
@@ -295,7 +295,7 @@ impl ReplicaManager {
         }
         let stamped = self.partition(tp).filter(|partition| partition.log.config().log_append_time);
         let log_start = self.partition(tp).map(|partition| partition.log.start_offset());
-        Appended {
+        PartitionStatus {
             required: match self.era.rules.planted.acknowledges_one_short() {
                 true => appended.map_or(Offset::NONE, |(base_offset, ..)| base_offset),
                 false => appended.map_or(Offset::NONE, |(_, next_offset, _)| next_offset),
@@ -319,7 +319,7 @@ impl ReplicaManager {
         tp: TopicPartition,
         records: RecordSet,
         env: &mut Env<'_>,
-    ) -> Result<Landed, KafkaError> {
+    ) -> Result<AppendResult, KafkaError> {
         let partition = self.partitions.get_mut(tp).expect("the partition was validated before the append");
         let epoch = if self.stamps_epochs { partition.leader_epoch } else { LeaderEpoch::NONE };
         let log = &mut Arc::make_mut(partition).log;
@@ -329,9 +329,9 @@ impl ReplicaManager {
             let _ = log.append_set_as_leader(records.clone(), epoch, env.now, env.wall, &mut *env.disk);
         }
         match log.append_set_as_leader(records, epoch, env.now, env.wall, &mut *env.disk) {
-            Ok(records) => Ok(Landed::Appended(base_offset, records)),
+            Ok(records) => Ok(AppendResult::Appended(base_offset, records)),
             Err(LogError::Duplicate { first, last, timestamp }) => {
-                Ok(Landed::Before { first, last, timestamp })
+                Ok(AppendResult::Duplicate { first, last, timestamp })
             }
             Err(error) => Err(self.log_error(error)),
         }
@@ -348,13 +348,13 @@ impl ReplicaManager {
             self.produces.get_mut(id).batches = batches;
             if satisfied {
                 let produce = self.produces.take(id);
-                self.answer_appended(produce, env);
+                self.complete_produce(produce, env);
             }
         }
     }
 
     /// Returns whether a delayed produce that watches this partition could be completed.
-    pub(in crate::broker) fn has_ripe_produce(&self, tp: TopicPartition) -> bool {
+    pub(in crate::broker) fn has_completable_produce(&self, tp: TopicPartition) -> bool {
         self.produces.watching(tp).map(|id| &self.produces.get(id).batches).any(|batches| {
             let mut waiting = batches.iter().filter(|batch| batch.waits);
             waiting.all(|batch| self.reached(batch.outcome.partition, batch.required) == Ok(true))
@@ -366,7 +366,7 @@ impl ReplicaManager {
     }
 
     /// Updates the status of the waiting batches, of partition `only` or of all. Returns whether none is still waiting.
-    fn are_satisfied(&self, batches: &mut [Appended], only: Option<TopicPartition>) -> bool {
+    fn are_satisfied(&self, batches: &mut [PartitionStatus], only: Option<TopicPartition>) -> bool {
         let mut satisfied = true;
         for batch in batches.iter_mut().filter(|batch| batch.waits) {
             let tp = batch.outcome.partition;
@@ -403,26 +403,26 @@ impl ReplicaManager {
     }
 
     /// Expires a delayed produce: the batches that are still waiting get REQUEST_TIMED_OUT.
-    pub(in crate::broker) fn answer_produce(&mut self, mut produce: DelayedProduce, env: &mut Env<'_>) {
+    pub(in crate::broker) fn expire_produce(&mut self, mut produce: DelayedProduce, env: &mut Env<'_>) {
         for batch in produce.batches.iter_mut().filter(|batch| batch.waits) {
             batch.outcome.result = Err(KafkaError::RequestTimedOut);
         }
-        self.answer_appended(produce, env);
+        self.complete_produce(produce, env);
     }
 
-    fn answer_appended(&mut self, produce: DelayedProduce, env: &mut Env<'_>) {
-        match produce.tells {
-            Tells::Producer(reply_to) => {
-                let told = |Appended { mut outcome, names_leader, .. }| {
+    fn complete_produce(&mut self, produce: DelayedProduce, env: &mut Env<'_>) {
+        match produce.recipient {
+            Recipient::Producer(reply_to) => {
+                let with_leader = |PartitionStatus { mut outcome, names_leader, .. }| {
                     if let (Err(error), true) = (outcome.result, names_leader) {
                         outcome.current_leader = self.current_leader(outcome.partition, error);
                     }
                     outcome
                 };
-                let partitions = produce.batches.into_iter().map(told).collect();
+                let partitions = produce.batches.into_iter().map(with_leader).collect();
                 self.reply(reply_to, ProduceResponse { partitions }, env);
             }
-            Tells::Owner(owner, ticket) => {
+            Recipient::Owner(owner, ticket) => {
                 let results = produce.batches.into_iter().map(|batch| (owner, ticket, batch.outcome.result));
                 self.stored.extend(results);
             }

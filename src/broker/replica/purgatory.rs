@@ -31,13 +31,13 @@ pub trait Delayed {
 /// The delayed requests of one kind.
 #[derive(Clone, Debug)]
 pub struct Purgatory<T> {
-    parked: Vec<Option<(T, Seat)>>,
+    parked: Vec<Option<(T, WatcherId)>>,
     free: Vec<OperationId>,
-    watchers: PartitionMap<Vec<Seat>>,
+    watchers: PartitionMap<Vec<WatcherId>>,
     /// The watchers, by id. A watcher with a shared list is kept between requests.
-    seats: Vec<Watcher>,
-    free_seats: Vec<Seat>,
-    vacant: Vec<Seat>,
+    watcher_slots: Vec<Watcher>,
+    free_watchers: Vec<WatcherId>,
+    vacant: Vec<WatcherId>,
     /// The number of requests parked so far.
     count: u64,
     /// The deadline of each request, by id. `Time::NEVER` for an unused id.
@@ -46,7 +46,7 @@ pub struct Purgatory<T> {
 }
 
 /// The index of a watcher.
-type Seat = u32;
+type WatcherId = u32;
 
 /// An entry that watches a list of partitions for one request at a time.
 #[derive(Clone, Default, Debug)]
@@ -57,7 +57,7 @@ struct Watcher {
 }
 
 /// The maximum number of vacant watchers to keep. A fetcher either sends its next request soon or has gone.
-const KEPT: usize = 32;
+const MAX_VACANT: usize = 32;
 
 impl<T> Default for Purgatory<T> {
     fn default() -> Self {
@@ -65,8 +65,8 @@ impl<T> Default for Purgatory<T> {
             parked: Vec::new(),
             free: Vec::new(),
             watchers: PartitionMap::default(),
-            seats: Vec::new(),
-            free_seats: Vec::new(),
+            watcher_slots: Vec::new(),
+            free_watchers: Vec::new(),
             vacant: Vec::new(),
             count: 0,
             deadlines: Vec::new(),
@@ -83,44 +83,45 @@ impl<T: Delayed> Purgatory<T> {
             self.deadlines.push(Time::NEVER);
             OperationId(self.parked.len() as u32 - 1)
         });
-        let seat = self.seat_for(&operation);
-        self.seats[seat as usize].parked = Some((self.count, id));
+        let watcher_id = self.watcher_for(&operation);
+        self.watcher_slots[watcher_id as usize].parked = Some((self.count, id));
         self.count += 1;
         self.deadlines[id.0 as usize] = deadline;
         self.earliest = self.earliest.min(deadline);
-        self.parked[id.0 as usize] = Some((operation, seat));
+        self.parked[id.0 as usize] = Some((operation, watcher_id));
         id
     }
 
     /// Returns the watcher that was kept for this request's shared list, or a new watcher.
-    fn seat_for(&mut self, operation: &T) -> Seat {
+    fn watcher_for(&mut self, operation: &T) -> WatcherId {
         let standing = operation.standing();
-        let is_kept = |seat: &Seat| {
-            let kept = &self.seats[*seat as usize].standing;
+        let is_kept = |watcher_id: &WatcherId| {
+            let kept = &self.watcher_slots[*watcher_id as usize].standing;
             kept.as_ref().zip(standing).is_some_and(|(kept, standing)| Arc::ptr_eq(kept, standing))
         };
         if let Some(place) = self.vacant.iter().rposition(is_kept) {
             return self.vacant.remove(place);
         }
-        let seat = self.free_seats.pop().unwrap_or_else(|| {
-            self.seats.push(Watcher::default());
-            self.seats.len() as Seat - 1
+        let watcher_id = self.free_watchers.pop().unwrap_or_else(|| {
+            self.watcher_slots.push(Watcher::default());
+            self.watcher_slots.len() as WatcherId - 1
         });
-        self.seats[seat as usize].standing = standing.cloned();
+        self.watcher_slots[watcher_id as usize].standing = standing.cloned();
         for partition in operation.watched() {
             let watchers = self.watchers.get_or_insert_with(partition, Vec::new);
             // A request may name a partition twice.
-            if watchers.last() != Some(&seat) {
-                watchers.push(seat);
+            if watchers.last() != Some(&watcher_id) {
+                watchers.push(watcher_id);
             }
         }
-        seat
+        watcher_id
     }
 
     /// The requests that watch `partition`, oldest first.
     pub fn watching(&self, partition: TopicPartition) -> impl Iterator<Item = OperationId> + use<T> {
-        let seats = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
-        let parked = seats.iter().filter_map(|seat| self.seats[*seat as usize].parked);
+        let watcher_slots = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
+        let parked =
+            watcher_slots.iter().filter_map(|watcher_id| self.watcher_slots[*watcher_id as usize].parked);
         let mut parked: Vec<(u64, OperationId)> = parked.collect();
         parked.sort_unstable();
         parked.into_iter().map(|(_, id)| id)
@@ -135,8 +136,8 @@ impl<T: Delayed> Purgatory<T> {
     /// Whether any request watches `partition`.
     #[inline]
     pub fn is_watched(&self, partition: TopicPartition) -> bool {
-        let seats = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
-        seats.iter().any(|seat| self.seats[*seat as usize].parked.is_some())
+        let watcher_slots = self.watchers.get(partition).map_or(&[][..], Vec::as_slice);
+        watcher_slots.iter().any(|watcher_id| self.watcher_slots[*watcher_id as usize].parked.is_some())
     }
 
     /// Returns the parked request with this id.
@@ -156,35 +157,36 @@ impl<T: Delayed> Purgatory<T> {
         if deadline == self.earliest {
             self.earliest = self.deadlines.iter().copied().min().unwrap_or(Time::NEVER);
         }
-        let (operation, seat) = self.parked[id.0 as usize].take().expect("the request is in the purgatory");
+        let (operation, watcher_id) =
+            self.parked[id.0 as usize].take().expect("the request is in the purgatory");
         self.free.push(id);
-        self.leave(seat, &operation);
+        self.detach(watcher_id, &operation);
         operation
     }
 
     /// Detaches a request from its watcher. A watcher with a shared list is kept for the next request.
-    fn leave(&mut self, seat: Seat, operation: &T) {
-        let watcher = &mut self.seats[seat as usize];
+    fn detach(&mut self, watcher_id: WatcherId, operation: &T) {
+        let watcher = &mut self.watcher_slots[watcher_id as usize];
         watcher.parked = None;
         if watcher.standing.is_none() {
-            return self.give_up(seat, operation.watched());
+            return self.release(watcher_id, operation.watched());
         }
-        self.vacant.push(seat);
-        if self.vacant.len() > KEPT {
+        self.vacant.push(watcher_id);
+        if self.vacant.len() > MAX_VACANT {
             let oldest = self.vacant.remove(0);
-            if let Some(standing) = self.seats[oldest as usize].standing.take() {
-                self.give_up(oldest, standing.iter().copied());
+            if let Some(standing) = self.watcher_slots[oldest as usize].standing.take() {
+                self.release(oldest, standing.iter().copied());
             }
         }
     }
 
-    fn give_up(&mut self, seat: Seat, watched: impl Iterator<Item = TopicPartition>) {
+    fn release(&mut self, watcher_id: WatcherId, watched: impl Iterator<Item = TopicPartition>) {
         for partition in watched {
             if let Some(watchers) = self.watchers.get_mut(partition) {
-                watchers.retain(|watcher| *watcher != seat);
+                watchers.retain(|watcher| *watcher != watcher_id);
             }
         }
-        self.free_seats.push(seat);
+        self.free_watchers.push(watcher_id);
     }
 
     /// Returns the earliest deadline of any parked request.
@@ -275,12 +277,12 @@ mod tests {
             (watching(&purgatory, a), watching(&purgatory, b)),
             (vec!["second", "again"], vec!["again"])
         );
-        for _ in 0..3 * KEPT {
+        for _ in 0..3 * MAX_VACANT {
             let list: Arc<[TopicPartition]> = Arc::new([a]);
             let id = purgatory.park(asks("gone", &list), Time(4));
             purgatory.take(id);
         }
         assert_eq!(watching(&purgatory, a), ["second", "again"]);
-        assert!(purgatory.watchers.get(a).is_some_and(|seats| seats.len() <= KEPT + 2));
+        assert!(purgatory.watchers.get(a).is_some_and(|watcher_slots| watcher_slots.len() <= MAX_VACANT + 2));
     }
 }

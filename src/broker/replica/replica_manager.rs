@@ -14,26 +14,26 @@
 //!    `log-directory-failure`).
 //!
 //! The other methods are in `roles.rs`, `high_watermark.rs`, [`super::produce`], [`super::fetch`],
-//! [`super::list_offsets`], [`super::epoch_end`], [`super::delete_records`], [`crate::broker::follower::follower_log`] and
-//! [`super::checkpoints`].
+//! [`super::list_offsets`], [`super::epoch_end`], [`super::delete_records`], [`crate::broker::follower::follower_log`]
+//! and [`super::checkpoints`].
 //!
 //! Left out: several log directories and moving a replica between them, quotas.
 
 use crate::broker::control::alter_partition_queue::AlterPartitionQueue;
 use crate::broker::control::metadata_cache::MetadataCache;
 use crate::broker::replica::delete_records::DelayedDeleteRecords;
-use crate::broker::replica::fetch::{DelayedFetch, Found};
+use crate::broker::replica::fetch::DelayedFetch;
+use crate::broker::replica::fetch_read::CheckedPartition;
 use crate::broker::replica::fetch_sessions::FetchSessions;
 use crate::broker::replica::isr_change::IsrWrites;
-use crate::broker::replica::leader::LeaderState;
-use crate::broker::replica::partition::{Partition, PartitionRole};
+use crate::broker::replica::partition::Partition;
 use crate::broker::replica::produce::DelayedProduce;
 use crate::broker::replica::produce::{ForCoordinator, Owner};
 use crate::broker::replica::purgatory::Purgatory;
 use crate::config::{BrokerConfig, TopicConfig};
 use crate::era::Era;
 use crate::error::KafkaError;
-use crate::ids::{BrokerEpoch, BrokerId, NodeId, Offset, Topic, TopicId, TopicPartition};
+use crate::ids::{BrokerEpoch, BrokerId, NodeId, Offset, Topic, TopicPartition};
 use crate::log::checkpoint::Written;
 pub(in crate::broker) use crate::log::log_manager::LOG_DIRECTORY;
 use crate::log::log_manager::{LogManager, OpenError};
@@ -41,15 +41,14 @@ use crate::log::partition_log::LogError;
 use crate::messages::alter_partition::AlterPartitionRequest;
 use crate::messages::delete_records::DeleteRecordsRequest;
 use crate::messages::fetch::CARRIES_V2;
-use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::list_offsets::ListOffsetsRequest;
 use crate::messages::offsets_for_leader_epoch::OffsetsForLeaderEpochRequest;
 use crate::messages::produce::ProduceRequest;
 use crate::messages::{ApiKey, Response};
 use crate::node::{Effect, Env, ExitReason, ReplyTo};
-use crate::note::{BrokerNote, Decided, Note, ReplicaNote};
+use crate::note::{BrokerNote, Note, ReplicaNote};
 use crate::partition_map::PartitionMap;
-use crate::rules::{epoch_cache, reelected_leader, same_leader, truncation};
+use crate::rules::truncation;
 use crate::time::{Micros, Time, Timers, earliest};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -87,9 +86,9 @@ pub struct ReplicaManager {
     /// This broker's registered broker epoch. Set only in KRaft mode.
     pub(in crate::broker) registered_as: Option<BrokerEpoch>,
     /// The broker epochs of all registered brokers, from the metadata log. Set only in KRaft mode.
-    pub(in crate::broker) lives: BTreeMap<BrokerId, BrokerEpoch>,
+    pub(in crate::broker) broker_epochs: BTreeMap<BrokerId, BrokerEpoch>,
     /// A pool of empty vectors for the per-partition results of fetches, kept to reuse their allocations.
-    pub(in crate::broker) looks: Vec<Vec<Found>>,
+    pub(super) read_buffers: Vec<Vec<CheckedPartition>>,
     /// The number of steps in which any replica has changed.
     changes: u64,
     /// For each replica, the value of `changes` after the last step that changed it.
@@ -97,7 +96,7 @@ pub struct ReplicaManager {
     /// Requests that wait for a partition's write lock, in the order of arrival.
     blocked: Vec<(TopicPartition, Blocked)>,
     /// Whether the manager is running, has a failed disk, or has halted.
-    life: Life,
+    run_state: ManagerState,
 }
 
 /// The replica manager's timers: periodic tasks and backoffs.
@@ -114,7 +113,7 @@ pub(in crate::broker) enum TimerKey {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Life {
+enum ManagerState {
     /// The manager serves requests.
     Running,
     /// The disk has failed in this step.
@@ -189,12 +188,12 @@ impl ReplicaManager {
             isr_writes: IsrWrites::default(),
             alter_partition: AlterPartitionQueue::default(),
             registered_as: None,
-            lives: BTreeMap::new(),
-            looks: Vec::new(),
+            broker_epochs: BTreeMap::new(),
+            read_buffers: Vec::new(),
             changes: 0,
             changed: PartitionMap::default(),
             blocked: Vec::new(),
-            life: Life::Running,
+            run_state: ManagerState::Running,
         }
     }
 
@@ -226,7 +225,7 @@ impl ReplicaManager {
 
     /// Returns a version number for the state of all replicas, or `None` if the current step has changed a replica.
     /// While the number is unchanged, so are the replicas. Updates of follower positions do not count as changes.
-    pub(in crate::broker) fn state(&self, env: &Env<'_>) -> Option<u64> {
+    pub(in crate::broker) fn version(&self, env: &Env<'_>) -> Option<u64> {
         env.marks.is_empty().then_some(self.changes)
     }
 
@@ -270,205 +269,6 @@ impl ReplicaManager {
         }
     }
 
-    /// Returns a replica that the controller has assigned, and creates an empty log for it if needed. This is also used
-    /// for a replica whose leader is unknown: it stays idle, but its high watermark stays in the checkpoint
-    /// (KAFKA-1647).
-    ///
-    /// # Errors
-    /// If the disk fails. The broker then exits.
-    pub fn get_or_create(
-        &mut self,
-        tp: TopicPartition,
-        topic: &TopicConfig,
-        env: &mut Env<'_>,
-    ) -> Result<&mut Partition, LogError> {
-        if !self.partitions.contains(tp) {
-            let logs = self.logs.as_mut().expect("the log directory is open");
-            let log = match logs.create(tp, topic, env.now, &mut *env.disk) {
-                Ok(log) => log,
-                Err(error) => {
-                    self.fail();
-                    self.settle(env);
-                    return Err(error);
-                }
-            };
-            self.partitions.insert(tp, Arc::new(Partition::idle(tp, log, None)));
-            env.mark(tp);
-        }
-        self.start_high_watermark_checkpoint(env.now);
-        let partition =
-            self.partitions.get_mut(tp).map(Arc::make_mut).expect("the replica exists or was just created");
-        partition.hosted = true;
-        Ok(partition)
-    }
-
-    /// Makes this replica the leader, or keeps it leader with a newer state. The caller must have validated the epochs.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn make_leader(
-        &mut self,
-        state: &LeaderAndIsrPartition,
-        topic: &TopicConfig,
-        env: &mut Env<'_>,
-    ) -> Result<(), KafkaError> {
-        let tp = state.partition;
-        let own = self.config.id;
-        self.take_in_heard();
-        let leads = self.partition(tp).filter(|partition| partition.leader().is_some());
-        if leads.is_some_and(|partition| partition.leader_epoch == state.leader_epoch) {
-            self.lead_on(state, topic, env);
-            return Ok(());
-        }
-        let rules = &self.era.rules;
-        let (rule, leaving_members) = (rules.reelected_leader, rules.leaving_members);
-        let is_elected = state.isr.contains(&own)
-            || rules.planted.leaves_something_out()
-            || rules.planted_in_quorum.elects_laggards();
-        assert!(is_elected, "{tp}: broker {own} was made leader but is not in the ISR {:?}", state.isr);
-        let enters_epoch = self.stamps_epochs
-            && epoch_cache::enters_on_election(rules.epoch_cache)
-            && !rules.planted.enters_no_epoch();
-        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
-        let epoch_start = partition.log.end_offset();
-        let epoch_before = partition.leader_epoch;
-        take_over(partition, state, topic);
-        let before = match std::mem::replace(&mut partition.role, PartitionRole::Idle) {
-            PartitionRole::Leader(before) => {
-                reelected_leader::remembers_followers(rule, epoch_before, state.leader_epoch)
-                    .then_some(before)
-            }
-            _ => None,
-        };
-        let replicas = leaving_members.accounted(&state.replicas, &state.isr);
-        let leader = LeaderState::new(own, &replicas, &state.isr, epoch_start, env.wall, before.as_ref());
-        partition.role = PartitionRole::Leader(leader);
-        let entered =
-            if enters_epoch { partition.log.assign_epoch(state.leader_epoch, env.disk) } else { Ok(()) };
-        env.note(|| {
-            let (epoch, isr) = (state.leader_epoch, state.isr.clone());
-            let high_watermark = partition.high_watermark;
-            let note = ReplicaNote::BecameLeader { epoch, isr, log_end_offset: epoch_start, high_watermark };
-            Note::Replica(tp, note)
-        });
-        if partition.lost_high_watermark {
-            env.note(|| Note::Ruled(Decided::by(self.era.rules.emptied_log)));
-            env.note(|| Note::Replica(tp, ReplicaNote::HighWatermarkLost));
-        }
-        env.mark(tp);
-        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
-        if entered.is_err() {
-            self.fail();
-        } else if self.raise_high_watermark(tp, env) {
-            // The high watermark advances immediately if, for example, the leader is the only ISR member.
-            self.complete_delayed(tp, env);
-        }
-        self.unlock(tp, env);
-        self.settle(env);
-        entered.map_err(|_| KafkaError::KafkaStorageError)
-    }
-
-    /// Applies a new replica list or ISR to a leader whose leader epoch is unchanged. This happens only in KRaft mode.
-    fn lead_on(&mut self, state: &LeaderAndIsrPartition, topic: &TopicConfig, env: &mut Env<'_>) {
-        let (tp, own) = (state.partition, self.config.id);
-        let rule = self.era.rules.isr_from_log;
-        let Some(partition) = self.partition_mut(tp) else { return };
-        // Skip a state from the metadata log that is older than an AlterPartition response (`Partition.makeLeader`).
-        if state.zk_version < partition.zk_version {
-            return;
-        }
-        let keeps_change = rule.keeps_change(state.zk_version, partition.zk_version);
-        take_over(partition, state, topic);
-        let Some(leader) = partition.leader_mut() else { return };
-        let from = leader.isr.clone();
-        let pending = leader.pending.take().filter(|_| keeps_change);
-        leader.update(own, &state.replicas, &state.isr);
-        leader.pending = pending;
-        if from != state.isr {
-            self.note_isr(tp, from, env);
-        }
-        env.mark(tp);
-        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
-        if self.raise_high_watermark(tp, env) {
-            self.complete_delayed(tp, env);
-        }
-        self.settle(env);
-    }
-
-    /// Makes this replica a follower of `state.leader`, which may be no broker. The caller must have validated the
-    /// epochs. Returns whether the fetcher must be restarted: the leader has changed, or the rule `same-leader`
-    /// requires it.
-    ///
-    /// # Errors
-    /// If the disk fails.
-    pub fn make_follower(
-        &mut self,
-        state: &LeaderAndIsrPartition,
-        topic: &TopicConfig,
-        env: &mut Env<'_>,
-    ) -> Result<bool, KafkaError> {
-        let tp = state.partition;
-        let rule = self.era.rules.same_leader;
-        self.take_in_heard();
-        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
-        let keeps = partition.followed() == Some(state.leader)
-            && same_leader::keeps_following(rule, partition.leader_epoch, state.leader_epoch);
-        take_over(partition, state, topic);
-        partition.role = PartitionRole::Follower { leader: state.leader };
-        env.note(|| {
-            let (epoch, leader) = (state.leader_epoch, state.leader);
-            let note = if keeps {
-                ReplicaNote::KeptFollowing { epoch, leader, decided: Decided::by(rule) }
-            } else {
-                let log_end_offset = partition.log.end_offset();
-                let high_watermark = partition.high_watermark;
-                ReplicaNote::BecameFollower { epoch, leader, log_end_offset, high_watermark }
-            };
-            Note::Replica(tp, note)
-        });
-        env.mark(tp);
-        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
-        if !keeps {
-            self.complete_waiting(tp, env);
-        }
-        self.unlock(tp, env);
-        self.settle(env);
-        Ok(!keeps)
-    }
-
-    /// Stops a replica for the controller. With `delete`, removes the replica and its files. Otherwise the replica
-    /// keeps its role, and the caller stops its fetcher. Rule `stopped-replica` decides whether delayed requests
-    /// complete.
-    pub fn stop_replica(&mut self, tp: TopicPartition, delete: bool, env: &mut Env<'_>) {
-        self.take_in_heard();
-        if delete && self.partitions.remove(tp).is_some() {
-            let logs = self.logs.as_mut().expect("the log directory is open");
-            if logs.delete(tp, env.now, &mut *env.disk).is_err() {
-                self.fail();
-            }
-            self.arm_deletion();
-            self.alter_partition.on_replica_deleted(tp);
-        }
-        env.note(|| Note::Replica(tp, ReplicaNote::Stopped { deleted: delete }));
-        env.mark(tp);
-        if self.era.rules.stopped_replica.answers() {
-            self.complete_waiting(tp, env);
-        }
-        self.unlock(tp, env);
-        self.settle(env);
-    }
-
-    /// Stores the topic id in a replica's log, if it has none, to distinguish it from other topics of the same name.
-    pub fn assign_topic_id(&mut self, tp: TopicPartition, id: TopicId, env: &mut Env<'_>) {
-        let is_unknown = |replica: &Partition| replica.log.topic_id().is_none();
-        if self.partition(tp).is_some_and(is_unknown)
-            && let Some(replica) = self.partition_mut(tp)
-            && replica.log.assign_topic_id(id, &mut *env.disk).is_err()
-        {
-            self.fail();
-        }
-    }
-
     /// Returns the next AlterPartition request (rule `isr-writer`), if changes are queued and no request is in flight.
     /// Call this after every step that used this manager, while the controller channel is available. The caller must
     /// send the request and report its result, with a request timeout reported as a disconnect.
@@ -477,17 +277,17 @@ impl ReplicaManager {
         &mut self,
         broker_epoch: BrokerEpoch,
     ) -> Option<AlterPartitionRequest> {
-        let (own, life) = (self.config.id, self.registered_as);
+        let (own, own_epoch) = (self.config.id, self.registered_as);
         let partitions = &self.partitions;
-        let lives = |tp: TopicPartition, isr: &[BrokerId]| {
+        let member_epochs = |tp: TopicPartition, isr: &[BrokerId]| {
             let leader = partitions.get(tp).and_then(|partition| partition.leader());
             let of = |member: &BrokerId| match *member == own {
-                true => life,
+                true => own_epoch,
                 false => leader.and_then(|leader| leader.follower(*member)).and_then(|remote| remote.life),
             };
-            if life.is_some() { isr.iter().map(of).collect() } else { Vec::new() }
+            if own_epoch.is_some() { isr.iter().map(of).collect() } else { Vec::new() }
         };
-        self.alter_partition.take_request(own, broker_epoch, self.era.rules.isr_order, &lives)
+        self.alter_partition.take_request(own, broker_epoch, self.era.rules.isr_order, &member_epochs)
     }
 
     /// Applies a new topic config to all replicas of the topic.
@@ -507,15 +307,15 @@ impl ReplicaManager {
             self.on_timer(key, env);
         }
         while let Some(fetch) = self.fetches.pop_due(env.now) {
-            self.answer_fetch(&fetch, env);
+            self.complete_fetch(&fetch, env);
         }
         while let Some(produce) = self.produces.pop_due(env.now) {
-            self.answer_produce(produce, env);
+            self.expire_produce(produce, env);
         }
         while let Some(delayed) = self.deletes.pop_due(env.now) {
-            self.give_up_deleting(delayed, env);
+            self.expire_delete(delayed, env);
         }
-        self.settle(env);
+        self.exit_if_failed(env);
     }
 
     /// Returns the next time at which a periodic task is due or a delayed request expires.
@@ -555,60 +355,6 @@ impl ReplicaManager {
         }
     }
 
-    /// Recomputes a leader's high watermark (`maybeIncrementLeaderHW`). Returns whether it advanced.
-    pub(in crate::broker) fn raise_high_watermark(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> bool {
-        let rules = &self.era.rules;
-        let Some(partition) = self.partitions.get_mut(tp) else { return false };
-        let Some(leader) = partition.leader() else { return false };
-        if !rules
-            .high_watermark
-            .may_rise(partition.in_sync(leader.isr.len(), rules), partition.min_insync_replicas(rules))
-        {
-            return false;
-        }
-        let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
-        let own = self.config.id;
-        let may_enter = |follower| {
-            let is_live = self.metadata.live_broker(follower).is_some();
-            rules.barred_follower.is_awaited(rules.isr_admission.is_eligible(is_live))
-        };
-        let by = (rules.high_watermark, rules.planted);
-        let to = leader.high_watermark(by, end, env.wall, lag, may_enter);
-        let from = partition.high_watermark;
-        assert!(to <= end, "{tp}: the new high watermark {to} is above the leader's log end offset {end}");
-        if to <= from || partition.lost_high_watermark {
-            if to < from && rules.planted.lets_high_watermark_fall() {
-                let partition = Arc::make_mut(partition);
-                partition.high_watermark = partition.bounded(to);
-                env.mark(tp);
-            }
-            return false;
-        }
-        env.note(|| {
-            let isr = rules.high_watermark.members(&leader.isr, leader.maximal_isr()).to_vec();
-            let mut forgotten = isr.clone();
-            forgotten.retain(|member| *member != own && leader.follower(*member).is_none());
-            let decided = (!forgotten.is_empty()).then(|| Decided::by(rules.leaving_members));
-            Note::Replica(tp, ReplicaNote::HighWatermarkAdvanced { from, to, isr, forgotten, decided })
-        });
-        Arc::make_mut(partition).high_watermark = to;
-        env.mark(tp);
-        true
-    }
-
-    /// Tries to complete all delayed requests for a partition whose high watermark has advanced
-    /// (`tryCompleteDelayedRequests`).
-    pub(in crate::broker) fn complete_delayed(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
-        self.complete_waiting(tp, env);
-        self.complete_deletes(tp, env);
-    }
-
-    /// Tries to complete the delayed fetches and produces for a partition.
-    pub(in crate::broker) fn complete_waiting(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
-        self.complete_fetches(tp, env);
-        self.complete_produces(tp, env);
-    }
-
     /// Queues a request until the partition's write lock is released.
     pub(in crate::broker) fn block(&mut self, tp: TopicPartition, request: Blocked) {
         self.blocked.push((tp, request));
@@ -643,17 +389,26 @@ impl ReplicaManager {
         }
     }
 
-    /// Records a disk failure. The process exits at the end of this step ([`ReplicaManager::settle`]).
+    /// Changes the manager's state. A manager never recovers from a disk failure, and halts only once.
+    fn transition(&mut self, to: ManagerState) {
+        use ManagerState::{Failed, Halted, Running};
+        let from = self.run_state;
+        let is_allowed = matches!((from, to), (Running, Failed) | (Running | Failed, Halted));
+        assert!(is_allowed, "the replica manager cannot go from {from:?} to {to:?}");
+        self.run_state = to;
+    }
+
+    /// Records a disk failure. The process exits at the end of this step ([`ReplicaManager::exit_if_failed`]).
     pub(in crate::broker) fn fail(&mut self) {
-        if self.life == Life::Running {
-            self.life = Life::Failed;
+        if self.run_state == ManagerState::Running {
+            self.transition(ManagerState::Failed);
         }
     }
 
     /// Makes the process exit if the disk has failed in this step.
-    pub(in crate::broker) fn settle(&mut self, env: &mut Env<'_>) {
-        if self.life == Life::Failed {
-            self.life = Life::Halted;
+    pub(in crate::broker) fn exit_if_failed(&mut self, env: &mut Env<'_>) {
+        if self.run_state == ManagerState::Failed {
+            self.transition(ManagerState::Halted);
             env.note(|| Note::Broker(BrokerNote::LogDirectoryFailed));
             env.push(Effect::Exit(ExitReason::LogDirectoryFailed));
         }
@@ -661,17 +416,18 @@ impl ReplicaManager {
 
     /// Returns whether the manager has stopped permanently, after a disk failure or a shutdown.
     pub(in crate::broker) fn is_halted(&self) -> bool {
-        self.life == Life::Halted
+        self.run_state == ManagerState::Halted
     }
 
     /// Stops the manager permanently after a clean shutdown.
     pub(in crate::broker) fn halt(&mut self) {
-        self.life = Life::Halted;
+        self.transition(ManagerState::Halted);
     }
 
     /// Sends a response. After a disk failure, releases that halt immediately send nothing.
     pub(in crate::broker) fn reply(&self, to: ReplyTo, response: impl Into<Response>, env: &mut Env<'_>) {
-        if self.life == Life::Running || self.era.rules.log_directory_failure.answer().is_some() {
+        if self.run_state == ManagerState::Running || self.era.rules.log_directory_failure.answer().is_some()
+        {
             env.reply(to, response.into());
         }
     }
@@ -693,13 +449,4 @@ impl ReplicaManager {
             }
         }
     }
-}
-
-/// Copies the parts of a new partition state that apply to both leaders and followers.
-fn take_over(partition: &mut Partition, state: &LeaderAndIsrPartition, topic: &TopicConfig) {
-    partition.leader_epoch = state.leader_epoch;
-    partition.controller_epoch = state.controller_epoch;
-    partition.zk_version = state.zk_version;
-    partition.replicas.clone_from(&state.replicas);
-    partition.log.set_config(topic);
 }

@@ -11,11 +11,11 @@ use crate::log::log_manager::CLEAN_SHUTDOWN;
 use bytes::Bytes;
 
 /// Whether the clean shutdown file contains the broker epoch, by release.
-const NAMES_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
+const STORES_EPOCH: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(3, 7, 0), true)];
 
 /// Returns whether a broker of this release writes its epoch to the clean shutdown file.
-pub(super) fn names_epoch(release: Release) -> bool {
-    *release.look_up(NAMES_EPOCH).expect("the table starts with the first release")
+pub(super) fn stores_epoch(release: Release) -> bool {
+    *release.look_up(STORES_EPOCH).expect("the table starts with the first release")
 }
 
 fn path() -> String {

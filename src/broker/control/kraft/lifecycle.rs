@@ -20,11 +20,11 @@ use crate::messages::broker_heartbeat::BrokerState;
 use crate::time::{Micros, Time};
 
 /// The delay from a heartbeat response to the next heartbeat while the broker is starting.
-const WHILE_STARTING: Micros = Micros::from_millis(10);
+const STARTING_INTERVAL: Micros = Micros::from_millis(10);
 /// The delay from the first heartbeat response of a controlled shutdown to the next heartbeat.
-const WHILE_STOPPING: Micros = Micros::from_millis(50);
+const STOPPING_INTERVAL: Micros = Micros::from_millis(50);
 /// How long a broker in controlled shutdown waits for its leaderships to move.
-const CONTROLLED_SHUTDOWN: Micros = Micros::from_millis(300_000);
+const CONTROLLED_SHUTDOWN_TIMEOUT: Micros = Micros::from_millis(300_000);
 
 /// The lifecycle phase of a KRaft broker (`BrokerState`).
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -44,13 +44,14 @@ pub(super) enum Phase {
 /// The registration and heartbeat state of one broker incarnation.
 #[derive(Clone, Debug)]
 pub(super) struct Lifecycle {
+    /// The current phase. Only `transition` changes it.
     pub phase: Phase,
     /// The incarnation id, generated at start-up.
     pub incarnation: IncarnationId,
     /// The broker epoch, once the broker is registered.
     pub epoch: Option<BrokerEpoch>,
     /// The time of the next registration request or heartbeat.
-    pub speaks_at: Time,
+    pub next_heartbeat_at: Time,
     /// The number of consecutive registrations or heartbeats that failed or timed out.
     pub failures: u32,
     /// The time at which the broker exits if it is still not registered.
@@ -58,14 +59,14 @@ pub(super) struct Lifecycle {
     /// The time at which the broker shuts down without the controller's approval.
     stops_by: Time,
     /// Whether a heartbeat response has arrived since the controlled shutdown started.
-    is_heard: bool,
+    has_shutdown_response: bool,
 }
 
 /// What the broker must do after a heartbeat response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Next {
+pub(super) enum HeartbeatAction {
     /// No action is needed.
-    GoOn,
+    Continue,
     /// The broker has read its own registration record and may publish the metadata image.
     CaughtUp,
     /// The broker is unfenced for the first time.
@@ -81,48 +82,66 @@ impl Lifecycle {
             phase: Phase::Starting,
             incarnation: IncarnationId::default(),
             epoch: None,
-            speaks_at: Time::NEVER,
+            next_heartbeat_at: Time::NEVER,
             failures: 0,
             must_register_by: Time::NEVER,
             stops_by: Time::NEVER,
-            is_heard: false,
+            has_shutdown_response: false,
         }
     }
 
-    /// Schedules the first registration request. The broker must be registered within `patience`.
-    pub fn start(&mut self, incarnation: IncarnationId, now: Time, patience: Micros) {
+    /// Moves the broker to the next phase, or from any earlier phase to `ShuttingDown`.
+    pub fn transition(&mut self, to: Phase) {
+        let from = self.phase;
+        let is_allowed = match to {
+            Phase::Starting => false,
+            Phase::Recovery => from == Phase::Starting,
+            Phase::Running => from == Phase::Recovery,
+            Phase::PendingControlledShutdown => from == Phase::Running,
+            Phase::ShuttingDown => from != Phase::ShuttingDown,
+        };
+        assert!(is_allowed, "a KRaft broker cannot go from {from:?} to {to:?}");
+        self.phase = to;
+    }
+
+    /// Schedules the first registration request. The broker must be registered within `timeout`.
+    pub fn start(&mut self, incarnation: IncarnationId, now: Time, timeout: Micros) {
         self.incarnation = incarnation;
-        (self.speaks_at, self.must_register_by) = (now, now + patience);
+        (self.next_heartbeat_at, self.must_register_by) = (now, now + timeout);
     }
 
     /// Records the broker epoch from a successful registration, and schedules the first heartbeat.
     pub fn on_registered(&mut self, epoch: BrokerEpoch, now: Time) {
+        assert!(self.epoch.is_none(), "an incarnation of a KRaft broker registers only once");
         (self.epoch, self.failures) = (Some(epoch), 0);
-        (self.speaks_at, self.must_register_by) = (now, Time::NEVER);
+        (self.next_heartbeat_at, self.must_register_by) = (now, Time::NEVER);
     }
 
     /// Handles a successful heartbeat response: schedules the next heartbeat, and advances the phase if possible.
-    pub fn on_heartbeat(&mut self, state: BrokerState, now: Time, interval: Micros) -> Next {
+    pub fn on_heartbeat(&mut self, state: BrokerState, now: Time, interval: Micros) -> HeartbeatAction {
         self.failures = 0;
-        self.speaks_at = now
+        self.next_heartbeat_at = now
             + match self.phase {
-                Phase::Starting => WHILE_STARTING,
-                Phase::PendingControlledShutdown if !std::mem::replace(&mut self.is_heard, true) => {
-                    WHILE_STOPPING
+                Phase::Starting => STARTING_INTERVAL,
+                Phase::PendingControlledShutdown
+                    if !std::mem::replace(&mut self.has_shutdown_response, true) =>
+                {
+                    STOPPING_INTERVAL
                 }
                 _ => interval,
             };
         match self.phase {
             Phase::Starting if state.is_caught_up => {
-                (self.phase, self.speaks_at) = (Phase::Recovery, now);
-                Next::CaughtUp
+                self.transition(Phase::Recovery);
+                self.next_heartbeat_at = now;
+                HeartbeatAction::CaughtUp
             }
             Phase::Recovery if !state.is_fenced => {
-                self.phase = Phase::Running;
-                Next::Unfenced
+                self.transition(Phase::Running);
+                HeartbeatAction::Unfenced
             }
-            Phase::PendingControlledShutdown if state.should_shut_down => Next::Stop,
-            _ => Next::GoOn,
+            Phase::PendingControlledShutdown if state.should_shut_down => HeartbeatAction::Stop,
+            _ => HeartbeatAction::Continue,
         }
     }
 
@@ -131,20 +150,20 @@ impl Lifecycle {
     pub fn begin_shutdown(&mut self, now: Time) -> bool {
         let runs = self.phase == Phase::Running;
         if runs {
-            self.phase = Phase::PendingControlledShutdown;
-            (self.speaks_at, self.stops_by) = (now, now + CONTROLLED_SHUTDOWN);
+            self.transition(Phase::PendingControlledShutdown);
+            (self.next_heartbeat_at, self.stops_by) = (now, now + CONTROLLED_SHUTDOWN_TIMEOUT);
         }
         runs
     }
 
     /// Returns whether the controlled shutdown has timed out.
-    pub fn has_waited_enough(&self, now: Time) -> bool {
+    pub fn is_shutdown_overdue(&self, now: Time) -> bool {
         self.stops_by <= now
     }
 
-    /// Returns the next time at which a heartbeat or a timeout is due. Heartbeats count only if `speaks` is true.
-    pub fn deadline(&self, speaks: bool) -> Time {
-        let speaks_at = if speaks { self.speaks_at } else { Time::NEVER };
-        speaks_at.min(self.must_register_by).min(self.stops_by)
+    /// Returns the next time at which a heartbeat or a timeout is due. Heartbeats count only if `can_send` is true.
+    pub fn deadline(&self, can_send: bool) -> Time {
+        let next_heartbeat_at = if can_send { self.next_heartbeat_at } else { Time::NEVER };
+        next_heartbeat_at.min(self.must_register_by).min(self.stops_by)
     }
 }

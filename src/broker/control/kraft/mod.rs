@@ -14,7 +14,7 @@
 //! Left out: Envelope (admin requests are forwarded unwrapped).
 
 mod clean_stop;
-mod courier;
+mod controller_channel;
 mod directories;
 mod lifecycle;
 mod publisher;
@@ -47,8 +47,8 @@ use crate::quorum::server::{dispatch, route};
 use crate::raft::QuorumConfig;
 use crate::raft::client::{RaftClient, RaftEvent};
 use crate::time::{Micros, Time};
-use courier::Courier;
-use lifecycle::{Lifecycle, Next, Phase};
+use controller_channel::ControllerChannel;
+use lifecycle::{HeartbeatAction, Lifecycle, Phase};
 use publisher::{Changes, Configs};
 use std::sync::Arc;
 
@@ -56,18 +56,18 @@ use std::sync::Arc;
 const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// How long a broker keeps trying to forward an admin request.
-const FORWARDING: Micros = Micros::from_millis(60_000);
+const FORWARDING_TIMEOUT: Micros = Micros::from_millis(60_000);
 
 /// The purpose of a broker's own request to the controller, other than registration and heartbeats.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Errand {
+enum RequestKind {
     AlterPartition,
     ProducerIds,
     Directories,
 }
 
 /// The client that waits for the response to a forwarded request. `None` if the broker made the request itself.
-type OnBehalf = Option<ReplyTo>;
+type WaitingClient = Option<ReplyTo>;
 
 /// The part of a broker that communicates with the KRaft quorum.
 #[derive(Clone, Debug)]
@@ -93,9 +93,9 @@ pub(in crate::broker) struct KRaftControl {
     /// The metadata changes that are replayed but not published yet.
     changes: Changes,
     configs: Configs,
-    heartbeats: Courier<()>,
-    errands: Courier<Errand>,
-    forwarded: Courier<OnBehalf>,
+    heartbeats: ControllerChannel<()>,
+    own_requests: ControllerChannel<RequestKind>,
+    forwarded: ControllerChannel<WaitingClient>,
 }
 
 impl KRaftControl {
@@ -107,7 +107,7 @@ impl KRaftControl {
     ) -> KRaftControl {
         let same = |millis| ExponentialBackoff::new(Micros::from_millis(millis), Micros::from_millis(millis));
         let settings = ClientSettings {
-            request_timeout: config.controller_socket_timeout.min(FORWARDING),
+            request_timeout: config.controller_socket_timeout.min(FORWARDING_TIMEOUT),
             reconnect: same(50),
             retry: same(100),
             metadata_max_age: Micros(u64::MAX),
@@ -133,9 +133,9 @@ impl KRaftControl {
             read_to: Offset::NONE,
             changes: Changes::default(),
             configs: Configs::new(era, config),
-            heartbeats: Courier::new(Channel::Heartbeat),
-            errands: Courier::new(Channel::ToController),
-            forwarded: Courier::new(Channel::Forwarding),
+            heartbeats: ControllerChannel::new(Channel::Heartbeat),
+            own_requests: ControllerChannel::new(Channel::ToController),
+            forwarded: ControllerChannel::new(Channel::Forwarding),
         }
     }
 
@@ -227,7 +227,7 @@ impl KRaftControl {
     }
 
     /// Makes the controller in this process, if there is one, treat the broker on `node` as dead.
-    pub(in crate::broker) fn give_up(&mut self, node: NodeId, env: &mut Env<'_>) {
+    pub(in crate::broker) fn expire_session(&mut self, node: NodeId, env: &mut Env<'_>) {
         if let Some(controller) = &mut self.controller {
             controller.give_up(node, &mut self.raft, env);
         }
@@ -235,7 +235,7 @@ impl KRaftControl {
 
     /// Forwards an admin request to the active controller.
     pub(in crate::broker) fn forward(&mut self, context: RequestContext, request: Request, env: &Env<'_>) {
-        self.forwarded.ask(request, Some(context.reply_to), env.now + FORWARDING);
+        self.forwarded.enqueue(request, Some(context.reply_to), env.now + FORWARDING_TIMEOUT);
     }
 
     /// Handles an event on a control-plane connection.
@@ -270,21 +270,21 @@ impl KRaftControl {
 
     fn on_response(&mut self, call: CallId, response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.heartbeats.on_response(call, &response, env.now).is_some() {
-            return self.on_heard(response, data, env);
+            return self.on_lifecycle_response(response, data, env);
         }
-        if let Some(errand) = self.errands.on_response(call, &response, env.now) {
-            match (errand, response) {
-                (Errand::AlterPartition, Response::AlterPartition(answer)) => {
+        if let Some(kind) = self.own_requests.on_response(call, &response, env.now) {
+            match (kind, response) {
+                (RequestKind::AlterPartition, Response::AlterPartition(answer)) => {
                     data.replicas.on_alter_partition_answer(Ok(answer), env);
                 }
-                (Errand::ProducerIds, Response::AllocateProducerIds(answer)) => {
+                (RequestKind::ProducerIds, Response::AllocateProducerIds(answer)) => {
                     data.producer_ids.on_block(answer.block.ok(), env);
                 }
-                (Errand::Directories, Response::AssignReplicasToDirs(answer)) => {
+                (RequestKind::Directories, Response::AssignReplicasToDirs(answer)) => {
                     self.on_assigned(&answer, env.now);
                 }
-                (errand, other) => {
-                    unreachable!("the request for {errand:?} got a {:?} response", other.api())
+                (kind, other) => {
+                    unreachable!("the request for {kind:?} got a {:?} response", other.api())
                 }
             }
             return;
@@ -295,7 +295,7 @@ impl KRaftControl {
     }
 
     /// Handles the response to a registration or a heartbeat.
-    fn on_heard(&mut self, response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
+    fn on_lifecycle_response(&mut self, response: Response, data: &mut DataPlane, env: &mut Env<'_>) {
         let (interval, session) = (data.config.broker_heartbeat_interval, data.config.broker_session_timeout);
         let state = match response {
             Response::BrokerRegistration(answer) => match answer.epoch {
@@ -311,19 +311,19 @@ impl KRaftControl {
         };
         let Some(state) = state else {
             self.lifecycle.failures += 1;
-            self.lifecycle.speaks_at =
+            self.lifecycle.next_heartbeat_at =
                 env.now + self.era.rules.heartbeat_retry.wait(self.lifecycle.failures, interval, session);
             return;
         };
         match self.lifecycle.on_heartbeat(state, env.now, interval) {
-            Next::GoOn | Next::Unfenced => {}
-            Next::CaughtUp => {
+            HeartbeatAction::Continue | HeartbeatAction::Unfenced => {}
+            HeartbeatAction::CaughtUp => {
                 self.publish(true, data, env);
-                if self.is_placing() {
-                    self.lifecycle.speaks_at = env.now + interval;
+                if self.must_assign_directories() {
+                    self.lifecycle.next_heartbeat_at = env.now + interval;
                 }
             }
-            Next::Stop => self.stop(data, env),
+            HeartbeatAction::Stop => self.stop(data, env),
         }
     }
 
@@ -336,18 +336,18 @@ impl KRaftControl {
         self.network.poll(env);
         if self.lifecycle.must_register_by <= env.now {
             env.push(Effect::Exit(ExitReason::NotRegistered));
-        } else if self.lifecycle.has_waited_enough(env.now) && !self.is_closing() {
+        } else if self.lifecycle.is_shutdown_overdue(env.now) && !self.is_closing() {
             self.stop(data, env);
         }
-        while self.heartbeats.give_up(env.now).is_some() {
+        while self.heartbeats.pop_expired(env.now).is_some() {
             self.lifecycle.failures += 1;
             let (interval, session) =
                 (data.config.broker_heartbeat_interval, data.config.broker_session_timeout);
-            self.lifecycle.speaks_at =
+            self.lifecycle.next_heartbeat_at =
                 env.now + self.era.rules.heartbeat_retry.wait(self.lifecycle.failures, interval, session);
         }
-        while let Some((on_behalf, _)) = self.forwarded.give_up(env.now) {
-            if let Some(reply_to) = on_behalf {
+        while let Some((client, _)) = self.forwarded.pop_expired(env.now) {
+            if let Some(reply_to) = client {
                 env.push(Effect::HangUp { connection: reply_to.connection });
             }
         }
@@ -356,14 +356,14 @@ impl KRaftControl {
     /// Returns the next time at which the control plane has work to do.
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let deadlines = [
-            Some(self.lifecycle.deadline(self.heartbeats.is_free())),
+            Some(self.lifecycle.deadline(self.heartbeats.is_idle())),
             self.raft.deadline(),
             self.controller.as_ref().and_then(|controller| controller.deadline()),
             Some(self.network.deadline(Time::ZERO)),
             self.heartbeats.deadline(),
-            self.errands.deadline(),
+            self.own_requests.deadline(),
             self.forwarded.deadline(),
-            Some(self.assigns_at).filter(|_| self.errands.is_free()),
+            Some(self.assigns_at).filter(|_| self.own_requests.is_idle()),
         ];
         deadlines.into_iter().flatten().min().filter(|at| *at != Time::NEVER)
     }
@@ -382,11 +382,11 @@ impl KRaftControl {
     }
 
     fn stop(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        self.lifecycle.phase = Phase::ShuttingDown;
+        self.lifecycle.transition(Phase::ShuttingDown);
         data.fetchers.shut_down(env);
         data.replicas.shut_down(env);
         if let Some(epoch) = self.lifecycle.epoch
-            && clean_stop::names_epoch(self.era.release)
+            && clean_stop::stores_epoch(self.era.release)
         {
             // If this write fails, the next incarnation is treated as following an unclean shutdown.
             let _ = clean_stop::write(epoch, &mut *env.disk);
@@ -402,14 +402,14 @@ impl KRaftControl {
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(call) = self.network.next_lost() {
             self.heartbeats.on_lost(call, env.now);
-            self.errands.on_lost(call, env.now);
+            self.own_requests.on_lost(call, env.now);
             self.forwarded.on_lost(call, env.now);
         }
         if self.controller.is_some() {
             // Records that the local controller has just appended may be due for writing immediately.
             self.raft.on_wake(env);
         }
-        self.read(data, env);
+        self.replay_committed(data, env);
         if self.is_closing() {
             if self.controller.is_some() && self.raft.is_shut_down(env.now) {
                 env.push(Effect::Exit(ExitReason::ShutDown));
@@ -417,41 +417,41 @@ impl KRaftControl {
             return;
         }
         let epoch = self.lifecycle.epoch;
-        while let Some(wish) = data.next_wish() {
+        while let Some(wish) = data.next_control_request() {
             match (wish, epoch) {
                 (Wish::ProducerIds, Some(epoch)) => {
                     let request = AllocateProducerIdsRequest { broker: data.config.id, epoch };
-                    self.errands.ask(request.into(), Errand::ProducerIds, Time::NEVER);
+                    self.own_requests.enqueue(request.into(), RequestKind::ProducerIds, Time::NEVER);
                 }
                 (Wish::InternalTopic(topic), _) => self.create_internal_topic(topic, data, env),
                 (Wish::ProducerIds, None) => data.producer_ids.on_block(None, env),
                 (Wish::WriteIsr(_), _) => unreachable!("a KRaft broker cannot write an ISR to ZooKeeper"),
             }
         }
-        if let Some(epoch) = epoch.filter(|_| self.errands.is_free()) {
+        if let Some(epoch) = epoch.filter(|_| self.own_requests.is_idle()) {
             self.assign_directories(epoch, data, env.now);
         }
         if let Some(epoch) = epoch
-            && self.errands.is_free()
+            && self.own_requests.is_idle()
             && let Some(request) = data.replicas.take_alter_partition_request(epoch)
         {
-            self.errands.ask(request.into(), Errand::AlterPartition, Time::NEVER);
+            self.own_requests.enqueue(request.into(), RequestKind::AlterPartition, Time::NEVER);
         }
-        self.speak(data, env);
+        self.maybe_send_heartbeat(data, env);
         let controller = self.raft.election().leader.and_then(|leader| self.quorum.node(leader));
         self.heartbeats.poll(controller, &mut self.network, env);
-        self.errands.poll(controller, &mut self.network, env);
+        self.own_requests.poll(controller, &mut self.network, env);
         self.forwarded.poll(controller, &mut self.network, env);
     }
 
     /// Queues a registration request or a heartbeat, if one is due.
-    fn speak(&mut self, data: &DataPlane, env: &mut Env<'_>) {
-        if self.lifecycle.speaks_at > env.now || !self.heartbeats.is_free() || self.is_closing() {
+    fn maybe_send_heartbeat(&mut self, data: &DataPlane, env: &mut Env<'_>) {
+        if self.lifecycle.next_heartbeat_at > env.now || !self.heartbeats.is_idle() || self.is_closing() {
             return;
         }
         let (broker, phase) = (data.config.id, self.lifecycle.phase);
         let version = self.image.metadata_version();
-        let tells_directories = phase > Phase::Starting && version.is_cordoned_log_dirs_supported();
+        let reports_directories = phase > Phase::Starting && version.is_cordoned_log_dirs_supported();
         let request = match self.lifecycle.epoch {
             None => BrokerRegistrationRequest {
                 broker,
@@ -469,11 +469,11 @@ impl KRaftControl {
                 metadata_offset: self.read_to,
                 want_fence: phase == Phase::Starting,
                 want_shut_down: phase == Phase::PendingControlledShutdown,
-                cordoned_log_dirs: tells_directories.then(Vec::new),
+                cordoned_log_dirs: reports_directories.then(Vec::new),
             }
             .into(),
         };
-        self.lifecycle.speaks_at = Time::NEVER;
+        self.lifecycle.next_heartbeat_at = Time::NEVER;
         let config = &data.config;
         let patience = self
             .era
@@ -485,24 +485,26 @@ impl KRaftControl {
             config.broker_session_timeout,
             config.controller_socket_timeout,
         );
-        self.heartbeats.ask_within(request, (), env.now + tries, timeout);
+        self.heartbeats.enqueue_with_timeout(request, (), env.now + tries, timeout);
     }
 
     fn create_internal_topic(&mut self, which: InternalTopic, data: &DataPlane, env: &mut Env<'_>) {
         if let Some((topic, placement, settings)) = data.internal_topic(which)
-            && self.forwarded.is_free()
+            && self.forwarded.is_idle()
         {
             let request = CreateTopicsRequest { topic, placement, settings };
-            self.forwarded.ask(request.into(), None, env.now + FORWARDING);
+            self.forwarded.enqueue(request.into(), None, env.now + FORWARDING_TIMEOUT);
         }
     }
 
     /// Replays a metadata record. During start-up, all records form one delta (rule `deleted-settings`).
     fn replay(&mut self, record: &MetadataRecord) -> Change {
-        let comes_back =
+        let keeps_deleted_configs =
             self.lifecycle.phase == Phase::Starting && self.era.rules.deleted_settings.come_back();
         let deleted = match record {
-            MetadataRecord::RemoveTopic(record) if comes_back => self.image.topics.get(&record.topic_id),
+            MetadataRecord::RemoveTopic(record) if keeps_deleted_configs => {
+                self.image.topics.get(&record.topic_id)
+            }
             _ => None,
         };
         let resource = deleted.map(|topic| (ConfigResourceType::Topic, topic.name.name().into()));
@@ -514,7 +516,7 @@ impl KRaftControl {
     }
 
     /// Replays all newly committed metadata, and publishes it as one delta.
-    fn read(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+    fn replay_committed(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let (mut bytes, mut has_read) = (0, false);
         while let Some(event) = self.raft.next_event() {
             has_read = true;

@@ -60,16 +60,21 @@ impl Changes {
 pub(super) struct Configs {
     era: Arc<Era>,
     /// The broker's static configuration.
-    of_file: Arc<BrokerConfig>,
+    static_config: Arc<BrokerConfig>,
     /// The broker's defaults for topics, including dynamic changes.
     defaults: TopicConfig,
     known: BTreeMap<Topic, TopicConfig>,
 }
 
 impl Configs {
-    pub fn new(era: &Arc<Era>, of_file: &Arc<BrokerConfig>) -> Configs {
-        let defaults = of_file.topic_defaults.clone();
-        Configs { era: Arc::clone(era), defaults, of_file: Arc::clone(of_file), known: BTreeMap::new() }
+    pub fn new(era: &Arc<Era>, static_config: &Arc<BrokerConfig>) -> Configs {
+        let defaults = static_config.topic_defaults.clone();
+        Configs {
+            era: Arc::clone(era),
+            defaults,
+            static_config: Arc::clone(static_config),
+            known: BTreeMap::new(),
+        }
     }
 
     /// Returns the config of a topic that has no overrides.
@@ -79,8 +84,8 @@ impl Configs {
 
     /// Applies dynamic broker configs. Per-broker values take precedence over cluster-wide ones.
     fn read_defaults(&mut self, data: &mut DataPlane, image: &MetadataImage) {
-        let mut defaults = self.of_file.topic_defaults.clone();
-        let mut transactions = self.of_file.transactions.clone();
+        let mut defaults = self.static_config.topic_defaults.clone();
+        let mut transactions = self.static_config.transactions.clone();
         for name in [String::new(), data.config.id.to_string()] {
             let set = image.configs.get(&(ConfigResourceType::Broker, name.as_str().into()));
             let (mut of_topics, mut of_producers) = (Vec::new(), Vec::new());
@@ -137,9 +142,9 @@ fn state_of(
 }
 
 impl KRaftControl {
-    /// Publishes the pending metadata changes, if there are any. `starts` is true for the first publication after
+    /// Publishes the pending metadata changes, if there are any. `is_first` is true for the first publication after
     /// start-up.
-    pub(super) fn publish(&mut self, starts: bool, data: &mut DataPlane, env: &mut Env<'_>) {
+    pub(super) fn publish(&mut self, is_first: bool, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.changes.is_empty() {
             return;
         }
@@ -150,18 +155,18 @@ impl KRaftControl {
             .iter()
             .filter_map(|partition| Some(state_of(*partition, self.image.partition(*partition)?, epoch)));
         let states: Vec<LeaderAndIsrPartition> = states.collect();
-        self.tell_clients(&states, &changes.removed, data, env);
+        self.update_metadata_cache(&states, &changes.removed, data, env);
 
         let own = data.config.id;
-        let strays = if starts { self.strays(data) } else { Vec::new() };
+        let strays = if is_first { self.strays(data) } else { Vec::new() };
         let leaves = |state: &&LeaderAndIsrPartition| !state.replicas.contains(&own);
-        let given_up = states.iter().filter(leaves).map(|state| state.partition);
+        let unassigned = states.iter().filter(leaves).map(|state| state.partition);
         // The topic may have been re-created, and the local replica may belong to the new topic.
         let is_old = |partition: &TopicPartition| {
             let known = data.replicas.partition(*partition).and_then(|replica| replica.log.topic_id());
             known.is_none() || known.as_ref() != self.image.topic_ids.get(&partition.topic)
         };
-        let hosted = given_up.chain(changes.removed.iter().copied().filter(is_old)).chain(strays);
+        let hosted = unassigned.chain(changes.removed.iter().copied().filter(is_old)).chain(strays);
         let stopped: BTreeSet<TopicPartition> =
             hosted.filter(|partition| data.replicas.partition(*partition).is_some()).collect();
         if !stopped.is_empty() {
@@ -182,10 +187,10 @@ impl KRaftControl {
                 data.replicas.set_topic_config(topic, config, env);
             }
         }
-        let comes_again = starts && states.iter().any(|state| stopped.contains(&state.partition));
+        let is_recreated = is_first && states.iter().any(|state| stopped.contains(&state.partition));
         let rule = self.era.rules.stray_replicas;
-        let takes_it = comes_again && env.decide(rule, StrayReplicas::takes_the_new_one);
-        let is_lost = |partition: TopicPartition| takes_it && stopped.contains(&partition);
+        let drops_recreated = is_recreated && env.decide(rule, StrayReplicas::takes_the_new_one);
+        let is_lost = |partition: TopicPartition| drops_recreated && stopped.contains(&partition);
         let is_own =
             |state: &LeaderAndIsrPartition| state.replicas.contains(&own) && !is_lost(state.partition);
         let own_states = states.into_iter().filter(is_own);
@@ -197,12 +202,12 @@ impl KRaftControl {
             to_follow.clear();
         }
         let hosted = to_lead.iter().chain(&to_follow).map(|state| state.partition);
-        let is_new = |partition: &TopicPartition| starts || data.replicas.partition(*partition).is_none();
+        let is_new = |partition: &TopicPartition| is_first || data.replicas.partition(*partition).is_none();
         let gained: Vec<TopicPartition> = hosted.filter(is_new).collect();
         if !to_lead.is_empty() || !to_follow.is_empty() {
             data.reload_transactions(&to_lead, env);
             let registered = |id: BrokerId| self.image.brokers.get(&id).map(|broker| broker.node);
-            data.take_roles(&to_lead, &to_follow, Leaders::Registered(&registered), &self.configs, env);
+            data.apply_roles(&to_lead, &to_follow, Leaders::Registered(&registered), &self.configs, env);
             for state in to_lead.iter().chain(&to_follow) {
                 data.replicas.assign_topic_id(
                     state.partition,
@@ -210,7 +215,7 @@ impl KRaftControl {
                     env,
                 );
             }
-            self.look_at_directories(&gained, data, env.now);
+            self.check_directories(&gained, data, env.now);
         }
     }
 
@@ -231,7 +236,7 @@ impl KRaftControl {
     }
 
     /// Updates the metadata cache. Clients see the unfenced brokers, and a random one of them as the controller.
-    fn tell_clients(
+    fn update_metadata_cache(
         &self,
         states: &[LeaderAndIsrPartition],
         removed: &[TopicPartition],
@@ -244,7 +249,8 @@ impl KRaftControl {
             0 => BrokerId::NONE,
             count => live[(env.entropy.draw(Purpose::LeastLoadedNode) % count as u64) as usize].0,
         };
-        data.replicas.lives = self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect();
+        data.replicas.broker_epochs =
+            self.image.brokers.iter().map(|(id, broker)| (*id, broker.epoch)).collect();
         let gone = removed.iter().map(|partition| LeaderAndIsrPartition {
             partition: *partition,
             controller_epoch: self.obeyed_controller(),

@@ -27,13 +27,13 @@ const NOTIFICATION_CHECK: Micros = Micros::from_millis(2_500);
 /// The time without ISR changes after which the controller is notified.
 const NOTIFICATION_QUIET: Micros = Micros::from_millis(5_000);
 /// The time after which the controller is notified even if ISRs keep changing.
-const NOTIFICATION_AT_MOST: Micros = Micros::from_millis(60_000);
+const NOTIFICATION_MAX_DELAY: Micros = Micros::from_millis(60_000);
 
 /// The pending ISR writes to ZooKeeper, and the pending notification for the controller.
 #[derive(Clone, Debug)]
 pub(in crate::broker) struct IsrWriter {
     rule: ExpiredIsrWrite,
-    writes: Vec<Writing>,
+    writes: Vec<PendingWrite>,
     /// The partitions with an ISR change that the controller has not been notified of.
     changed: BTreeSet<TopicPartition>,
     last_change: Time,
@@ -46,14 +46,14 @@ pub(in crate::broker) struct IsrWriter {
 
 /// A write to a partition's state znode that is waiting for ZooKeeper's response.
 #[derive(Clone, Debug)]
-struct Writing {
+struct PendingWrite {
     ticket: Ticket,
     write: IsrWrite,
     /// Whether the znode is being read after a version conflict, to check whether the write was applied.
     checking: bool,
 }
 
-impl Writing {
+impl PendingWrite {
     fn state(&self) -> PartitionState {
         let IsrWrite { leader, leader_epoch, controller_epoch, .. } = self.write;
         PartitionState { leader, leader_epoch, isr: self.write.isr.clone(), controller_epoch }
@@ -70,10 +70,10 @@ impl Writing {
 }
 
 /// Returns the operation that creates an ISR change notification for the controller.
-fn notification(told: &Arc<[TopicPartition]>) -> Op {
+fn notification(partitions: &Arc<[TopicPartition]>) -> Op {
     Op::Create {
         path: format!("{}/isr_change_", znode::ISR_CHANGES).into(),
-        data: ZnodeData::IsrChange(Arc::clone(told)),
+        data: ZnodeData::IsrChange(Arc::clone(partitions)),
         ephemeral: false,
         sequential: true,
     }
@@ -101,9 +101,9 @@ impl IsrWriter {
 
     /// Submits a leader's ISR change to ZooKeeper.
     pub(in crate::broker) fn write(&mut self, write: IsrWrite, session: &mut Session, env: &mut Env<'_>) {
-        let mut writing = Writing { ticket: Ticket(0), write, checking: false };
-        writing.ticket = session.submit(SessionUser::IsrWriter, vec![writing.op()], env);
-        self.writes.push(writing);
+        let mut pending = PendingWrite { ticket: Ticket(0), write, checking: false };
+        pending.ticket = session.submit(SessionUser::IsrWriter, vec![pending.op()], env);
+        self.writes.push(pending);
     }
 
     /// Handles a ZooKeeper result. If a write has completed, returns it with the new znode version or the error.
@@ -116,29 +116,29 @@ impl IsrWriter {
     ) -> Option<(IsrWrite, Result<ZkVersion, KafkaError>)> {
         let result = outcome.into_iter().next()?;
         let again = result == Err(ZkError::SessionExpired) && self.rule.tries_again();
-        if let Some((_, told)) = self.notifying.take_if(|(notifying, _)| *notifying == ticket) {
+        if let Some((_, partitions)) = self.notifying.take_if(|(notifying, _)| *notifying == ticket) {
             if again {
-                let ticket = session.submit(SessionUser::IsrWriter, vec![notification(&told)], env);
-                self.notifying = Some((ticket, told));
+                let ticket = session.submit(SessionUser::IsrWriter, vec![notification(&partitions)], env);
+                self.notifying = Some((ticket, partitions));
             } else if result.is_err() {
-                self.changed.extend(told.iter());
+                self.changed.extend(partitions.iter());
                 self.arm(env.now);
             }
             return None;
         }
-        let index = self.writes.iter().position(|writing| writing.ticket == ticket)?;
+        let index = self.writes.iter().position(|pending| pending.ticket == ticket)?;
         let bad_version = result == Err(ZkError::BadVersion);
         if again || bad_version {
-            let writing = &mut self.writes[index];
-            writing.checking |= bad_version;
-            writing.ticket = session.submit(SessionUser::IsrWriter, vec![writing.op()], env);
+            let pending = &mut self.writes[index];
+            pending.checking |= bad_version;
+            pending.ticket = session.submit(SessionUser::IsrWriter, vec![pending.op()], env);
             return None;
         }
-        let writing = self.writes.remove(index);
+        let pending = self.writes.remove(index);
         let written = match result {
             Ok(OpResult::Set(stat)) => Ok(stat.version),
             // The znode already has the new state: the write was applied, but its response was lost.
-            Ok(OpResult::Data(ZnodeData::PartitionState(state), stat)) if state == writing.state() => {
+            Ok(OpResult::Data(ZnodeData::PartitionState(state), stat)) if state == pending.state() => {
                 Ok(stat.version)
             }
             Ok(_) => Err(KafkaError::InvalidUpdateVersion),
@@ -146,11 +146,11 @@ impl IsrWriter {
             Err(_) => Err(KafkaError::UnknownServerError),
         };
         if written.is_ok() {
-            self.changed.insert(writing.write.partition);
+            self.changed.insert(pending.write.partition);
             self.last_change = env.now;
             self.arm(env.now);
         }
-        Some((writing.write, written))
+        Some((pending.write, written))
     }
 
     fn arm(&mut self, now: Time) {
@@ -170,13 +170,13 @@ impl IsrWriter {
             return;
         }
         let due = self.last_change + NOTIFICATION_QUIET < env.now
-            || self.last_notification + NOTIFICATION_AT_MOST < env.now;
+            || self.last_notification + NOTIFICATION_MAX_DELAY < env.now;
         if !due || self.notifying.is_some() {
             return self.arm(env.now);
         }
-        let told: Arc<[TopicPartition]> = std::mem::take(&mut self.changed).into_iter().collect();
+        let partitions: Arc<[TopicPartition]> = std::mem::take(&mut self.changed).into_iter().collect();
         self.last_notification = env.now;
-        let ticket = session.submit(SessionUser::IsrWriter, vec![notification(&told)], env);
-        self.notifying = Some((ticket, told));
+        let ticket = session.submit(SessionUser::IsrWriter, vec![notification(&partitions)], env);
+        self.notifying = Some((ticket, partitions));
     }
 }

@@ -73,6 +73,20 @@ impl Lifecycle {
     pub fn is_running(&self) -> bool {
         self.phase == Phase::Running
     }
+
+    /// Moves the broker to its next start-up phase. Session expiry returns it to `Connecting`, unless it is running.
+    fn transition(&mut self, to: Phase) {
+        let from = self.phase;
+        let is_allowed = match to {
+            Phase::New => false,
+            Phase::Connecting => from != Phase::Running,
+            Phase::Preparing(_) => from == Phase::Connecting,
+            Phase::Registering => matches!(from, Phase::Preparing(_)),
+            Phase::Running => from == Phase::Registering,
+        };
+        assert!(is_allowed, "a broker in ZooKeeper mode cannot go from {from:?} to {to:?}");
+        self.phase = to;
+    }
 }
 
 impl Default for Lifecycle {
@@ -86,7 +100,7 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.isr_writer.start(env.now);
         if data.load(env) {
-            self.lifecycle.phase = Phase::Connecting;
+            self.lifecycle.transition(Phase::Connecting);
             self.session.start(env);
         }
     }
@@ -102,7 +116,7 @@ impl ZooKeeperControl {
             SessionEvent::Expired => self.on_session_expired(data, env),
             SessionEvent::Answer { user: SessionUser::Controller, ticket, outcome } => {
                 Arc::make_mut(&mut self.controller).on_outcome(ticket, outcome, &mut self.session, env);
-                self.register_at_last(data, env);
+                self.register_if_controller_idle(data, env);
             }
             SessionEvent::Answer { user: SessionUser::IsrWriter, ticket, outcome } => {
                 if let Some((write, written)) =
@@ -111,7 +125,7 @@ impl ZooKeeperControl {
                     data.replicas.on_isr_written(&write, written, env);
                 }
                 // The completed write may have released a lock that a control request is waiting for.
-                self.carry_out_control(data, env);
+                self.apply_control_requests(data, env);
             }
             SessionEvent::Answer { user: SessionUser::Broker, ticket, outcome } => {
                 self.on_own_outcome(ticket, outcome, data, env);
@@ -144,10 +158,10 @@ impl ZooKeeperControl {
         env.note(|| Note::Broker(BrokerNote::SessionExpired));
         self.lifecycle.registering = None;
         if !self.lifecycle.is_running() {
-            self.lifecycle.phase = Phase::Connecting;
+            self.lifecycle.transition(Phase::Connecting);
         }
         self.requests.on_session_expired(data.era.rules.unread_settings, env);
-        self.carry_out_control(data, env);
+        self.apply_control_requests(data, env);
         if self.lifecycle.controller_started {
             Arc::make_mut(&mut self.controller).on_session_expired(&mut self.session, env);
         }
@@ -165,7 +179,7 @@ impl ZooKeeperControl {
             .collect();
         ops.push(TopicConfigs::list_topics());
         let ticket = self.session.submit(SessionUser::Broker, ops, env);
-        self.lifecycle.phase = Phase::Preparing(ticket);
+        self.lifecycle.transition(Phase::Preparing(ticket));
     }
 
     /// Handles the result of a ZooKeeper operation that was submitted as `SessionUser::Broker`.
@@ -188,7 +202,7 @@ impl ZooKeeperControl {
                 }
             }
             self.requests.on_configs_read(&read);
-            self.carry_out_control(data, env);
+            self.apply_control_requests(data, env);
         } else if self.creating_offsets.as_ref().is_some_and(|creating| creating.ticket == ticket) {
             self.on_offsets_topic_outcome(outcome, data, env);
         } else if self.claiming.as_ref().is_some_and(|claiming| claiming.ticket == ticket) {
@@ -203,7 +217,7 @@ impl ZooKeeperControl {
             // The session expired. The next session repeats the preparation.
             return;
         };
-        self.lifecycle.phase = Phase::Registering;
+        self.lifecycle.transition(Phase::Registering);
         let topics = names.iter().map(|name| crate::ids::Topic::new(name)).collect();
         Arc::make_mut(&mut self.configs).read(topics, &mut self.session, env);
         match startup_order::registers_first(data.era.rules.startup_order) {
@@ -215,7 +229,7 @@ impl ZooKeeperControl {
     /// Registers the broker once its controller component is idle, in releases where that component starts first. The
     /// rest of start-up takes longer than the controller's election and initialization, so the only broker of a cluster
     /// first sees itself as dead, and elects leaders again after it has registered.
-    fn register_at_last(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+    fn register_if_controller_idle(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         let waits = self.lifecycle.phase == Phase::Registering && self.lifecycle.registering.is_none();
         if waits && self.lifecycle.controller_started && self.controller.is_at_rest() {
             self.register(data, env);
@@ -298,6 +312,6 @@ impl ZooKeeperControl {
             self.start_controller(env);
         }
         Arc::make_mut(&mut self.configs).watch(&mut self.session, env);
-        self.lifecycle.phase = Phase::Running;
+        self.lifecycle.transition(Phase::Running);
     }
 }

@@ -39,8 +39,8 @@ use crate::time::Time;
 use crate::zookeeper::session::{Session, SessionEvent};
 use isr_writer::IsrWriter;
 use lifecycle::Lifecycle;
-use offsets_topic::Creating;
-use producer_ids::Claiming;
+use offsets_topic::TopicCreation;
+use producer_ids::PendingClaim;
 use shutdown::Shutdown;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -58,8 +58,8 @@ pub(in crate::broker) struct ZooKeeperControl {
     requests: Control,
     isr_writer: IsrWriter,
     shutdown: Option<Shutdown>,
-    creating_offsets: Option<Box<Creating>>,
-    claiming: Option<Claiming>,
+    creating_offsets: Option<Box<TopicCreation>>,
+    claiming: Option<PendingClaim>,
     /// On the controller: the brokers whose AllocateProducerIds requests are queued behind the claim in progress.
     claimants: VecDeque<(BrokerId, ReplyTo)>,
 }
@@ -140,7 +140,7 @@ impl ZooKeeperControl {
             }
             Channel::ToController => {
                 let heard = self.to_controller.on_channel(to, event, &data.replicas.metadata, env);
-                self.on_heard(heard, data, env);
+                self.on_controller_result(heard, data, env);
             }
             other => unreachable!("a broker in ZooKeeper mode has no {other:?} channel"),
         }
@@ -164,7 +164,7 @@ impl ZooKeeperControl {
             }
             Component::ZooKeeperControllerChannel => {
                 let heard = self.to_controller.on_answer(call, answer, env);
-                self.on_heard(heard, data, env);
+                self.on_controller_result(heard, data, env);
             }
             other => unreachable!("{other:?} is not a part of the ZooKeeper control plane"),
         }
@@ -204,7 +204,7 @@ impl ZooKeeperControl {
         }
         if is_due(self.to_controller.deadline()) {
             let heard = self.to_controller.on_wake(&data.replicas.metadata, env);
-            self.on_heard(heard, data, env);
+            self.on_controller_result(heard, data, env);
         }
         self.wake_shutdown(data, env);
     }
@@ -229,11 +229,11 @@ impl ZooKeeperControl {
     /// Handles the data plane's pending requests. Called after every step.
     #[inline]
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        while let Some(wish) = data.next_wish() {
+        while let Some(wish) = data.next_control_request() {
             match wish {
                 Wish::WriteIsr(write) => self.isr_writer.write(write, &mut self.session, env),
                 Wish::InternalTopic(topic) => self.create_internal_topic(topic, data, env),
-                Wish::ProducerIds => self.want_producer_ids(data, env),
+                Wish::ProducerIds => self.request_producer_ids(data, env),
             }
         }
         self.to_controller.on_metadata(&data.replicas.metadata);

@@ -14,7 +14,7 @@ use crate::zookeeper::session::{Outcome, SessionUser, Ticket};
 
 /// The creation of an internal topic that is in progress.
 #[derive(Clone, Debug)]
-pub(super) struct Creating {
+pub(super) struct TopicCreation {
     pub ticket: Ticket,
     topic: CreateTopic,
 }
@@ -31,7 +31,7 @@ impl ZooKeeperControl {
             && let Some((topic, placement, settings)) = data.internal_topic(which)
         {
             let topic = CreateTopic::new(topic, placement, settings);
-            self.go_on_creating(topic, Vec::new(), data, env);
+            self.continue_creating(topic, Vec::new(), data, env);
         }
     }
 
@@ -45,11 +45,11 @@ impl ZooKeeperControl {
     ) {
         let Some(creating) = self.creating_offsets.take() else { return };
         if !outcome.contains(&Err(ZkError::SessionExpired)) {
-            self.go_on_creating(creating.topic, outcome, data, env);
+            self.continue_creating(creating.topic, outcome, data, env);
         }
     }
 
-    fn go_on_creating(
+    fn continue_creating(
         &mut self,
         mut topic: CreateTopic,
         outcome: Outcome,
@@ -58,7 +58,7 @@ impl ZooKeeperControl {
     ) {
         if let Ok(Next::Ask(ops)) = topic.proceed(outcome, &data.era, env.entropy) {
             let ticket = self.session.submit(SessionUser::Broker, ops, env);
-            self.creating_offsets = Some(Box::new(Creating { ticket, topic }));
+            self.creating_offsets = Some(Box::new(TopicCreation { ticket, topic }));
         }
     }
 }

@@ -20,7 +20,7 @@ use std::ops::Range;
 
 /// A pending ZooKeeper operation on the producer id znode.
 #[derive(Clone, Debug)]
-pub(super) struct Claiming {
+pub(super) struct PendingClaim {
     pub ticket: Ticket,
     /// The block that the operation claims. `None` for a read.
     claims: Option<Range<i64>>,
@@ -35,7 +35,7 @@ fn claim(broker: BrokerId, block: &Range<i64>) -> ZnodeData {
 
 impl ZooKeeperControl {
     /// Requests a new block when this broker has no producer ids left.
-    pub(super) fn want_producer_ids(&mut self, data: &DataPlane, env: &mut Env<'_>) {
+    pub(super) fn request_producer_ids(&mut self, data: &DataPlane, env: &mut Env<'_>) {
         if !data.era.rules.producer_id_source.is_controller() {
             return self.claim_producer_ids(None, env);
         }
@@ -74,10 +74,10 @@ impl ZooKeeperControl {
     /// Starts claiming a block by reading the producer id znode.
     fn claim_producer_ids(&mut self, by: Option<(BrokerId, ReplyTo)>, env: &mut Env<'_>) {
         let get = Op::GetData { path: PRODUCER_IDS.into(), watch: false };
-        self.ask_for_producer_ids(get, None, by, env);
+        self.submit_claim_op(get, None, by, env);
     }
 
-    fn ask_for_producer_ids(
+    fn submit_claim_op(
         &mut self,
         op: Op,
         claims: Option<Range<i64>>,
@@ -85,11 +85,11 @@ impl ZooKeeperControl {
         env: &mut Env<'_>,
     ) {
         let ticket = self.session.submit(SessionUser::Broker, vec![op], env);
-        self.claiming = Some(Claiming { ticket, claims, by });
+        self.claiming = Some(PendingClaim { ticket, claims, by });
     }
 
     /// Delivers a claimed block to its requester, or handles a failed claim (`None`).
-    fn give_producer_ids(
+    fn complete_claim(
         &mut self,
         block: Option<Range<i64>>,
         by: Option<(BrokerId, ReplyTo)>,
@@ -120,25 +120,25 @@ impl ZooKeeperControl {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        let Some(Claiming { claims, by, .. }) = self.claiming.take() else { return };
+        let Some(PendingClaim { claims, by, .. }) = self.claiming.take() else { return };
         let broker = by.map_or(data.config.id, |(broker, _)| broker);
         let path = || PRODUCER_IDS.into();
         match (claims, outcome.into_iter().next()) {
-            (Some(block), Some(Ok(_))) => self.give_producer_ids(Some(block), by, data, env),
+            (Some(block), Some(Ok(_))) => self.complete_claim(Some(block), by, data, env),
             (None, Some(Ok(OpResult::Data(ZnodeData::ProducerIdBlock { end, .. }, stat)))) => {
                 let next = end + 1..end + 1 + ProducerIds::BLOCK;
                 let block = claim(broker, &next);
                 let set = Op::SetData { path: path(), data: block, version: Some(stat.version) };
-                self.ask_for_producer_ids(set, Some(next), by, env);
+                self.submit_claim_op(set, Some(next), by, env);
             }
             (None, Some(Err(ZkError::NoNode))) => {
                 let first = 0..ProducerIds::BLOCK;
                 let block = claim(broker, &first);
                 let create = Op::Create { path: path(), data: block, ephemeral: false, sequential: false };
-                self.ask_for_producer_ids(create, Some(first), by, env);
+                self.submit_claim_op(create, Some(first), by, env);
             }
             // Another broker wrote first, or the session expired: the claim must start again.
-            _ => self.give_producer_ids(None, by, data, env),
+            _ => self.complete_claim(None, by, data, env),
         }
     }
 }

@@ -40,7 +40,7 @@ pub struct Control {
     pub controller_epoch: ControllerEpoch,
     /// The last control request that the broker applied.
     pub last: CarriedOut,
-    waiting: VecDeque<Waiting>,
+    waiting: VecDeque<QueuedRequest>,
 }
 
 /// The last control request that a broker has applied.
@@ -55,7 +55,7 @@ pub struct CarriedOut {
 }
 
 #[derive(Clone, Debug)]
-struct Waiting {
+struct QueuedRequest {
     reply_to: ReplyTo,
     request: Request,
     /// The topics whose configs must be read first. `None` until the request is first in the queue.
@@ -85,7 +85,7 @@ impl Control {
 
     /// Handles session expiry. Depending on `rule`, the first queued request stops waiting for topic configs.
     pub(super) fn on_session_expired(&mut self, rule: UnreadSettings, env: &mut Env<'_>) {
-        if let Some(Waiting { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
+        if let Some(QueuedRequest { missing: Some(missing), unread, .. }) = self.waiting.front_mut()
             && !missing.is_empty()
             && !env.decide(rule, UnreadSettings::waits)
         {
@@ -118,17 +118,17 @@ impl ZooKeeperControl {
         data: &mut DataPlane,
         env: &mut Env<'_>,
     ) {
-        self.requests.waiting.push_back(Waiting {
+        self.requests.waiting.push_back(QueuedRequest {
             reply_to,
             request,
             missing: None,
             unread: BTreeSet::new(),
         });
-        self.carry_out_control(data, env);
+        self.apply_control_requests(data, env);
     }
 
     /// Applies the queued control requests in order, up to the first one that must still wait.
-    pub(super) fn carry_out_control(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+    pub(super) fn apply_control_requests(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(first) = self.requests.waiting.front() {
             if first.missing.is_none() {
                 let topics = match &first.request {
@@ -182,9 +182,9 @@ impl ZooKeeperControl {
     ) -> Result<(), KafkaError> {
         let own = self.lifecycle.epoch();
         let rules = &data.era.rules;
-        let former_life = broker_epoch::validate(rules.broker_epoch, own, sender.broker_epoch).err();
+        let epoch_error = broker_epoch::validate(rules.broker_epoch, own, sender.broker_epoch).err();
         let deposed = sender.controller_epoch < self.requests.controller_epoch;
-        let refused = former_life
+        let refused = epoch_error
             .filter(|_| !rules.planted.accepts_for_a_former_life())
             .or((deposed && !rules.planted.accepts_old_controllers())
                 .then_some(KafkaError::StaleControllerEpoch));
@@ -244,7 +244,7 @@ impl ZooKeeperControl {
         {
             env.note(|| Note::Replica(state.partition, ReplicaNote::SettingsUnread));
             if data.era.rules.unread_settings.breaks_off() {
-                data.take_first_roles(done, &to_lead, &to_follow, &*self.configs, env);
+                data.apply_first_roles(done, &to_lead, &to_follow, &*self.configs, env);
                 let error = Some(KafkaError::UnknownServerError);
                 answers.iter_mut().for_each(|answer| answer.1 = error);
                 return LeaderAndIsrResponse { error, partitions: answers };
@@ -252,13 +252,13 @@ impl ZooKeeperControl {
             to_lead.retain(|state| !fails(state));
             to_follow.retain(|state| !fails(state));
         }
-        let failed = data.take_roles(&to_lead, &to_follow, Leaders::Alive, &*self.configs, env);
+        let failed = data.apply_roles(&to_lead, &to_follow, Leaders::Alive, &*self.configs, env);
         for (partition, _) in &answers {
             if let Some(id) = topic_ids.get(&partition.topic) {
                 data.replicas.assign_topic_id(*partition, *id, env);
             }
         }
-        data.replicas.settle(env);
+        data.replicas.exit_if_failed(env);
         for (partition, error) in failed {
             if let Some(answer) = answers.iter_mut().find(|(answered, _)| *answered == partition) {
                 answer.1 = Some(error);
@@ -328,7 +328,8 @@ impl ZooKeeperControl {
             let before = data.replicas.metadata.live();
             data.era.rules.live_brokers.correct(&mut request.live_brokers, before);
             data.replicas.metadata.update(request);
-            // Groups may have been loaded before the first UpdateMetadata. Their tombstones must go to their own partition.
+            // Groups may have been loaded before the first UpdateMetadata. Their tombstones must go to their own
+            // partition.
             data.count_offsets_partitions();
             data.on_deleted_partitions(&deleted, env);
         }
@@ -356,8 +357,8 @@ fn needs_a_lock(request: &Request, data: &DataPlane) -> bool {
 /// Checks the leader epoch and the replica list of one partition in a LeaderAndIsr request.
 fn validate_leader_and_isr(state: &LeaderAndIsrPartition, data: &DataPlane) -> Result<(), KafkaError> {
     let current = data.replicas.partition(state.partition).map(|replica| replica.leader_epoch);
-    let is_over = state.leader_epoch <= current.unwrap_or(LeaderEpoch::NONE);
-    if is_over && !data.era.rules.planted.accepts_old_leader_epochs() {
+    let is_stale = state.leader_epoch <= current.unwrap_or(LeaderEpoch::NONE);
+    if is_stale && !data.era.rules.planted.accepts_old_leader_epochs() {
         Err(KafkaError::StaleControllerEpoch)
     } else if !state.replicas.contains(&data.config.id) {
         Err(KafkaError::UnknownTopicOrPartition)

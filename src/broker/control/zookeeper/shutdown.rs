@@ -41,14 +41,16 @@ pub struct Shutdown {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Step {
+    /// The shutdown has just been requested. It leaves this step immediately.
+    Started,
     FindingController(Ticket),
-    FindingItsNode(Ticket),
-    Asking,
+    FindingAddress(Ticket),
+    AwaitingResponse,
     BackingOff {
         until: Time,
     },
     ClosingSession {
-        give_up: Time,
+        deadline: Time,
     },
     /// Deadlock: the shutdown waits for a fetcher that waits for the shutdown (rule `halting-follower`).
     Hanging,
@@ -59,8 +61,12 @@ impl Shutdown {
     pub fn deadline(&self) -> Option<Time> {
         match self.step {
             Step::BackingOff { until } => Some(until),
-            Step::ClosingSession { give_up } => Some(give_up),
-            Step::FindingController(_) | Step::FindingItsNode(_) | Step::Asking | Step::Hanging => None,
+            Step::ClosingSession { deadline } => Some(deadline),
+            Step::Started
+            | Step::FindingController(_)
+            | Step::FindingAddress(_)
+            | Step::AwaitingResponse
+            | Step::Hanging => None,
         }
     }
 
@@ -72,6 +78,23 @@ impl Shutdown {
     /// Returns whether the broker has stopped serving requests.
     pub fn is_closing(&self) -> bool {
         matches!(self.step, Step::ClosingSession { .. } | Step::Hanging)
+    }
+
+    /// Moves the shutdown to its next step. `ClosingSession` and `Hanging` are final.
+    fn transition(&mut self, to: Step) {
+        let from = self.step;
+        let starts_attempt = matches!(from, Step::Started | Step::BackingOff { .. });
+        let is_looking_up = matches!(from, Step::FindingController(_) | Step::FindingAddress(_));
+        let is_allowed = match to {
+            Step::Started => false,
+            Step::FindingController(_) => starts_attempt,
+            Step::FindingAddress(_) => matches!(from, Step::FindingController(_)),
+            Step::AwaitingResponse => starts_attempt || is_looking_up,
+            Step::BackingOff { .. } => !self.is_closing(),
+            Step::ClosingSession { .. } | Step::Hanging => starts_attempt || from == Step::AwaitingResponse,
+        };
+        assert!(is_allowed, "a broker's shutdown cannot go from {from:?} to {to:?}");
+        self.step = to;
     }
 }
 
@@ -85,7 +108,7 @@ impl ZooKeeperControl {
         let controlled = data.config.controlled_shutdown && self.lifecycle.is_running();
         let attempts = if controlled { data.config.controlled_shutdown_max_retries } else { 0 };
         let reason = ExitReason::ShutDown;
-        self.shutdown = Some(Shutdown { attempts, controller: None, step: Step::Asking, reason });
+        self.shutdown = Some(Shutdown { attempts, controller: None, step: Step::Started, reason });
         data.is_shutting_down = true;
         self.attempt_shutdown(data, env);
     }
@@ -93,7 +116,7 @@ impl ZooKeeperControl {
     /// Shuts down a broker whose start-up has failed, without a controlled shutdown.
     pub(super) fn abandon_startup(&mut self, reason: ExitReason, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.shutdown.is_none() {
-            self.shutdown = Some(Shutdown { attempts: 0, controller: None, step: Step::Asking, reason });
+            self.shutdown = Some(Shutdown { attempts: 0, controller: None, step: Step::Started, reason });
             data.is_shutting_down = true;
             self.finish_shutdown(data, env);
         }
@@ -101,17 +124,17 @@ impl ZooKeeperControl {
 
     /// Starts the next ControlledShutdown attempt, or shuts down without the controller's approval if none remain.
     fn attempt_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        let Some(shutdown) = &mut self.shutdown else { return };
+        let shutdown = self.shutdown.as_mut().expect("a shutdown is in progress");
         let Some(attempts) = shutdown.attempts.checked_sub(1) else { return self.finish_shutdown(data, env) };
         shutdown.attempts = attempts;
         if !data.era.rules.shutdown_controller.asks_zookeeper() {
             let known = data.replicas.metadata.controller();
             shutdown.controller = known.map(|(_, node)| node).or(shutdown.controller);
-            return self.ask_controller(data, env);
+            return self.send_controlled_shutdown(data, env);
         }
         let get = Op::GetData { path: CONTROLLER.into(), watch: false };
         let ticket = self.session.submit(SessionUser::Broker, vec![get], env);
-        shutdown.step = Step::FindingController(ticket);
+        shutdown.transition(Step::FindingController(ticket));
     }
 
     /// Handles a ZooKeeper result of the controller lookup.
@@ -128,44 +151,42 @@ impl ZooKeeperControl {
             _ => None,
         };
         match (shutdown.step, found) {
-            (Step::FindingController(asked), Some(ZnodeData::Controller { broker, .. }))
-                if asked == ticket =>
+            (Step::FindingController(expected), Some(ZnodeData::Controller { broker, .. }))
+                if expected == ticket =>
             {
                 let broker: BrokerId = *broker;
                 let get = Op::GetData { path: broker_path(broker), watch: false };
                 let ticket = self.session.submit(SessionUser::Broker, vec![get], env);
-                shutdown.step = Step::FindingItsNode(ticket);
+                shutdown.transition(Step::FindingAddress(ticket));
             }
-            (Step::FindingItsNode(asked), Some(ZnodeData::Broker { node, .. })) if asked == ticket => {
+            (Step::FindingAddress(expected), Some(ZnodeData::Broker { node, .. })) if expected == ticket => {
                 shutdown.controller = Some(*node);
-                self.ask_controller(data, env);
+                self.send_controlled_shutdown(data, env);
             }
             // No controller was found: use the previously found controller, if there is one.
-            (Step::FindingController(asked) | Step::FindingItsNode(asked), _) if asked == ticket => {
-                self.ask_controller(data, env);
+            (Step::FindingController(expected) | Step::FindingAddress(expected), _) if expected == ticket => {
+                self.send_controlled_shutdown(data, env);
             }
             _ => {}
         }
     }
 
-    fn ask_controller(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        let Some(shutdown) = &mut self.shutdown else { return };
+    fn send_controlled_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        let shutdown = self.shutdown.as_mut().expect("a shutdown is in progress");
         let Some(to) = shutdown.controller else { return self.back_off_shutdown(data, env) };
-        shutdown.step = Step::Asking;
+        shutdown.transition(Step::AwaitingResponse);
         let request =
             ControlledShutdownRequest { broker: data.config.id, broker_epoch: Some(self.lifecycle.epoch()) };
         self.to_controller.shut_down(request, to, env);
     }
 
     fn back_off_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        if let Some(shutdown) = &mut self.shutdown {
-            let until = env.now + data.config.controlled_shutdown_retry_backoff;
-            shutdown.step = Step::BackingOff { until };
-        }
+        let until = env.now + data.config.controlled_shutdown_retry_backoff;
+        self.shutdown.as_mut().expect("a shutdown is in progress").transition(Step::BackingOff { until });
     }
 
     /// Handles the response or disconnect for a ControlledShutdown request.
-    fn on_shutdown_answer(
+    fn on_shutdown_response(
         &mut self,
         answer: Result<ControlledShutdownResponse, Disconnected>,
         data: &mut DataPlane,
@@ -182,37 +203,43 @@ impl ZooKeeperControl {
     }
 
     /// Passes a response from the controller to the component that sent the request.
-    pub(super) fn on_heard(&mut self, heard: Option<Heard>, data: &mut DataPlane, env: &mut Env<'_>) {
+    pub(super) fn on_controller_result(
+        &mut self,
+        heard: Option<Heard>,
+        data: &mut DataPlane,
+        env: &mut Env<'_>,
+    ) {
         match heard {
             Some(Heard::Altered(response)) => {
                 data.replicas.on_alter_partition_answer(Ok(response), env);
             }
             Some(Heard::ProducerIds(answer)) => data.producer_ids.on_allocated(answer.block, env),
-            Some(Heard::ShutDown(answer)) => self.on_shutdown_answer(answer, data, env),
+            Some(Heard::ShutDown(answer)) => self.on_shutdown_response(answer, data, env),
             None => {}
         }
     }
 
     fn finish_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         if let Some(shutdown) = self.shutdown.as_mut().filter(|_| data.fetchers.is_exiting()) {
-            shutdown.step = Step::Hanging;
+            shutdown.transition(Step::Hanging);
             return env.note(|| Note::Broker(BrokerNote::ShutdownHangs));
         }
         data.fetchers.shut_down(env);
         data.replicas.shut_down(env);
         self.session.close(env);
-        let give_up = env.now + data.config.zookeeper_session_timeout;
-        if let Some(shutdown) = &mut self.shutdown {
-            shutdown.step = Step::ClosingSession { give_up };
-        }
+        let deadline = env.now + data.config.zookeeper_session_timeout;
+        self.shutdown
+            .as_mut()
+            .expect("a shutdown is in progress")
+            .transition(Step::ClosingSession { deadline });
         self.exit_if_closed(env);
     }
 
     /// Exits the process once the ZooKeeper session is closed, or closing it has timed out.
     pub(super) fn exit_if_closed(&mut self, env: &mut Env<'_>) {
         let closing = self.shutdown.as_ref().map(|shutdown| (shutdown.step, shutdown.reason));
-        if let Some((Step::ClosingSession { give_up }, reason)) = closing
-            && (self.session.is_closed() || give_up <= env.now)
+        if let Some((Step::ClosingSession { deadline }, reason)) = closing
+            && (self.session.is_closed() || deadline <= env.now)
         {
             env.push(Effect::Exit(reason));
         }

@@ -30,9 +30,9 @@ const RECONNECT_BACKOFF: Micros = Micros::from_millis(50);
 /// The backoff before the metadata cache is checked again for a controller.
 const NO_CONTROLLER_BACKOFF: Micros = Micros::from_millis(100);
 
-/// The index of the AlterPartition request in `standing`.
+/// The index of the AlterPartition request in `retried`.
 const ALTER: usize = 0;
-/// The index of the AllocateProducerIds request in `standing`.
+/// The index of the AllocateProducerIds request in `retried`.
 const PRODUCER_IDS: usize = 1;
 
 /// A broker's connections to controllers, and the requests that are pending on them.
@@ -42,8 +42,8 @@ pub struct ToController {
     calls: Calls,
     links: Vec<Link>,
     /// The pending AlterPartition and AllocateProducerIds requests, which are retried until a response arrives.
-    standing: [Option<Asking<Request>>; 2],
-    shutdown: Option<Asking<ControlledShutdownRequest>>,
+    retried: [Option<PendingRequest<Request>>; 2],
+    shutdown: Option<PendingRequest<ControlledShutdownRequest>>,
     /// The controller that receives AlterPartition and AllocateProducerIds until a request to it fails.
     active: Option<NodeId>,
 }
@@ -68,7 +68,7 @@ struct Link {
 #[derive(Clone, Debug)]
 enum LinkState {
     Connecting {
-        give_up: Time,
+        expires_at: Time,
     },
     Connected(Box<Era>),
     /// A request on this connection failed with a disconnect, and the `Disconnected` event has not arrived yet.
@@ -76,19 +76,19 @@ enum LinkState {
 }
 
 #[derive(Clone, Debug)]
-struct Asking<R> {
+struct PendingRequest<R> {
     request: R,
-    stage: Stage,
+    state: RequestState,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-enum Stage {
+enum RequestState {
     /// The request is backing off until this time.
     Waiting { until: Time },
     /// The request is waiting for the connection to this broker.
     Connecting(NodeId),
     /// The request is waiting for this broker's response.
-    Sent { to: NodeId, call: CallId, give_up: Time },
+    Sent { to: NodeId, call: CallId, expires_at: Time },
 }
 
 impl ToController {
@@ -98,7 +98,7 @@ impl ToController {
             config: Arc::clone(config),
             calls: Calls::new(era, part),
             links: Vec::new(),
-            standing: [None, None],
+            retried: [None, None],
             shutdown: None,
             active: None,
         }
@@ -106,7 +106,7 @@ impl ToController {
 
     /// Returns whether an AlterPartition request can be submitted. Only one can be pending at a time.
     pub fn is_free(&self) -> bool {
-        self.standing[ALTER].is_none()
+        self.retried[ALTER].is_none()
     }
 
     /// Takes the controller from the metadata cache, unless the channel already has one.
@@ -120,7 +120,7 @@ impl ToController {
     /// Sends an AlterPartition request, and retries until a response arrives.
     pub fn alter(&mut self, request: AlterPartitionRequest, metadata: &MetadataCache, env: &mut Env<'_>) {
         assert!(self.is_free(), "an AlterPartition request was submitted while another is pending");
-        self.ask(ALTER, request.into(), metadata, env);
+        self.enqueue(ALTER, request.into(), metadata, env);
     }
 
     /// Sends an AllocateProducerIds request, and retries until a response arrives. The caller must wait for the
@@ -131,17 +131,18 @@ impl ToController {
         metadata: &MetadataCache,
         env: &mut Env<'_>,
     ) {
-        self.ask(PRODUCER_IDS, request.into(), metadata, env);
+        self.enqueue(PRODUCER_IDS, request.into(), metadata, env);
     }
 
-    fn ask(&mut self, which: usize, request: Request, metadata: &MetadataCache, env: &mut Env<'_>) {
-        self.standing[which] = Some(Asking { request, stage: Stage::Waiting { until: env.now } });
-        self.go_on(metadata, env);
+    fn enqueue(&mut self, which: usize, request: Request, metadata: &MetadataCache, env: &mut Env<'_>) {
+        self.retried[which] =
+            Some(PendingRequest { request, state: RequestState::Waiting { until: env.now } });
+        self.send_due(metadata, env);
     }
 
     /// Sends a ControlledShutdown request to this broker, without retries.
     pub fn shut_down(&mut self, request: ControlledShutdownRequest, to: NodeId, env: &mut Env<'_>) {
-        self.shutdown = Some(Asking { request, stage: Stage::Connecting(to) });
+        self.shutdown = Some(PendingRequest { request, state: RequestState::Connecting(to) });
         self.connect(to, env);
         self.send_shutdown(to, env);
     }
@@ -158,7 +159,7 @@ impl ToController {
         match event {
             ChannelEvent::Connected { peer, .. } => {
                 self.links[index].state = LinkState::Connected(Box::new(peer));
-                self.send_standing(to, env);
+                self.send_retried(to, env);
                 self.send_shutdown(to, env);
                 None
             }
@@ -169,10 +170,10 @@ impl ToController {
             }
             ChannelEvent::Disconnected => {
                 self.links.remove(index);
-                self.go_on(metadata, env);
+                self.send_due(metadata, env);
                 // A ControlledShutdown request may have been waiting for this event in order to reconnect.
-                let asking = self.shutdown.as_ref().map(|asking| asking.stage);
-                if asking == Some(Stage::Connecting(to)) {
+                let pending = self.shutdown.as_ref().map(|pending| pending.state);
+                if pending == Some(RequestState::Connecting(to)) {
                     self.connect(to, env);
                 }
                 None
@@ -187,14 +188,13 @@ impl ToController {
         answer: Result<Response, Disconnected>,
         env: &mut Env<'_>,
     ) -> Option<Heard> {
-        let asked = self.standing.iter().position(|asking| sent(asking.as_ref(), call).is_some());
+        let asked = self.retried.iter().position(|pending| sent(pending.as_ref(), call).is_some());
         if let Some(which) = asked {
-            let to =
-                sent(self.standing[which].as_ref(), call).expect("the request was found by this call id");
+            let to = sent(self.retried[which].as_ref(), call).expect("the request was found by this call id");
             let until = env.now + RECONNECT_BACKOFF;
             match answer {
-                Ok(response) if !says_not_controller(&response) => {
-                    self.standing[which] = None;
+                Ok(response) if !is_not_controller(&response) => {
+                    self.retried[which] = None;
                     return match response {
                         Response::AlterPartition(response) => Some(Heard::Altered(response)),
                         Response::AllocateProducerIds(response) => Some(Heard::ProducerIds(response)),
@@ -205,11 +205,11 @@ impl ToController {
                     };
                 }
                 Ok(_) => self.disconnect(to, env),
-                Err(Disconnected) => self.lose(to),
+                Err(Disconnected) => self.mark_lost(to),
             }
             self.active = None;
-            if let Some(asking) = &mut self.standing[which] {
-                asking.stage = Stage::Waiting { until };
+            if let Some(pending) = &mut self.retried[which] {
+                pending.state = RequestState::Waiting { until };
             }
             return None;
         }
@@ -218,7 +218,7 @@ impl ToController {
         match answer {
             Ok(Response::ControlledShutdown(response)) => Some(Heard::ShutDown(Ok(response))),
             _ => {
-                self.lose(to);
+                self.mark_lost(to);
                 Some(Heard::ShutDown(Err(Disconnected)))
             }
         }
@@ -227,19 +227,20 @@ impl ToController {
     /// Handles request timeouts, connection timeouts and backoffs that are due.
     pub fn on_wake(&mut self, metadata: &MetadataCache, env: &mut Env<'_>) -> Option<Heard> {
         let now = env.now;
-        let standing = self.standing.iter_mut().flatten().map(|asking| &mut asking.stage);
-        for stage in standing.chain(self.shutdown.as_mut().map(|asking| &mut asking.stage)) {
-            if let Stage::Sent { to, give_up, .. } = stage
-                && *give_up <= now
+        let retried = self.retried.iter_mut().flatten().map(|pending| &mut pending.state);
+        for state in retried.chain(self.shutdown.as_mut().map(|pending| &mut pending.state)) {
+            if let RequestState::Sent { to, expires_at, .. } = state
+                && *expires_at <= now
             {
                 // The request timed out. Disconnecting makes it fail with `Disconnected`.
                 let to = *to;
-                *give_up = Time::NEVER;
+                *expires_at = Time::NEVER;
                 env.push(Effect::Disconnect { to, channel: Channel::ToController });
                 self.links.retain(|link| link.to != to);
             }
         }
-        let late = |link: &Link| matches!(link.state, LinkState::Connecting { give_up } if give_up <= now);
+        let late =
+            |link: &Link| matches!(link.state, LinkState::Connecting { expires_at } if expires_at <= now);
         if let Some(index) = self.links.iter().position(late) {
             let to = self.links[index].to;
             self.disconnect(to, env);
@@ -248,7 +249,7 @@ impl ToController {
                 return heard;
             }
         }
-        self.go_on(metadata, env);
+        self.send_due(metadata, env);
         None
     }
 
@@ -256,61 +257,61 @@ impl ToController {
     #[inline]
     pub fn deadline(&self) -> Option<Time> {
         let of_link = |link: &Link| match link.state {
-            LinkState::Connecting { give_up } => give_up,
+            LinkState::Connecting { expires_at } => expires_at,
             LinkState::Connected(_) | LinkState::Lost => Time::NEVER,
         };
-        let of_stage = |stage: Stage| match stage {
-            Stage::Waiting { until } => until,
-            Stage::Sent { give_up, .. } => give_up,
-            Stage::Connecting(_) => Time::NEVER,
+        let of_request = |state: RequestState| match state {
+            RequestState::Waiting { until } => until,
+            RequestState::Sent { expires_at, .. } => expires_at,
+            RequestState::Connecting(_) => Time::NEVER,
         };
         let links = self.links.iter().map(of_link).fold(Time::NEVER, Time::min);
-        let standing = self.standing.iter().flatten().map(|asking| of_stage(asking.stage));
-        let shutdown = self.shutdown.as_ref().map_or(Time::NEVER, |shutdown| of_stage(shutdown.stage));
-        let first = standing.fold(links, Time::min).min(shutdown);
+        let retried = self.retried.iter().flatten().map(|pending| of_request(pending.state));
+        let shutdown = self.shutdown.as_ref().map_or(Time::NEVER, |shutdown| of_request(shutdown.state));
+        let first = retried.fold(links, Time::min).min(shutdown);
         (first != Time::NEVER).then_some(first)
     }
 
     /// Connects and sends the pending AlterPartition and AllocateProducerIds requests whose backoff has ended.
-    fn go_on(&mut self, metadata: &MetadataCache, env: &mut Env<'_>) {
+    fn send_due(&mut self, metadata: &MetadataCache, env: &mut Env<'_>) {
         self.on_metadata(metadata);
-        for which in 0..self.standing.len() {
-            let Some(asking) = &mut self.standing[which] else { continue };
-            let due = match asking.stage {
-                Stage::Waiting { until } => until <= env.now,
+        for which in 0..self.retried.len() {
+            let Some(pending) = &mut self.retried[which] else { continue };
+            let due = match pending.state {
+                RequestState::Waiting { until } => until <= env.now,
                 // The connection that the request was waiting for was closed before it was established.
-                Stage::Connecting(to) => !self.links.iter().any(|link| link.to == to),
-                Stage::Sent { .. } => false,
+                RequestState::Connecting(to) => !self.links.iter().any(|link| link.to == to),
+                RequestState::Sent { .. } => false,
             };
             if !due {
                 continue;
             }
             match self.active {
                 Some(to) => {
-                    asking.stage = Stage::Connecting(to);
+                    pending.state = RequestState::Connecting(to);
                     self.connect(to, env);
-                    self.send_standing(to, env);
+                    self.send_retried(to, env);
                 }
-                None => asking.stage = Stage::Waiting { until: env.now + NO_CONTROLLER_BACKOFF },
+                None => pending.state = RequestState::Waiting { until: env.now + NO_CONTROLLER_BACKOFF },
             }
         }
     }
 
     fn on_connect_failed(&mut self, to: NodeId, env: &mut Env<'_>) -> Option<Heard> {
-        for asking in self.standing.iter_mut().flatten() {
-            if asking.stage == Stage::Connecting(to) {
-                asking.stage = Stage::Waiting { until: env.now + RECONNECT_BACKOFF };
+        for pending in self.retried.iter_mut().flatten() {
+            if pending.state == RequestState::Connecting(to) {
+                pending.state = RequestState::Waiting { until: env.now + RECONNECT_BACKOFF };
                 self.active = None;
             }
         }
-        self.shutdown.take_if(|asking| asking.stage == Stage::Connecting(to))?;
+        self.shutdown.take_if(|pending| pending.state == RequestState::Connecting(to))?;
         Some(Heard::ShutDown(Err(Disconnected)))
     }
 
     fn connect(&mut self, to: NodeId, env: &mut Env<'_>) {
         if !self.links.iter().any(|link| link.to == to) {
-            let give_up = env.now + self.config.controller_socket_timeout;
-            self.links.push(Link { to, state: LinkState::Connecting { give_up } });
+            let expires_at = env.now + self.config.controller_socket_timeout;
+            self.links.push(Link { to, state: LinkState::Connecting { expires_at } });
             env.push(Effect::Connect { to, channel: Channel::ToController });
         }
     }
@@ -320,39 +321,42 @@ impl ToController {
         env.push(Effect::Disconnect { to, channel: Channel::ToController });
     }
 
-    fn lose(&mut self, to: NodeId) {
+    fn mark_lost(&mut self, to: NodeId) {
         let link = self.links.iter_mut().find(|link| link.to == to);
         if let Some(link) = link.filter(|link| matches!(link.state, LinkState::Connected(_))) {
             link.state = LinkState::Lost;
         }
     }
 
-    fn send_standing(&mut self, to: NodeId, env: &mut Env<'_>) {
-        for which in 0..self.standing.len() {
-            let asking = self.standing[which].as_ref();
-            let Some(asking) = asking.filter(|asking| asking.stage == Stage::Connecting(to)) else {
+    fn send_retried(&mut self, to: NodeId, env: &mut Env<'_>) {
+        for which in 0..self.retried.len() {
+            let pending = self.retried[which].as_ref();
+            let Some(pending) = pending.filter(|pending| pending.state == RequestState::Connecting(to))
+            else {
                 continue;
             };
-            let (api, request) = (asking.request.api(), asking.request.clone());
+            let (api, request) = (pending.request.api(), pending.request.clone());
             let version = |own: &Era, peer: &Era| api.version(own, peer).unwrap_or(0);
-            if let Some(stage) = self.send(to, version, request, env)
-                && let Some(asking) = &mut self.standing[which]
+            if let Some(state) = self.send(to, version, request, env)
+                && let Some(pending) = &mut self.retried[which]
             {
-                asking.stage = stage;
+                pending.state = state;
             }
         }
     }
 
     fn send_shutdown(&mut self, to: NodeId, env: &mut Env<'_>) {
-        let Some(mut asking) = self.shutdown.take_if(|asking| asking.stage == Stage::Connecting(to)) else {
+        let Some(mut pending) =
+            self.shutdown.take_if(|pending| pending.state == RequestState::Connecting(to))
+        else {
             return;
         };
         let version = |own: &Era, peer: &Era| ApiKey::ControlledShutdown.version(own, peer).unwrap_or(0);
-        let request = asking.request.clone().into();
-        if let Some(stage) = self.send(to, version, request, env) {
-            asking.stage = stage;
+        let request = pending.request.clone().into();
+        if let Some(state) = self.send(to, version, request, env) {
+            pending.state = state;
         }
-        self.shutdown = Some(asking);
+        self.shutdown = Some(pending);
     }
 
     /// Sends the request if the connection is established, and returns the request's new state.
@@ -362,7 +366,7 @@ impl ToController {
         version: impl Fn(&Era, &Era) -> i16,
         request: Request,
         env: &mut Env<'_>,
-    ) -> Option<Stage> {
+    ) -> Option<RequestState> {
         let link = self.links.iter().find(|link| link.to == to)?;
         let LinkState::Connected(peer) = &link.state else { return None };
         let version = version(&self.calls.era, peer);
@@ -375,12 +379,12 @@ impl ToController {
             expects_answer: true,
             request,
         });
-        Some(Stage::Sent { to, call, give_up: env.now + self.config.controller_socket_timeout })
+        Some(RequestState::Sent { to, call, expires_at: env.now + self.config.controller_socket_timeout })
     }
 }
 
 /// Returns whether the response contains NOT_CONTROLLER, at the top level or (from 3.3 on) for a partition.
-fn says_not_controller(response: &Response) -> bool {
+fn is_not_controller(response: &Response) -> bool {
     let not_controller = Some(KafkaError::NotController);
     match response {
         Response::AlterPartition(response) => {
@@ -393,9 +397,9 @@ fn says_not_controller(response: &Response) -> bool {
     }
 }
 
-fn sent<R>(asking: Option<&Asking<R>>, call: CallId) -> Option<NodeId> {
-    match asking?.stage {
-        Stage::Sent { to, call: sent, .. } if sent == call => Some(to),
+fn sent<R>(pending: Option<&PendingRequest<R>>, call: CallId) -> Option<NodeId> {
+    match pending?.state {
+        RequestState::Sent { to, call: sent, .. } if sent == call => Some(to),
         _ => None,
     }
 }
@@ -407,19 +411,19 @@ mod tests {
     use crate::messages::update_metadata::UpdateMetadataRequest;
     use crate::testing::TestEnv;
 
-    struct Desk {
-        asking: ToController,
+    struct Fixture {
+        to_controller: ToController,
         metadata: MetadataCache,
         env: TestEnv,
         era: Era,
     }
 
-    impl Desk {
-        fn new() -> Desk {
+    impl Fixture {
+        fn new() -> Fixture {
             let era = Era::parse("2.8").expect("a release");
             let config = BrokerConfig::new(&era, BrokerId(1), &[]).expect("defaults");
-            let asking = ToController::new(&Arc::new(config), &Arc::new(era.clone()), 4);
-            Desk { asking, metadata: MetadataCache::default(), env: TestEnv::new(), era }
+            let to_controller = ToController::new(&Arc::new(config), &Arc::new(era.clone()), 4);
+            Fixture { to_controller, metadata: MetadataCache::default(), env: TestEnv::new(), era }
         }
 
         fn controller_is(&mut self, id: i32) {
@@ -452,7 +456,7 @@ mod tests {
         }
 
         fn channel(&mut self, to: u16, event: ChannelEvent) -> Option<Heard> {
-            self.asking.on_channel(NodeId(to), event, &self.metadata, &mut self.env.env())
+            self.to_controller.on_channel(NodeId(to), event, &self.metadata, &mut self.env.env())
         }
 
         fn connected(&mut self, to: u16) -> Option<Heard> {
@@ -462,7 +466,7 @@ mod tests {
 
         fn answer(&mut self, call: CallId, error: Option<KafkaError>) -> Option<Heard> {
             let response = AlterPartitionResponse { error, partitions: vec![] };
-            self.asking.on_answer(call, Ok(response.into()), &mut self.env.env())
+            self.to_controller.on_answer(call, Ok(response.into()), &mut self.env.env())
         }
 
         fn alter(&mut self) {
@@ -471,112 +475,112 @@ mod tests {
                 broker_epoch: BrokerEpoch(5),
                 partitions: vec![],
             };
-            self.asking.alter(request, &self.metadata, &mut self.env.env());
+            self.to_controller.alter(request, &self.metadata, &mut self.env.env());
         }
 
         /// Advances the time to the next deadline.
         fn wake(&mut self) -> Option<Heard> {
-            self.env.now = self.asking.deadline().expect("something to wait for");
-            self.asking.on_wake(&self.metadata, &mut self.env.env())
+            self.env.now = self.to_controller.deadline().expect("something to wait for");
+            self.to_controller.on_wake(&self.metadata, &mut self.env.env())
         }
     }
 
     #[test]
     fn an_isr_change_is_retried_until_a_controller_responds() {
-        let mut desk = Desk::new();
-        desk.alter();
-        assert_eq!(desk.effects().0, "", "no controller is known");
-        desk.controller_is(2);
-        assert_eq!(desk.wake(), None);
-        assert_eq!(desk.effects().0, "connect 2");
-        assert_eq!(desk.channel(2, ChannelEvent::Failed), None);
-        desk.wake();
-        assert_eq!(desk.effects().0, "connect 2");
-        desk.connected(2);
-        let (text, call) = desk.effects();
+        let mut fixture = Fixture::new();
+        fixture.alter();
+        assert_eq!(fixture.effects().0, "", "no controller is known");
+        fixture.controller_is(2);
+        assert_eq!(fixture.wake(), None);
+        assert_eq!(fixture.effects().0, "connect 2");
+        assert_eq!(fixture.channel(2, ChannelEvent::Failed), None);
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "connect 2");
+        fixture.connected(2);
+        let (text, call) = fixture.effects();
         assert_eq!(text, "AlterPartition to 2");
 
         // The request fails with a disconnect before the `Disconnected` event arrives.
         let call = call.expect("sent");
-        assert_eq!(desk.asking.on_answer(call, Err(Disconnected), &mut desk.env.env()), None);
-        desk.wake();
-        assert_eq!(desk.effects().0, "");
-        desk.channel(2, ChannelEvent::Disconnected);
-        assert_eq!(desk.effects().0, "connect 2");
-        desk.connected(2);
-        let call = desk.effects().1.expect("sent again");
+        assert_eq!(fixture.to_controller.on_answer(call, Err(Disconnected), &mut fixture.env.env()), None);
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "");
+        fixture.channel(2, ChannelEvent::Disconnected);
+        assert_eq!(fixture.effects().0, "connect 2");
+        fixture.connected(2);
+        let call = fixture.effects().1.expect("sent again");
 
         // Broker 2 has stopped being the controller.
-        assert_eq!(desk.answer(call, Some(KafkaError::NotController)), None);
-        assert_eq!(desk.effects().0, "disconnect 2");
-        desk.controller_is(3);
-        desk.wake();
-        assert_eq!(desk.effects().0, "connect 3");
-        desk.connected(3);
-        let call = desk.effects().1.expect("sent to the new controller");
-        assert!(!desk.asking.is_free());
-        assert!(matches!(desk.answer(call, None), Some(Heard::Altered(_))));
-        assert!(desk.asking.is_free());
-        assert_eq!(desk.asking.deadline(), None);
+        assert_eq!(fixture.answer(call, Some(KafkaError::NotController)), None);
+        assert_eq!(fixture.effects().0, "disconnect 2");
+        fixture.controller_is(3);
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "connect 3");
+        fixture.connected(3);
+        let call = fixture.effects().1.expect("sent to the new controller");
+        assert!(!fixture.to_controller.is_free());
+        assert!(matches!(fixture.answer(call, None), Some(Heard::Altered(_))));
+        assert!(fixture.to_controller.is_free());
+        assert_eq!(fixture.to_controller.deadline(), None);
     }
 
     #[test]
     fn the_cached_controller_is_used_until_a_request_to_it_fails() {
-        let mut desk = Desk::new();
-        desk.controller_is(2);
-        desk.asking.on_metadata(&desk.metadata);
-        desk.controller_is(3);
-        desk.asking.on_metadata(&desk.metadata);
-        desk.alter();
-        assert_eq!(desk.effects().0, "connect 2", "the first controller in the cache");
-        desk.connected(2);
-        let call = desk.effects().1.expect("sent");
-        assert!(matches!(desk.answer(call, None), Some(Heard::Altered(_))));
-        desk.alter();
-        let call = desk.effects().1.expect("the connection is open");
+        let mut fixture = Fixture::new();
+        fixture.controller_is(2);
+        fixture.to_controller.on_metadata(&fixture.metadata);
+        fixture.controller_is(3);
+        fixture.to_controller.on_metadata(&fixture.metadata);
+        fixture.alter();
+        assert_eq!(fixture.effects().0, "connect 2", "the first controller in the cache");
+        fixture.connected(2);
+        let call = fixture.effects().1.expect("sent");
+        assert!(matches!(fixture.answer(call, None), Some(Heard::Altered(_))));
+        fixture.alter();
+        let call = fixture.effects().1.expect("the connection is open");
         // NOT_CONTROLLER for one partition is enough to drop the controller.
         let partitions = vec![(TopicPartition::new("t", 0), Err(KafkaError::NotController))];
         let response = AlterPartitionResponse { error: None, partitions };
-        assert_eq!(desk.asking.on_answer(call, Ok(response.into()), &mut desk.env.env()), None);
-        assert_eq!(desk.effects().0, "disconnect 2");
-        desk.wake();
-        assert_eq!(desk.effects().0, "connect 3");
+        assert_eq!(fixture.to_controller.on_answer(call, Ok(response.into()), &mut fixture.env.env()), None);
+        assert_eq!(fixture.effects().0, "disconnect 2");
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "connect 3");
         // The connection fails, so the channel takes the current controller from the cache.
-        desk.controller_is(1);
-        desk.channel(3, ChannelEvent::Failed);
-        desk.wake();
-        assert_eq!(desk.effects().0, "connect 1");
+        fixture.controller_is(1);
+        fixture.channel(3, ChannelEvent::Failed);
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "connect 1");
     }
 
     #[test]
     fn a_request_without_a_response_times_out() {
-        let mut desk = Desk::new();
-        desk.controller_is(2);
-        desk.alter();
-        desk.connected(2);
-        let call = desk.effects().1.expect("sent");
-        desk.wake();
-        assert_eq!(desk.env.now, Time::ZERO + Micros::from_millis(30_000));
-        assert_eq!(desk.effects().0, "disconnect 2");
-        desk.asking.on_answer(call, Err(Disconnected), &mut desk.env.env());
-        desk.wake();
-        assert_eq!(desk.effects().0, "connect 2");
+        let mut fixture = Fixture::new();
+        fixture.controller_is(2);
+        fixture.alter();
+        fixture.connected(2);
+        let call = fixture.effects().1.expect("sent");
+        fixture.wake();
+        assert_eq!(fixture.env.now, Time::ZERO + Micros::from_millis(30_000));
+        assert_eq!(fixture.effects().0, "disconnect 2");
+        fixture.to_controller.on_answer(call, Err(Disconnected), &mut fixture.env.env());
+        fixture.wake();
+        assert_eq!(fixture.effects().0, "connect 2");
     }
 
     #[test]
     fn controlled_shutdown_shares_the_connection_and_is_not_retried() {
-        let mut desk = Desk::new();
-        desk.controller_is(2);
-        desk.alter();
+        let mut fixture = Fixture::new();
+        fixture.controller_is(2);
+        fixture.alter();
         let request = ControlledShutdownRequest { broker: BrokerId(1), broker_epoch: Some(BrokerEpoch(5)) };
-        desk.asking.shut_down(request.clone(), NodeId(2), &mut desk.env.env());
-        assert_eq!(desk.effects().0, "connect 2");
-        desk.connected(2);
-        assert_eq!(desk.effects().0, "AlterPartition to 2, ControlledShutdown to 2");
+        fixture.to_controller.shut_down(request.clone(), NodeId(2), &mut fixture.env.env());
+        assert_eq!(fixture.effects().0, "connect 2");
+        fixture.connected(2);
+        assert_eq!(fixture.effects().0, "AlterPartition to 2, ControlledShutdown to 2");
 
-        let mut desk = Desk::new();
-        desk.asking.shut_down(request, NodeId(2), &mut desk.env.env());
-        assert_eq!(desk.channel(2, ChannelEvent::Failed), Some(Heard::ShutDown(Err(Disconnected))));
-        assert_eq!(desk.asking.deadline(), None);
+        let mut fixture = Fixture::new();
+        fixture.to_controller.shut_down(request, NodeId(2), &mut fixture.env.env());
+        assert_eq!(fixture.channel(2, ChannelEvent::Failed), Some(Heard::ShutDown(Err(Disconnected))));
+        assert_eq!(fixture.to_controller.deadline(), None);
     }
 }

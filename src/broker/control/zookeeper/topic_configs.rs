@@ -26,13 +26,13 @@ pub struct TopicConfigs {
     known: BTreeMap<Topic, TopicConfig>,
     /// The sequence number of the newest config change notification that was processed.
     last_change: i64,
-    readings: BTreeMap<Ticket, Reading>,
+    pending_reads: BTreeMap<Ticket, PendingRead>,
     /// The topics whose configs must still be read, in this ZooKeeper session or the next.
     wanted: BTreeSet<Topic>,
 }
 
 #[derive(Clone, Debug)]
-enum Reading {
+enum PendingRead {
     /// A listing of the children of `/config/changes`.
     Changes,
     /// A read of the notifications with these sequence numbers.
@@ -65,7 +65,7 @@ impl TopicConfigs {
             defaults: defaults.clone(),
             known: BTreeMap::new(),
             last_change: -1,
-            readings: BTreeMap::new(),
+            pending_reads: BTreeMap::new(),
             wanted: BTreeSet::new(),
         }
     }
@@ -97,19 +97,19 @@ impl TopicConfigs {
         self.wanted.extend(&topics);
         let ops = topics.iter().map(|topic| get(znode::topic_config_path(*topic))).collect();
         let ticket = session.submit(SessionUser::Broker, ops, env);
-        self.readings.insert(ticket, Reading::Topics { topics, announced });
+        self.pending_reads.insert(ticket, PendingRead::Topics { topics, announced });
     }
 
     /// Sets a watch on `/config/changes`, and processes the notifications that already exist.
     pub fn watch(&mut self, session: &mut Session, env: &mut Env<'_>) {
         let children = Op::GetChildren { path: CONFIG_CHANGES.into(), watch: true };
         let ticket = session.submit(SessionUser::Broker, vec![children], env);
-        self.readings.insert(ticket, Reading::Changes);
+        self.pending_reads.insert(ticket, PendingRead::Changes);
     }
 
     /// Handles a new session: sets the watch again, and repeats the reads that the old session did not complete.
     pub fn on_new_session(&mut self, session: &mut Session, env: &mut Env<'_>) {
-        self.readings.clear();
+        self.pending_reads.clear();
         self.watch(session, env);
         let wanted = std::mem::take(&mut self.wanted).into_iter().collect();
         self.read_topics(wanted, true, session, env);
@@ -124,7 +124,7 @@ impl TopicConfigs {
 
     /// Returns whether this ticket belongs to a pending read of this cache.
     pub fn awaits(&self, ticket: Ticket) -> bool {
-        self.readings.contains_key(&ticket)
+        self.pending_reads.contains_key(&ticket)
     }
 
     /// Handles the result of a ZooKeeper read. Returns the topics whose configs were read.
@@ -135,13 +135,13 @@ impl TopicConfigs {
         session: &mut Session,
         env: &mut Env<'_>,
     ) -> Vec<TopicRead> {
-        match self.readings.remove(&ticket) {
-            Some(Reading::Changes) => {
+        match self.pending_reads.remove(&ticket) {
+            Some(PendingRead::Changes) => {
                 if let Some(Ok(OpResult::Children(names))) = outcome.first() {
                     self.read_notifications(names, session, env);
                 }
             }
-            Some(Reading::Notifications(numbers)) => {
+            Some(PendingRead::Notifications(numbers)) => {
                 let mut changed = BTreeSet::new();
                 for (number, result) in numbers.iter().zip(&outcome) {
                     // After session expiry, the remaining notifications are read in the next session.
@@ -155,7 +155,9 @@ impl TopicConfigs {
                 }
                 self.read_topics(changed.into_iter().collect(), true, session, env);
             }
-            Some(Reading::Topics { topics, announced }) => return self.take_in(topics, announced, outcome),
+            Some(PendingRead::Topics { topics, announced }) => {
+                return self.cache_configs(topics, announced, outcome);
+            }
             None => {}
         }
         Vec::new()
@@ -172,10 +174,10 @@ impl TopicConfigs {
         }
         let ops = newer.values().map(|name| get(format!("{CONFIG_CHANGES}/{name}").into())).collect();
         let ticket = session.submit(SessionUser::Broker, ops, env);
-        self.readings.insert(ticket, Reading::Notifications(newer.into_keys().collect()));
+        self.pending_reads.insert(ticket, PendingRead::Notifications(newer.into_keys().collect()));
     }
 
-    fn take_in(&mut self, topics: Vec<Topic>, announced: bool, outcome: Outcome) -> Vec<TopicRead> {
+    fn cache_configs(&mut self, topics: Vec<Topic>, announced: bool, outcome: Outcome) -> Vec<TopicRead> {
         let mut read = Vec::with_capacity(topics.len());
         for (topic, result) in topics.into_iter().zip(outcome) {
             let settings: Vec<(String, String)> = match result {

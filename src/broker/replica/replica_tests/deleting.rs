@@ -19,7 +19,7 @@ fn leader(release: &str, live: &[i32]) -> Bench {
     for number in 0..4 {
         broker.produce(t(0), Acks::Leader, &format!("m{number}"));
     }
-    broker.tells(2, 4, 0);
+    broker.reports(2, 4, 0);
     broker
 }
 
@@ -38,7 +38,7 @@ impl Bench {
     }
 
     /// Sends a follower's fetch that reports this log end offset and log start offset.
-    fn tells(&mut self, replica: i32, end: i64, start: i64) {
+    fn reports(&mut self, replica: i32, end: i64, start: i64) {
         let asked = Bench::asked(t(0), end);
         let asked = crate::messages::fetch::FetchPartition { log_start_offset: Some(Offset(start)), ..asked };
         self.send(Bench::fetch_request(replica, asked).into());
@@ -73,9 +73,9 @@ fn a_deletion_waits_for_the_live_replicas() {
             (3, None),
             "{release}: the leader deletes immediately, and the request waits"
         );
-        broker.tells(2, 4, 2);
+        broker.reports(2, 4, 2);
         assert_eq!(broker.deleted(delete), None, "{release}: not far enough");
-        broker.tells(2, 4, 3);
+        broker.reports(2, 4, 3);
         assert_eq!(broker.deleted(delete), Some(Ok(3)), "{release}: broker 3 is not alive");
         let again = broker.delete(1);
         assert_eq!(broker.deleted(again), Some(Ok(3)), "{release}: it is deleted already");
@@ -92,7 +92,7 @@ fn a_deletion_waits_for_the_live_replicas() {
 fn a_deletion_times_out_if_a_live_follower_does_not_fetch() {
     let mut broker = leader("2.8.2", &[1, 2, 3]);
     let delete = broker.delete(2);
-    broker.tells(2, 4, 2);
+    broker.reports(2, 4, 2);
     broker.pass(9_999);
     assert_eq!(broker.deleted(delete), None);
     // As in Kafka, the request is not checked again when broker 3 dies.

@@ -38,7 +38,7 @@ fn read_committed(broker: &mut Bench, tp: TopicPartition, offset: i64) -> u32 {
 }
 
 /// Returns a fetch's last stable offset, the first offsets of its aborted transactions, and its batches' base offsets.
-fn told(broker: &mut Bench, number: u32) -> Option<(i64, Vec<i64>, Vec<i64>)> {
+fn summary(broker: &mut Bench, number: u32) -> Option<(i64, Vec<i64>, Vec<i64>)> {
     let fetched = broker.fetched(number)?;
     assert_eq!(fetched.error, None);
     let first = |aborted: &AbortedTransaction| aborted.first_offset.0;
@@ -72,23 +72,23 @@ fn read_committed_waits_for_the_marker_and_gets_the_aborted_transactions() {
     let mut broker = with_an_open_transaction("2.8.2");
     assert_eq!(broker.read(-1, t(0), 0), (None, 2, 2), "read_uncommitted is not held back");
     let number = read_committed(&mut broker, t(0), 0);
-    assert_eq!(told(&mut broker, number), Some((1, vec![], vec![0])));
+    assert_eq!(summary(&mut broker, number), Some((1, vec![], vec![0])));
 
     let waiting = read_committed(&mut broker, t(0), 1);
     append(&mut broker, in_transaction(8, 0));
     broker.fetch(2, t(0), 3);
-    assert_eq!(told(&mut broker, waiting), None, "the last stable offset has not advanced");
+    assert_eq!(summary(&mut broker, waiting), None, "the last stable offset has not advanced");
     append(&mut broker, marker(7, ControlRecord::Abort { coordinator_epoch: 0 }));
-    assert_eq!(told(&mut broker, waiting), None, "the marker is not committed");
+    assert_eq!(summary(&mut broker, waiting), None, "the marker is not committed");
     broker.fetch(2, t(0), 4);
-    assert_eq!(told(&mut broker, waiting), Some((2, vec![1], vec![1])));
+    assert_eq!(summary(&mut broker, waiting), Some((2, vec![1], vec![1])));
 
     append(&mut broker, marker(8, ControlRecord::Commit { coordinator_epoch: 0 }));
     broker.fetch(2, t(0), 5);
     let number = read_committed(&mut broker, t(0), 2);
-    assert_eq!(told(&mut broker, number), Some((5, vec![1], vec![2, 3, 4])));
+    assert_eq!(summary(&mut broker, number), Some((5, vec![1], vec![2, 3, 4])));
     let number = read_committed(&mut broker, t(0), 4);
-    assert_eq!(told(&mut broker, number), Some((5, vec![], vec![4])));
+    assert_eq!(summary(&mut broker, number), Some((5, vec![], vec![4])));
 }
 
 #[test]

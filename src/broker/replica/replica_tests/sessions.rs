@@ -30,7 +30,7 @@ fn answered(broker: &mut Bench, request: FetchRequest) -> Option<FetchResponse> 
 }
 
 /// Returns the partition number and the batch count of each partition in a response.
-fn told(answer: &FetchResponse) -> Vec<(i32, usize)> {
+fn summary(answer: &FetchResponse) -> Vec<(i32, usize)> {
     answer.partitions.iter().map(|fetched| (fetched.partition.partition, fetched.records.len())).collect()
 }
 
@@ -42,7 +42,7 @@ fn in_session(release: &str) -> (Bench, i32) {
         broker.produce(tp, Acks::Leader, "m");
     }
     let answer = answered(&mut broker, request(0, 0, &[(t(0), 0), (t(1), 0)])).expect("there are records");
-    assert_eq!(told(&answer), [(0, 1), (1, 1)], "{release}");
+    assert_eq!(summary(&answer), [(0, 1), (1, 1)], "{release}");
     (broker, answer.session)
 }
 
@@ -53,18 +53,18 @@ fn an_incremental_response_contains_only_changed_partitions() {
     // The next fetch commits both records, and returns a new record of t-1.
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 1, &[(t(0), 1), (t(1), 1)]));
-    assert_eq!(told(&answer.expect("there is a record")), [(1, 1)]);
+    assert_eq!(summary(&answer.expect("there is a record")), [(1, 1)]);
     // The only change to t-0 is its high watermark.
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 2, &[(t(1), 2)]));
-    assert_eq!(told(&answer.expect("there is a record")), [(0, 0), (1, 1)]);
+    assert_eq!(summary(&answer.expect("there is a record")), [(0, 0), (1, 1)]);
     broker.produce(t(1), Acks::Leader, "m");
     let answer = answered(&mut broker, request(session, 3, &[(t(1), 3)]));
-    assert_eq!(told(&answer.expect("there is a record")), [(1, 1)]);
+    assert_eq!(summary(&answer.expect("there is a record")), [(1, 1)]);
     let waiting = broker.send(request(session, 4, &[(t(1), 4)]).into());
     broker.pass(500);
     let Some(Response::Fetch(answer)) = broker.answer(waiting) else { panic!("the fetch has not expired") };
-    assert_eq!(told(&answer), [(1, 0)], "only the high watermark of t-1 has changed");
+    assert_eq!(summary(&answer), [(1, 0)], "only the high watermark of t-1 has changed");
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn an_idle_follower_stays_in_the_isr_and_receives_every_change() {
         broker.send(request(session, epoch, asked).into())
     };
     let answer = |broker: &mut Bench, number| match broker.answer(number) {
-        Some(Response::Fetch(answer)) => told(&answer),
+        Some(Response::Fetch(answer)) => summary(&answer),
         other => panic!("{other:?}"),
     };
     // The first response has the new high watermarks. Empty responses then follow for longer than the maximum lag.
@@ -141,9 +141,10 @@ fn a_partition_that_returned_no_records_also_moves_to_the_end_up_to_2_8() {
         broker.read(2, t(1), 1);
         let bounded = |request: FetchRequest| FetchRequest { max_bytes: one, ..request };
         let answer = answered(&mut broker, bounded(request(session, 1, &[(t(0), 1), (t(1), 1)])));
-        assert_eq!(told(&answer.expect("there are records")), [(0, 1), (1, 0)], "{release}");
+        assert_eq!(summary(&answer.expect("there are records")), [(0, 1), (1, 0)], "{release}");
         let answer = answered(&mut broker, bounded(request(session, 2, &[(t(0), 2)])));
-        let given = told(&answer.expect("there is a record")).into_iter().find(|(_, records)| *records > 0);
+        let given =
+            summary(&answer.expect("there is a record")).into_iter().find(|(_, records)| *records > 0);
         assert_eq!(given, Some((next, 1)), "{release}");
     }
 }

@@ -20,10 +20,10 @@ const RETRY_BACKOFF: Micros = Micros::from_millis(50);
 
 /// A queue of requests for the active controller that share one connection.
 #[derive(Clone, Debug)]
-pub(super) struct Courier<T> {
+pub(super) struct ControllerChannel<T> {
     channel: Channel,
     /// The pending requests, oldest first. Only the first can be in flight.
-    queue: VecDeque<Errand<T>>,
+    queue: VecDeque<PendingRequest<T>>,
     in_flight: Option<CallId>,
     not_before: Time,
     /// Whether the channel is waiting for the event that its connection is established.
@@ -31,9 +31,9 @@ pub(super) struct Courier<T> {
 }
 
 #[derive(Clone, Debug)]
-struct Errand<T> {
+struct PendingRequest<T> {
     request: Request,
-    what_for: T,
+    purpose: T,
     /// The time at which the request expires.
     until: Time,
     /// The request timeout once the request is sent. `None` means the network client's default.
@@ -42,12 +42,12 @@ struct Errand<T> {
 
 /// Marks a request that expired without a response.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) struct GivenUp;
+pub(super) struct Expired;
 
-impl<T> Courier<T> {
+impl<T> ControllerChannel<T> {
     /// Creates a channel with no pending requests.
-    pub fn new(channel: Channel) -> Courier<T> {
-        Courier {
+    pub fn new(channel: Channel) -> ControllerChannel<T> {
+        ControllerChannel {
             channel,
             queue: VecDeque::new(),
             in_flight: None,
@@ -57,18 +57,18 @@ impl<T> Courier<T> {
     }
 
     /// Returns whether no request is pending.
-    pub fn is_free(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.queue.is_empty()
     }
 
     /// Queues a request, which is retried until a response arrives or the time `until` is reached.
-    pub fn ask(&mut self, request: Request, what_for: T, until: Time) {
-        self.queue.push_back(Errand { request, what_for, until, timeout: None });
+    pub fn enqueue(&mut self, request: Request, purpose: T, until: Time) {
+        self.queue.push_back(PendingRequest { request, purpose, until, timeout: None });
     }
 
-    /// Like `ask`, but the request does not expire while it is in flight: its connection is closed after `timeout`.
-    pub fn ask_within(&mut self, request: Request, what_for: T, until: Time, timeout: Micros) {
-        self.queue.push_back(Errand { request, what_for, until, timeout: Some(timeout) });
+    /// Like `enqueue`, but the request does not expire while it is in flight: its connection is closed after `timeout`.
+    pub fn enqueue_with_timeout(&mut self, request: Request, purpose: T, until: Time, timeout: Micros) {
+        self.queue.push_back(PendingRequest { request, purpose, until, timeout: Some(timeout) });
     }
 
     /// Sends the first pending request to the active controller, if it can be sent now.
@@ -108,7 +108,7 @@ impl<T> Courier<T> {
             self.not_before = now + RETRY_BACKOFF;
             return None;
         }
-        self.queue.pop_front().map(|errand| errand.what_for)
+        self.queue.pop_front().map(|pending| pending.purpose)
     }
 
     /// Schedules a retry if the call that was lost in a disconnect is this channel's request in flight.
@@ -118,24 +118,24 @@ impl<T> Courier<T> {
         }
     }
 
-    fn gives_up_at(&self) -> Option<Time> {
+    fn expires_at(&self) -> Option<Time> {
         let next = self.queue.front()?;
         Some(if self.in_flight.is_some() && next.timeout.is_some() { Time::NEVER } else { next.until })
     }
 
     /// Removes the first pending request if it has expired, and returns its purpose.
-    pub fn give_up(&mut self, now: Time) -> Option<(T, GivenUp)> {
-        if self.gives_up_at()? > now {
+    pub fn pop_expired(&mut self, now: Time) -> Option<(T, Expired)> {
+        if self.expires_at()? > now {
             return None;
         }
-        let errand = self.queue.pop_front()?;
+        let pending = self.queue.pop_front()?;
         self.in_flight = None;
-        Some((errand.what_for, GivenUp))
+        Some((pending.purpose, Expired))
     }
 
     /// Returns the next time at which a request must be sent or expired.
     pub fn deadline(&self) -> Option<Time> {
-        let until = self.gives_up_at()?;
+        let until = self.expires_at()?;
         let waits = self.in_flight.is_some() || self.is_connecting;
         let sends = if waits { Time::NEVER } else { self.not_before };
         Some(sends.min(until)).filter(|at| *at != Time::NEVER)

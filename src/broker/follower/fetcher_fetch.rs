@@ -1,0 +1,231 @@
+//! Builds a replica fetcher's Fetch requests and handles their responses (`ReplicaFetcherThread.buildFetch`,
+//! `AbstractFetcherThread.processFetchRequest`). [`super::replica_fetcher`] describes the fetcher's loop.
+
+use crate::broker::follower::fetch_state::{FetchState, Phase};
+use crate::broker::follower::fetcher_manager::Calls;
+use crate::broker::follower::replica_fetcher::{ReplicaFetcher, RequestKind, Versions};
+use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::era::Era;
+use crate::error::KafkaError;
+use crate::ids::{LeaderEpoch, TopicPartition};
+use crate::log::partition_log::LogError;
+use crate::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchedPartition};
+use crate::messages::offsets_for_leader_epoch::EpochEndOffset;
+use crate::node::Env;
+use crate::note::{Decided, Note, ReplicaNote};
+use crate::rules::fenced_follower;
+use crate::rules::truncation;
+use crate::time::Time;
+
+impl ReplicaFetcher {
+    pub(super) fn fetch(
+        &mut self,
+        versions: Versions,
+        calls: &mut Calls,
+        replicas: &ReplicaManager,
+        env: &mut Env<'_>,
+    ) {
+        let mut request = FetchRequest {
+            isolation: Default::default(),
+            replica_epoch: replicas.registered_as,
+            replica: self.config.id,
+            max_wait: self.config.replica_fetch_wait_max,
+            min_bytes: self.config.replica_fetch_min_bytes,
+            max_bytes: self.config.replica_fetch_response_max_bytes,
+            rack: None,
+            session: None,
+            partitions: Vec::new(),
+            forgotten: Vec::new(),
+            directory: None,
+        };
+        let is_unchanged = self.session.is_open() && self.last_fetch_is_current(replicas, env);
+        if is_unchanged {
+            self.session.repeat(&mut request);
+        } else {
+            self.list_wanted(&calls.era, replicas, env.now);
+            self.session.fill(&mut request, &self.wanted);
+        }
+        // A delayed partition must be requested when its delay ends, although no change counter moves then.
+        let covers_all = is_unchanged || self.wanted.len() == self.partitions.len();
+        let state = replicas.version(env).filter(|_| covers_all);
+        self.last_fetch_versions = state.map(|state| (state, self.partitions.changes()));
+        self.send(RequestKind::Fetch, versions.fetch, request.into(), calls, env);
+    }
+
+    /// Returns whether the last fetch covered all partitions and none has changed since.
+    fn last_fetch_is_current(&self, replicas: &ReplicaManager, env: &Env<'_>) -> bool {
+        self.last_fetch_versions.is_some_and(|(state, changes)| {
+            let mut partitions = self.partitions.iter().map(|state| state.partition);
+            changes == self.partitions.changes()
+                && (replicas.version(env) == Some(state)
+                    || partitions.all(|partition| !replicas.has_changed(partition, state, env)))
+        })
+    }
+
+    fn list_wanted(&mut self, era: &Era, replicas: &ReplicaManager, now: Time) {
+        self.wanted.clear();
+        let finds_divergence = truncation::cuts_on_fetch(era.rules.truncation);
+        for state in self.partitions.iter().filter(|state| state.is_ready(Phase::Fetching, now)) {
+            let replica = replicas.partition(state.partition).expect("a fetched partition is hosted");
+            self.wanted.push(FetchPartition {
+                partition: state.partition,
+                topic_id: replica.log.topic_id(),
+                fetch_offset: state.offset,
+                log_start_offset: Some(replica.log.start_offset()),
+                max_bytes: self.config.replica_fetch_max_bytes,
+                current_leader_epoch: Some(state.epoch),
+                last_fetched_epoch: state.last_fetched_epoch.filter(|_| finds_divergence),
+            });
+        }
+    }
+
+    pub(super) fn on_fetched(
+        &mut self,
+        response: &FetchResponse,
+        era: &Era,
+        replicas: &mut ReplicaManager,
+        env: &mut Env<'_>,
+    ) {
+        if !self.session.on_response(response) {
+            return;
+        }
+        let (mut refused, mut diverged) = (Vec::new(), Vec::new());
+        let mut has_ignored_data = false;
+        for fetched in &response.partitions {
+            let partition = fetched.partition;
+            let asked = self.session.asked(partition);
+            let Some((asked, state)) = asked.zip(self.partitions.get(partition)) else { continue };
+            let offset = asked.fetch_offset;
+            let counts = era.rules.stale_fetch_answer.counts(current_epoch(&asked), state.epoch);
+            // The partition was removed and added again, or delayed, while the fetch was in flight.
+            if state.offset != offset || !counts || !state.is_ready(Phase::Fetching, env.now) {
+                has_ignored_data = true;
+                continue;
+            }
+            match fetched.error {
+                None => {
+                    let cuts = truncation::cuts_on_fetch(era.rules.truncation);
+                    let found = fetched.diverging_epoch.filter(|_| cuts);
+                    if let Some(found) = found.filter(|_| !era.rules.high_watermark_before_cut.takes()) {
+                        diverged.push((partition, found));
+                        continue;
+                    }
+                    if found.is_some() && fetched.log_start_offset > Some(offset) {
+                        env.note(|| Note::Ruled(Decided::by(era.rules.divergence_below_start)));
+                        self.mark_failed(partition, env);
+                        continue;
+                    }
+                    let appended = self.append(*state, fetched, era, replicas, env);
+                    if self.is_dead {
+                        break;
+                    }
+                    if !appended {
+                        refused.push(partition);
+                    } else {
+                        diverged.extend(found.map(|found| (partition, found)));
+                    }
+                }
+                Some(error) => {
+                    let leader = self.leader;
+                    env.note(|| {
+                        Note::Replica(partition, ReplicaNote::FetchRefused { leader, offset, error })
+                    });
+                    match error {
+                        KafkaError::OffsetOutOfRange => {
+                            self.out_of_range.push((partition, current_epoch(&asked)))
+                        }
+                        KafkaError::FencedLeaderEpoch => {
+                            self.on_fenced(partition, current_epoch(&asked), era, env)
+                        }
+                        _ => refused.push(partition),
+                    }
+                }
+            }
+        }
+        has_ignored_data |= !diverged.is_empty();
+        for (partition, found) in diverged {
+            let answer = EpochEndOffset { leader_epoch: Some(found.epoch), end_offset: found.end_offset };
+            self.truncate_to_epoch_end(partition, answer, true, era, replicas, env);
+        }
+        refused.iter().for_each(|partition| self.delay(*partition, env.now));
+        if has_ignored_data && era.rules.unheard_answer.ends_session() {
+            self.session.begin_anew();
+        }
+    }
+
+    /// Appends the fetched batches of one partition. Returns false if the fetch must be retried after a backoff.
+    fn append(
+        &mut self,
+        state: FetchState,
+        fetched: &FetchedPartition,
+        era: &Era,
+        replicas: &mut ReplicaManager,
+        env: &mut Env<'_>,
+    ) -> bool {
+        let rule = era.rules.failed_append;
+        let appended = replicas.follower_append(
+            state.partition,
+            &fetched.records,
+            self.leader,
+            fetched.high_watermark,
+            fetched.log_start_offset,
+            env,
+        );
+        match appended {
+            Ok(()) => {
+                if let Some(last) = fetched.records.last() {
+                    self.partitions.put(FetchState {
+                        offset: last.header.next_offset(),
+                        last_fetched_epoch: Some(last.header.partition_leader_epoch),
+                        ..state
+                    });
+                }
+                true
+            }
+            Err(LogError::Corrupt) => false,
+            Err(
+                LogError::NotNext
+                | LogError::SegmentExists
+                | LogError::TooLarge
+                | LogError::LargerThanSegment
+                | LogError::Sequence(_),
+            ) if rule.ends_fetcher() => {
+                let (leader, decided) = (self.leader, Decided::by(rule));
+                let note = ReplicaNote::FetcherEnded { leader, decided };
+                env.note(|| Note::Replica(state.partition, note));
+                self.is_dead = true;
+                true
+            }
+            Err(_) => {
+                self.mark_failed(state.partition, env);
+                true
+            }
+        }
+    }
+
+    /// Marks a partition as failed. It is not fetched until the controller sends a new state.
+    fn mark_failed(&mut self, partition: TopicPartition, env: &mut Env<'_>) {
+        self.partitions.remove(partition);
+        env.note(|| Note::Replica(partition, ReplicaNote::PartitionFailed));
+    }
+
+    pub(in crate::broker) fn on_fenced(
+        &mut self,
+        partition: TopicPartition,
+        requested_epoch: LeaderEpoch,
+        era: &Era,
+        env: &mut Env<'_>,
+    ) {
+        let Some(state) = self.partitions.get(partition) else { return };
+        if fenced_follower::stops(era.rules.fenced_follower, requested_epoch, state.epoch) {
+            self.partitions.remove(partition);
+        } else {
+            self.delay(partition, env.now);
+        }
+    }
+}
+
+/// Returns the current leader epoch in a fetch. A follower always sets it; it is dropped later for older versions.
+fn current_epoch(asked: &FetchPartition) -> LeaderEpoch {
+    asked.current_leader_epoch.expect("a follower's fetch has a current leader epoch")
+}

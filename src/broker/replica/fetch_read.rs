@@ -1,0 +1,391 @@
+//! Reads the log for a Fetch request ([`super::fetch`]), in two steps (`Partition.readRecords`).
+//!
+//! 1. Each partition is validated, and its [`ReadState`] is computed without reading records. That is enough to decide
+//!    whether the fetch must wait.
+//! 2. When the fetch completes, the records are read within the size limits and the response is built.
+
+use crate::broker::replica::fetch::DelayedFetch;
+use crate::broker::replica::fetch_sessions::FetchSession;
+use crate::broker::replica::partition::Partition;
+use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, Offset};
+use crate::log::batch::RecordBatch;
+use crate::log::conversion;
+use crate::log::records::RecordsError;
+use crate::messages::fetch::{
+    CARRIES_V2, DivergingEpoch, FetchPartition, FetchResponse, FetchedPartition, IsolationLevel,
+};
+use crate::node::Env;
+use crate::note::{Decided, Note, ReplicaNote};
+use crate::rules::earliest_epoch;
+use crate::rules::preferred_replica::Candidate;
+use crate::rules::unassigned_replica::Stranger;
+
+/// The result of checking one partition of a fetch. Partitions that are idle in the fetch session are not checked.
+#[derive(Copy, Clone, Debug)]
+pub(in crate::broker) struct CheckedPartition {
+    /// The index of the partition in the request.
+    pub index: usize,
+    /// What the fetch can read from the partition, or the error.
+    pub state: Result<ReadState, KafkaError>,
+}
+
+/// What a fetch can read from a partition, determined before any records are read.
+#[derive(Copy, Clone, Debug)]
+pub(in crate::broker) struct ReadState {
+    log_start: Offset,
+    pub(super) high_watermark: Offset,
+    pub(super) log_end: Offset,
+    /// The offset up to which this fetch may read.
+    limit: Offset,
+    /// The epoch and offset at which the fetcher's log diverges from this log.
+    pub(super) diverging: Option<DivergingEpoch>,
+    /// Whether the fetch is `read_committed`, so that `limit` is the last stable offset.
+    committed_only: bool,
+    /// The number of readable bytes, limited to the partition's `max_bytes`.
+    pub(super) bytes: u64,
+    /// Whether the response must not wait: for a new high watermark, a preferred replica, or a read from an older
+    /// segment.
+    pub(super) is_urgent: bool,
+    /// Whether the fetcher is a replica outside the assignment. It gets no records, or the whole request fails.
+    pub(super) is_unassigned: bool,
+    /// Whether the fetcher is a follower outside the ISR. Each of its fetches may add it to the ISR, and the high
+    /// watermark depends on when it last caught up.
+    is_outside_isr: bool,
+    /// The preferred read replica for the consumer. If set, the response has no records.
+    preferred: Option<BrokerId>,
+    /// Whether the fetch session has already sent this state, so that the response omits the partition.
+    was_sent: bool,
+}
+
+impl CheckedPartition {
+    /// Returns whether the response may omit the partition.
+    fn is_unchanged(&self) -> bool {
+        self.state.is_ok_and(|state| state.was_sent)
+    }
+}
+
+impl ReadState {
+    /// Returns whether further fetches of the partition have no effect until the partition changes.
+    pub fn is_idle(&self) -> bool {
+        self.was_sent && !self.is_urgent && !self.is_outside_isr
+    }
+
+    /// Returns the high watermark and log start offset if the response would contain nothing else for the partition.
+    fn offsets_only(self, requested: &FetchPartition) -> Option<(Offset, Offset)> {
+        let has_more = self.is_unassigned || self.diverging.is_some() || self.preferred.is_some();
+        let is_quiet = !has_more && requested.fetch_offset >= self.limit;
+        is_quiet.then_some((self.high_watermark, self.log_start))
+    }
+}
+
+impl ReplicaManager {
+    /// Checks the partition at one index of a fetch.
+    pub(super) fn check_partition(
+        &self,
+        fetch: &DelayedFetch,
+        session: Option<&FetchSession>,
+        index: usize,
+    ) -> CheckedPartition {
+        let requested = &fetch.requested.partitions[index];
+        let state = self.read_state(fetch, requested).map(|state| {
+            let offsets = session.zip(state.offsets_only(requested));
+            let was_sent = offsets.is_some_and(|(session, offsets)| session.has_sent(index, offsets));
+            ReadState { was_sent, ..state }
+        });
+        CheckedPartition { index, state }
+    }
+
+    /// Determines what a fetch can read from one partition. All validation of the partition happens here.
+    fn read_state(&self, fetch: &DelayedFetch, requested: &FetchPartition) -> Result<ReadState, KafkaError> {
+        let rules = &self.era.rules;
+        self.check_exists(requested.partition)?;
+        self.check_topic_id(requested.partition, requested.topic_id)?;
+        let partition = self.hosted(requested.partition)?;
+        let follower = fetch.follower();
+        let leader_only = follower.is_some() || !rules.follower_reads.served_by_follower(fetch.version);
+        partition.serves(rules, requested.current_leader_epoch, leader_only)?;
+        let remote = partition
+            .leader()
+            .zip(follower)
+            .map(|(leader, follower)| leader.follower(follower).ok_or(follower));
+        let is_unassigned = matches!(remote, Some(Err(_)));
+        let is_outside_isr =
+            partition.leader().zip(follower).is_some_and(|(leader, it)| !leader.isr.contains(&it));
+        if is_unassigned
+            && let Stranger::Refuse(error) =
+                rules.unassigned_replica.decide(requested.current_leader_epoch.is_some())
+        {
+            return Err(error);
+        }
+        let log_end = partition.log.end_offset();
+        let log_start = partition.log.start_offset();
+        let diverging = self.divergence(partition, requested)?;
+        if requested.fetch_offset < log_start && rules.divergence_below_start.refuses(diverging.is_some()) {
+            return Err(KafkaError::OffsetOutOfRange);
+        }
+        if diverging.is_none() && requested.fetch_offset > log_end {
+            return Err(KafkaError::OffsetOutOfRange);
+        }
+        let tells_end = follower.is_some() && rules.planted.tells_the_log_end();
+        let high_watermark = if tells_end { log_end } else { partition.high_watermark };
+        let to_the_end = follower.is_some() || rules.planted.lets_consumers_read_ahead();
+        let one_beyond = i64::from(rules.planted.reads_one_beyond());
+        let limit = if to_the_end { log_end } else { (high_watermark + one_beyond).min(log_end) };
+        let committed_only = follower.is_none() && fetch.request.isolation == IsolationLevel::ReadCommitted;
+        let limit = match committed_only {
+            true => limit.min(partition.log.last_stable_offset(high_watermark)),
+            false => limit,
+        };
+        let is_urgent = remote.and_then(Result::ok).is_some_and(|remote| {
+            rules.stale_high_watermark.answers_at_once(remote.told_high_watermark, high_watermark)
+        });
+        let preferred = self.preferred_replica(fetch, requested, partition);
+        let bytes = if is_unassigned || diverging.is_some() || preferred.is_some() {
+            0
+        } else {
+            partition.readable_bytes(requested.fetch_offset, limit, u64::from(requested.max_bytes))
+        };
+        // A read stays within one segment, so waiting cannot add bytes to a read from an older segment
+        // (`DelayedFetch`).
+        let is_short = (1..u64::from(fetch.request.min_bytes)).contains(&bytes);
+        let is_urgent =
+            is_urgent || is_short && partition.log.has_segment_between(requested.fetch_offset, limit);
+        let is_urgent =
+            is_urgent || preferred.is_some() && self.era.rules.preferred_replica.answers_at_once();
+        Ok(ReadState {
+            log_start,
+            high_watermark,
+            log_end,
+            limit,
+            committed_only,
+            diverging,
+            bytes,
+            is_urgent,
+            is_unassigned,
+            is_outside_isr,
+            preferred,
+            was_sent: false,
+        })
+    }
+
+    /// Returns a replica in the consumer's rack, if this leader should redirect to one (`findPreferredReadReplica`).
+    fn preferred_replica(
+        &self,
+        fetch: &DelayedFetch,
+        requested: &FetchPartition,
+        partition: &Partition,
+    ) -> Option<BrokerId> {
+        let rack = fetch.request.rack.as_deref().filter(|_| self.config.rack_aware_reads)?;
+        let leader = partition.leader().filter(|_| fetch.follower().is_none())?;
+        let metadata = &self.metadata;
+        let candidates = leader.followers.iter().map(|remote| Candidate {
+            broker: remote.broker,
+            is_near: metadata.is_in_rack(remote.broker, rack),
+            in_isr: leader.isr.contains(&remote.broker),
+            log: (remote.log_start, remote.log_end),
+            caught_up: remote.last_caught_up,
+        });
+        let leader_is_near = metadata.is_in_rack(self.config.id, rack);
+        self.era.rules.preferred_replica.named(requested.fetch_offset, leader_is_near, candidates)
+    }
+
+    /// Returns where the fetcher's log diverges from this log, if the request has a last fetched epoch (KIP-595).
+    fn divergence(
+        &self,
+        partition: &Partition,
+        requested: &FetchPartition,
+    ) -> Result<Option<DivergingEpoch>, KafkaError> {
+        let rules = &self.era.rules;
+        let last_epoch = requested.last_fetched_epoch.filter(|_| !rules.planted.misses_divergence());
+        let Some(fetched) = last_epoch else { return Ok(None) };
+        let (rule, end) = (self.era.rules.earliest_epoch, partition.log.end_offset());
+        let (epoch, end_offset) = earliest_epoch::end_offset_for(rule, partition.log.epochs(), end, fetched)
+            .ok_or(KafkaError::OffsetOutOfRange)?;
+        let ends_at_the_end = rules.planted.ends_epochs_at_the_log_end();
+        let (epoch, end_offset) = if ends_at_the_end { (fetched, end) } else { (epoch, end_offset) };
+        let diverges = epoch < fetched || end_offset < requested.fetch_offset;
+        Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
+    }
+
+    /// Returns the index of the first partition that the fetcher is not assigned to, and the error, if that fails the
+    /// whole request (rule `unassigned-replica`).
+    pub(super) fn request_error(&self, checked: &[CheckedPartition]) -> Option<(usize, KafkaError)> {
+        let unassigned =
+            checked.iter().find(|checked| checked.state.is_ok_and(|state| state.is_unassigned))?;
+        match self.era.rules.unassigned_replica.decide(false) {
+            Stranger::RefuseAll(error) => Some((unassigned.index, error)),
+            Stranger::SendNothing | Stranger::Refuse(_) => None,
+        }
+    }
+
+    pub(super) fn refuse_all(
+        &self,
+        fetch: &DelayedFetch,
+        error: KafkaError,
+        env: &mut Env<'_>,
+    ) -> FetchResponse {
+        let requested = fetch.requested.partitions.iter();
+        let partitions = requested.map(|requested| self.refused(fetch, requested, error, env)).collect();
+        FetchResponse::of(partitions).for_version(fetch.version)
+    }
+
+    /// Reads the requested partitions and builds the response. Omits the partitions that the session has already sent.
+    pub(super) fn read(
+        &mut self,
+        fetch: &DelayedFetch,
+        checked: &[CheckedPartition],
+        env: &mut Env<'_>,
+    ) -> FetchResponse {
+        let mut left = fetch.request.max_bytes;
+        let mut at_least_one = true;
+        let mut partitions = Vec::new();
+        let mut cut_off = 0;
+        for CheckedPartition { index, state } in checked.iter().filter(|checked| !checked.is_unchanged()) {
+            let requested = &fetch.requested.partitions[*index];
+            let max_bytes = left.min(requested.max_bytes);
+            let fetched = match state {
+                Err(error) => self.refused(fetch, requested, *error, env),
+                Ok(state) => match self.records(requested, state, max_bytes, at_least_one, env) {
+                    Ok(records) => self.fetched(fetch, requested, state, records, env),
+                    Err(error) => self.refused(fetch, requested, error, env),
+                },
+            };
+            let bytes: u64 = fetched.records.iter().map(RecordBatch::size).sum();
+            let tail = match state {
+                Ok(state) if fetch.follower().is_none() => {
+                    self.partial_batch_bytes(requested, state, &fetched.records, max_bytes)
+                }
+                _ => 0,
+            };
+            cut_off += tail;
+            let bytes = bytes + tail;
+            at_least_one &= bytes == 0;
+            left = left.saturating_sub(bytes.min(u64::from(u32::MAX)) as u32);
+            partitions.push(fetched);
+        }
+        // Versions before message format v2 have no fetch sessions, so the response contains every requested partition.
+        if fetch.version < CARRIES_V2 && self.converts {
+            for (requested, fetched) in fetch.requested.partitions.iter().zip(&mut partitions) {
+                let records = std::mem::take(&mut fetched.records);
+                match conversion::down_for_reader(records, requested.fetch_offset) {
+                    Ok(entries) => fetched.records = entries,
+                    Err(error) => {
+                        let error = match error {
+                            RecordsError::Corrupt => KafkaError::CorruptMessage,
+                            RecordsError::UnsupportedCompression => KafkaError::UnsupportedCompressionType,
+                        };
+                        *fetched = self.refused(fetch, requested, error, env);
+                    }
+                }
+            }
+        }
+        FetchResponse { cut_off, ..FetchResponse::of(partitions) }.for_version(fetch.version)
+    }
+
+    /// Returns how many bytes of the next batch after `read` still fit into `max_bytes`.
+    fn partial_batch_bytes(
+        &self,
+        requested: &FetchPartition,
+        state: &ReadState,
+        read: &[RecordBatch],
+        max_bytes: u32,
+    ) -> u64 {
+        let whole: u64 = read.iter().map(RecordBatch::size).sum();
+        let left = u64::from(max_bytes).saturating_sub(whole);
+        // Fast path: most responses contain all readable data.
+        if left == 0 || state.bytes <= whole {
+            return 0;
+        }
+        let next = read.last().map_or(requested.fetch_offset, |batch| batch.header.next_offset());
+        let partition = self.partitions.get(requested.partition).expect("a readable partition is hosted");
+        partition.log.begins_within(next, state.limit, left)
+    }
+
+    fn records(
+        &mut self,
+        requested: &FetchPartition,
+        state: &ReadState,
+        max_bytes: u32,
+        at_least_one: bool,
+        env: &mut Env<'_>,
+    ) -> Result<Vec<RecordBatch>, KafkaError> {
+        let nothing = state.is_unassigned || state.diverging.is_some() || state.preferred.is_some();
+        if nothing || requested.fetch_offset >= state.limit {
+            return Ok(Vec::new());
+        }
+        let partition = self.partitions.get(requested.partition).expect("a readable partition is hosted");
+        partition
+            .log
+            .read(requested.fetch_offset, state.limit, max_bytes, at_least_one, &mut *env.disk)
+            .map_err(|error| self.log_error(error))
+    }
+
+    fn fetched(
+        &self,
+        fetch: &DelayedFetch,
+        requested: &FetchPartition,
+        state: &ReadState,
+        records: Vec<RecordBatch>,
+        env: &mut Env<'_>,
+    ) -> FetchedPartition {
+        if let Some(diverging) = state.diverging {
+            env.note(|| {
+                let decided = Decided::by(self.era.rules.diverging_fetch);
+                let (replica, end_offset) = (fetch.request.replica, diverging.end_offset);
+                let note = ReplicaNote::FoundDivergence { replica, end_offset, decided };
+                Note::Replica(requested.partition, note)
+            });
+        }
+        let aborted = match records.last() {
+            Some(last) if state.committed_only => {
+                let log =
+                    &self.partitions.get(requested.partition).expect("a readable partition is hosted").log;
+                log.aborted_transactions(requested.fetch_offset, last.header.next_offset())
+            }
+            _ => Vec::new(),
+        };
+        FetchedPartition {
+            last_stable_offset: state.committed_only.then_some(state.limit),
+            aborted,
+            partition: requested.partition,
+            error: None,
+            high_watermark: state.high_watermark,
+            log_start_offset: Some(state.log_start),
+            diverging_epoch: state.diverging,
+            preferred_replica: state.preferred,
+            current_leader: None,
+            snapshot: None,
+            records,
+        }
+    }
+
+    fn refused(
+        &self,
+        fetch: &DelayedFetch,
+        requested: &FetchPartition,
+        error: KafkaError,
+        env: &mut Env<'_>,
+    ) -> FetchedPartition {
+        env.note(|| {
+            let (replica, offset) = (fetch.request.replica, requested.fetch_offset);
+            let note = ReplicaNote::ReadRefused { from: fetch.from, replica, offset, error };
+            Note::Replica(requested.partition, note)
+        });
+        let names_leader = super::current_leader::is_in_fetch_response(fetch.request.replica, fetch.version);
+        FetchedPartition {
+            last_stable_offset: None,
+            aborted: Vec::new(),
+            partition: requested.partition,
+            error: Some(error),
+            high_watermark: Offset::NONE,
+            log_start_offset: Some(Offset::NONE),
+            diverging_epoch: None,
+            preferred_replica: None,
+            current_leader: self.current_leader(requested.partition, error).filter(|_| names_leader),
+            snapshot: None,
+            records: Vec::new(),
+        }
+    }
+}

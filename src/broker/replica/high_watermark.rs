@@ -1,0 +1,64 @@
+//! Advances a leader's high watermark, and completes the delayed requests that wait for it
+//! (`Partition.maybeIncrementLeaderHW`). [`super::leader`] computes the value.
+
+use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::ids::TopicPartition;
+use crate::node::Env;
+use crate::note::{Decided, Note, ReplicaNote};
+use std::sync::Arc;
+
+impl ReplicaManager {
+    /// Recomputes a leader's high watermark (`maybeIncrementLeaderHW`). Returns whether it advanced.
+    pub(in crate::broker) fn raise_high_watermark(&mut self, tp: TopicPartition, env: &mut Env<'_>) -> bool {
+        let rules = &self.era.rules;
+        let Some(partition) = self.partitions.get_mut(tp) else { return false };
+        let Some(leader) = partition.leader() else { return false };
+        if !rules
+            .high_watermark
+            .may_rise(partition.in_sync(leader.isr.len(), rules), partition.min_insync_replicas(rules))
+        {
+            return false;
+        }
+        let (end, lag) = (partition.log.end_offset(), self.config.replica_lag_time_max);
+        let own = self.config.id;
+        let may_enter = |follower| {
+            let is_live = self.metadata.live_broker(follower).is_some();
+            rules.barred_follower.is_awaited(rules.isr_admission.is_eligible(is_live))
+        };
+        let by = (rules.high_watermark, rules.planted);
+        let to = leader.high_watermark(by, end, env.wall, lag, may_enter);
+        let from = partition.high_watermark;
+        assert!(to <= end, "{tp}: the new high watermark {to} is above the leader's log end offset {end}");
+        if to <= from || partition.lost_high_watermark {
+            if to < from && rules.planted.lets_high_watermark_fall() {
+                let partition = Arc::make_mut(partition);
+                partition.high_watermark = partition.bounded(to);
+                env.mark(tp);
+            }
+            return false;
+        }
+        env.note(|| {
+            let isr = rules.high_watermark.members(&leader.isr, leader.maximal_isr()).to_vec();
+            let mut forgotten = isr.clone();
+            forgotten.retain(|member| *member != own && leader.follower(*member).is_none());
+            let decided = (!forgotten.is_empty()).then(|| Decided::by(rules.leaving_members));
+            Note::Replica(tp, ReplicaNote::HighWatermarkAdvanced { from, to, isr, forgotten, decided })
+        });
+        Arc::make_mut(partition).high_watermark = to;
+        env.mark(tp);
+        true
+    }
+
+    /// Tries to complete all delayed requests for a partition whose high watermark has advanced
+    /// (`tryCompleteDelayedRequests`).
+    pub(in crate::broker) fn complete_delayed(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
+        self.complete_waiting(tp, env);
+        self.complete_deletes(tp, env);
+    }
+
+    /// Tries to complete the delayed fetches and produces for a partition.
+    pub(in crate::broker) fn complete_waiting(&mut self, tp: TopicPartition, env: &mut Env<'_>) {
+        self.complete_fetches(tp, env);
+        self.complete_produces(tp, env);
+    }
+}

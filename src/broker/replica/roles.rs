@@ -1,0 +1,250 @@
+//! Role changes of a replica: creating it, making it leader or follower, and stopping it (`Partition.makeLeader`,
+//! `Partition.makeFollower`, `ReplicaManager.stopPartitions`).
+//!
+//! The control plane validates epochs before it calls these methods. Some releases and planted mistakes accept a stale
+//! leader epoch, so this module does not assert that epochs increase.
+
+use crate::broker::replica::leader::LeaderState;
+use crate::broker::replica::partition::{Partition, PartitionRole};
+use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::config::TopicConfig;
+use crate::error::KafkaError;
+use crate::ids::{BrokerId, TopicId, TopicPartition};
+use crate::log::partition_log::LogError;
+use crate::messages::leader_and_isr::LeaderAndIsrPartition;
+use crate::node::Env;
+use crate::note::{Decided, Note, ReplicaNote};
+use crate::rules::{epoch_cache, reelected_leader, same_leader};
+use std::sync::Arc;
+
+impl ReplicaManager {
+    /// Returns a replica that the controller has assigned, and creates an empty log for it if needed. This is also used
+    /// for a replica whose leader is unknown: it stays idle, but its high watermark stays in the checkpoint
+    /// (KAFKA-1647).
+    ///
+    /// # Errors
+    /// If the disk fails. The broker then exits.
+    pub fn get_or_create(
+        &mut self,
+        tp: TopicPartition,
+        topic: &TopicConfig,
+        env: &mut Env<'_>,
+    ) -> Result<&mut Partition, LogError> {
+        if !self.partitions.contains(tp) {
+            let logs = self.logs.as_mut().expect("the log directory is open");
+            let log = match logs.create(tp, topic, env.now, &mut *env.disk) {
+                Ok(log) => log,
+                Err(error) => {
+                    self.fail();
+                    self.exit_if_failed(env);
+                    return Err(error);
+                }
+            };
+            self.partitions.insert(tp, Arc::new(Partition::idle(tp, log, None)));
+            env.mark(tp);
+        }
+        self.start_high_watermark_checkpoint(env.now);
+        let partition =
+            self.partitions.get_mut(tp).map(Arc::make_mut).expect("the replica exists or was just created");
+        partition.hosted = true;
+        Ok(partition)
+    }
+
+    /// Makes this replica the leader, or keeps it leader with a newer state. The caller must have validated the epochs.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    ///
+    /// # Panics
+    /// If `state` names a different broker as leader, or its ISR does not contain this broker.
+    pub fn make_leader(
+        &mut self,
+        state: &LeaderAndIsrPartition,
+        topic: &TopicConfig,
+        env: &mut Env<'_>,
+    ) -> Result<(), KafkaError> {
+        let tp = state.partition;
+        let own = self.config.id;
+        self.apply_deferred_fetch_times();
+        let leads = self.partition(tp).filter(|partition| partition.leader().is_some());
+        if leads.is_some_and(|partition| partition.leader_epoch == state.leader_epoch) {
+            self.update_leader(state, topic, env);
+            return Ok(());
+        }
+        let rules = &self.era.rules;
+        let (rule, leaving_members) = (rules.reelected_leader, rules.leaving_members);
+        let is_elected = state.isr.contains(&own)
+            || rules.planted.leaves_something_out()
+            || rules.planted_in_quorum.elects_laggards();
+        assert!(is_elected, "{tp}: broker {own} was made leader but is not in the ISR {:?}", state.isr);
+        let enters_epoch = self.stamps_epochs
+            && epoch_cache::enters_on_election(rules.epoch_cache)
+            && !rules.planted.enters_no_epoch();
+        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
+        let epoch_start = partition.log.end_offset();
+        let epoch_before = partition.leader_epoch;
+        let keeps_followers =
+            || reelected_leader::remembers_followers(rule, epoch_before, state.leader_epoch);
+        let before = partition.leader().filter(|_| keeps_followers());
+        let replicas = leaving_members.accounted(&state.replicas, &state.isr);
+        let leader = LeaderState::new(own, &replicas, &state.isr, epoch_start, env.wall, before);
+        transition(partition, own, PartitionRole::Leader(leader), state, topic);
+        let entered =
+            if enters_epoch { partition.log.assign_epoch(state.leader_epoch, env.disk) } else { Ok(()) };
+        env.note(|| {
+            let (epoch, isr) = (state.leader_epoch, state.isr.clone());
+            let high_watermark = partition.high_watermark;
+            let note = ReplicaNote::BecameLeader { epoch, isr, log_end_offset: epoch_start, high_watermark };
+            Note::Replica(tp, note)
+        });
+        if partition.lost_high_watermark {
+            env.note(|| Note::Ruled(Decided::by(self.era.rules.emptied_log)));
+            env.note(|| Note::Replica(tp, ReplicaNote::HighWatermarkLost));
+        }
+        env.mark(tp);
+        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
+        if entered.is_err() {
+            self.fail();
+        } else if self.raise_high_watermark(tp, env) {
+            // The high watermark advances immediately if, for example, the leader is the only ISR member.
+            self.complete_delayed(tp, env);
+        }
+        self.unlock(tp, env);
+        self.exit_if_failed(env);
+        entered.map_err(|_| KafkaError::KafkaStorageError)
+    }
+
+    /// Applies a new replica list or ISR to a leader whose leader epoch is unchanged. This happens only in KRaft mode.
+    fn update_leader(&mut self, state: &LeaderAndIsrPartition, topic: &TopicConfig, env: &mut Env<'_>) {
+        let (tp, own) = (state.partition, self.config.id);
+        let rule = self.era.rules.isr_from_log;
+        let partition = self.partition_mut(tp).expect("only an existing leader is updated");
+        // Skip a state from the metadata log that is older than an AlterPartition response (`Partition.makeLeader`).
+        if state.zk_version < partition.zk_version {
+            return;
+        }
+        let keeps_change = rule.keeps_change(state.zk_version, partition.zk_version);
+        apply_state(partition, state, topic);
+        let leader = partition.leader_mut().expect("only an existing leader is updated");
+        let from = leader.isr.clone();
+        let pending = leader.pending.take().filter(|_| keeps_change);
+        leader.update(own, &state.replicas, &state.isr);
+        leader.pending = pending;
+        if from != state.isr {
+            self.note_isr(tp, from, env);
+        }
+        env.mark(tp);
+        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
+        if self.raise_high_watermark(tp, env) {
+            self.complete_delayed(tp, env);
+        }
+        self.exit_if_failed(env);
+    }
+
+    /// Makes this replica a follower of `state.leader`, which may be no broker. The caller must have validated the
+    /// epochs. Returns whether the fetcher must be restarted: the leader has changed, or the rule `same-leader`
+    /// requires it.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    ///
+    /// # Panics
+    /// If `state` names this broker as leader.
+    pub fn make_follower(
+        &mut self,
+        state: &LeaderAndIsrPartition,
+        topic: &TopicConfig,
+        env: &mut Env<'_>,
+    ) -> Result<bool, KafkaError> {
+        let (tp, own) = (state.partition, self.config.id);
+        let rule = self.era.rules.same_leader;
+        self.apply_deferred_fetch_times();
+        let partition = self.get_or_create(tp, topic, env).map_err(|_| KafkaError::KafkaStorageError)?;
+        let keeps = partition.followed() == Some(state.leader)
+            && same_leader::keeps_following(rule, partition.leader_epoch, state.leader_epoch);
+        transition(partition, own, PartitionRole::Follower { leader: state.leader }, state, topic);
+        env.note(|| {
+            let (epoch, leader) = (state.leader_epoch, state.leader);
+            let note = if keeps {
+                ReplicaNote::KeptFollowing { epoch, leader, decided: Decided::by(rule) }
+            } else {
+                let log_end_offset = partition.log.end_offset();
+                let high_watermark = partition.high_watermark;
+                ReplicaNote::BecameFollower { epoch, leader, log_end_offset, high_watermark }
+            };
+            Note::Replica(tp, note)
+        });
+        env.mark(tp);
+        self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
+        if !keeps {
+            self.complete_waiting(tp, env);
+        }
+        self.unlock(tp, env);
+        self.exit_if_failed(env);
+        Ok(!keeps)
+    }
+
+    /// Stops a replica for the controller. With `delete`, removes the replica and its files. Otherwise the replica
+    /// keeps its role, and the caller stops its fetcher. Rule `stopped-replica` decides whether delayed requests
+    /// complete.
+    pub fn stop_replica(&mut self, tp: TopicPartition, delete: bool, env: &mut Env<'_>) {
+        self.apply_deferred_fetch_times();
+        if delete && self.partitions.remove(tp).is_some() {
+            let logs = self.logs.as_mut().expect("the log directory is open");
+            if logs.delete(tp, env.now, &mut *env.disk).is_err() {
+                self.fail();
+            }
+            self.arm_deletion();
+            self.alter_partition.on_replica_deleted(tp);
+        }
+        env.note(|| Note::Replica(tp, ReplicaNote::Stopped { deleted: delete }));
+        env.mark(tp);
+        if self.era.rules.stopped_replica.answers() {
+            self.complete_waiting(tp, env);
+        }
+        self.unlock(tp, env);
+        self.exit_if_failed(env);
+    }
+
+    /// Stores the topic id in a replica's log, if it has none, to distinguish it from other topics of the same name.
+    pub fn assign_topic_id(&mut self, tp: TopicPartition, id: TopicId, env: &mut Env<'_>) {
+        let is_unknown = |replica: &Partition| replica.log.topic_id().is_none();
+        if self.partition(tp).is_some_and(is_unknown)
+            && let Some(replica) = self.partition_mut(tp)
+            && replica.log.assign_topic_id(id, &mut *env.disk).is_err()
+        {
+            self.fail();
+        }
+    }
+}
+
+/// Gives a replica of broker `own` the role that the controller's `state` assigns to it. A replica never becomes idle
+/// again.
+fn transition(
+    partition: &mut Partition,
+    own: BrokerId,
+    role: PartitionRole,
+    state: &LeaderAndIsrPartition,
+    topic: &TopicConfig,
+) {
+    let (tp, leader) = (partition.tp, state.leader);
+    assert!(partition.hosted, "{tp}: a replica must be hosted before it gets a role");
+    match role {
+        PartitionRole::Leader(_) => {
+            assert!(leader == own, "{tp}: broker {own} cannot lead, the leader is {leader}")
+        }
+        PartitionRole::Follower { .. } => assert!(leader != own, "{tp}: broker {own} cannot follow itself"),
+        PartitionRole::Idle => panic!("{tp}: a replica cannot become idle again"),
+    }
+    apply_state(partition, state, topic);
+    partition.role = role;
+}
+
+/// Copies the parts of a new partition state that apply to both leaders and followers.
+fn apply_state(partition: &mut Partition, state: &LeaderAndIsrPartition, topic: &TopicConfig) {
+    partition.leader_epoch = state.leader_epoch;
+    partition.controller_epoch = state.controller_epoch;
+    partition.zk_version = state.zk_version;
+    partition.replicas.clone_from(&state.replicas);
+    partition.log.set_config(topic);
+}
