@@ -1,4 +1,5 @@
-// What stands beside the logs: groups, Kafka's own metrics, what led to the present line, and how it all ended.
+// The panels next to the logs: consumer groups, Kafka metrics, the causes of the selected line, and the result of the
+// run.
 
 import { after } from "./run.js";
 import { h, inSeconds } from "./dom.js";
@@ -6,7 +7,7 @@ import { h, inSeconds } from "./dom.js";
 /** @typedef {import("./run.js").Run} Run */
 
 /**
- * Who owns which partitions, by group.
+ * Renders the partitions that each consumer owns, by group.
  * @param {Run} run
  * @param {number} event
  */
@@ -23,23 +24,23 @@ export function groups(run, event) {
   if (all.size === 0) return null;
   const rows = [...all].flatMap(([group, members]) => [
     h("tr", {}, h("th", { colspan: 2, scope: "rowgroup" }, `group ${group}`)),
-    ...members.map(([name, partitions]) => h("tr", { "data-member": name }, h("th", { scope: "row" }, name), h("td", {}, partitions.join(" ") || "owns nothing"))),
+    ...members.map(([name, partitions]) => h("tr", { "data-member": name }, h("th", { scope: "row" }, name), h("td", {}, partitions.join(" ") || "no partitions"))),
   ]);
-  return h("section", { class: "groups" }, h("h3", {}, "Who reads what"), h("table", {}, h("tbody", {}, ...rows)));
+  return h("section", { class: "groups" }, h("h3", {}, "Partition assignments"), h("table", {}, h("tbody", {}, ...rows)));
 }
 
 /**
- * Metrics that are otherwise now than before the last fault, or all.
+ * Renders the metrics that have changed since just before the last fault, or all metrics.
  * @param {Run} run
  * @param {number} event
- * @param {import("./run.js").Fault | null} fault the moment to compare with
+ * @param {import("./run.js").Fault | null} fault the fault to compare with
  * @param {boolean} all
  * @param {(all: boolean) => void} choose
  */
 export function metrics(run, event, fault, all, choose) {
   const { metrics: measured } = run.trace;
   const names = Object.keys(measured);
-  /** Processes by the metrics that they have. @type {Map<string, string[]>} */
+  /** Process names, grouped by the set of metrics that they report. @type {Map<string, string[]>} */
   const alike = new Map();
   for (const name of names) {
     const key = Object.keys(measured[name]).join();
@@ -49,7 +50,7 @@ export function metrics(run, event, fault, all, choose) {
   const tables = [...alike.values()].map((processes) => {
     const rows = Object.keys(measured[processes[0]]).flatMap((metric) => {
       const values = processes.map((process) => ({ is: after(measured[process][metric], event), was: after(measured[process][metric], then) }));
-      // Who is down measures nothing: that is no news here.
+      // A process that is down reports no metrics. Do not show that as a change.
       const isNews = (/** @type {typeof values[0]} */ { is, was }) => is !== was && is !== null && is !== undefined;
       const hasChanged = values.some(isNews);
       if (!all && !hasChanged) return [];
@@ -59,14 +60,14 @@ export function metrics(run, event, fault, all, choose) {
     if (rows.length === 0) return null;
     return h("table", {}, h("thead", {}, h("tr", {}, h("td", {}), ...processes.map((name) => h("th", { scope: "col" }, name)))), h("tbody", {}, ...rows));
   });
-  const since = fault ? `since ${inSeconds(run.millis(fault.event))}: ${run.says(fault)}` : "since the beginning";
+  const since = fault ? `since ${inSeconds(run.millis(fault.event))}: ${run.says(fault)}` : "since the start";
   const box = h("input", { type: "checkbox", checked: all, onchange: () => choose(box.checked) });
   const shown = tables.filter((table) => table !== null);
-  return h("section", { class: "metrics" }, h("h3", {}, "What dashboards show ", h("small", {}, all ? "now" : `changed ${since}`)), h("label", {}, box, " all metrics"), ...(shown.length > 0 ? shown : [h("p", {}, "Nothing has changed.")]));
+  return h("section", { class: "metrics" }, h("h3", {}, "Metrics ", h("small", {}, all ? "now" : `changed ${since}`)), h("label", {}, box, " all metrics"), ...(shown.length > 0 ? shown : [h("p", {}, "No metric has changed.")]));
 }
 
 /**
- * The lines of the story that led to one, by their places.
+ * Returns the indexes of the story lines that caused the line at index `place`.
  * @param {Run} run
  * @param {number} place
  * @returns {number[]}
@@ -83,11 +84,11 @@ export function ledTo(run, place) {
   return story.flatMap((other, index) => (index < place && other.node !== undefined && chain.has(other.event) ? [index] : []));
 }
 
-/** So many causes are listed: the last ones. */
+/** The maximum number of causes to list. The most recent ones are shown. */
 const CAUSES = 12;
 
 /**
- * What led to the present line.
+ * Renders the causes of the selected story line.
  * @param {Run} run
  * @param {number} place
  * @param {number[]} causes
@@ -102,12 +103,13 @@ export function why(run, place, causes, go) {
     return h("li", {}, h("button", { type: "button", onclick: () => go(index) }, h("span", { class: "time" }, run.millis(event)), " ", words, rule && h("small", { class: "rule" }, `${rule.name}: ${rule.value}`)));
   };
   const left = causes.length - CAUSES;
-  const what = story[place].kind === "violated" ? "this violation" : "this";
-  return h("section", { class: "why" }, h("h3", {}, `What led to ${what}`), h("ol", {}, left > 0 && h("li", {}, `${left} before`), ...causes.slice(-CAUSES).map(item)));
+  const what = story[place].kind === "violated" ? "this violation" : "this event";
+  return h("section", { class: "why" }, h("h3", {}, `What led to ${what}`), h("ol", {}, left > 0 && h("li", {}, `${left} earlier`), ...causes.slice(-CAUSES).map(item)));
 }
 
 /**
- * How it ended. What a story with questions is about would have given the answers away.
+ * Renders the result of the run. If the story has questions, its description is shown here and not in the header,
+ * because it would reveal the answers.
  * @param {Run} run
  * @param {boolean} hadQuestions
  */
@@ -115,9 +117,9 @@ export function ending(run, hadQuestions) {
   const { end, head } = run.trace;
   if (!end) return [];
   const rows = end.audit.slice(0, 200).map((cells) => h("tr", { class: /^lost/i.test(cells[3]) ? "lost" : "" }, ...cells.map((cell, index) => h(index === 0 ? "th" : "td", {}, cell))));
-  const audit = h("table", { class: "audit" }, h("thead", {}, h("tr", {}, ...["record", "its producer was told", "copies", "what became of it"].map((name) => h("th", { scope: "col" }, name)))), h("tbody", {}, ...rows));
+  const audit = h("table", { class: "audit" }, h("thead", {}, h("tr", {}, ...["record", "producer's result", "copies", "outcome"].map((name) => h("th", { scope: "col" }, name)))), h("tbody", {}, ...rows));
   return [
-    h("h3", {}, "How it ended"),
+    h("h3", {}, "Result"),
     h("p", { class: end.is_broken ? "verdict broken" : "verdict" }, end.verdict),
     h("p", {}, end.clients),
     rows.length > 0 && audit,

@@ -1,4 +1,4 @@
-// A second run beside the first, at the same moment: another release, or another setting.
+// Shows a second run, with another release or setting, next to the first at the same simulated time.
 
 import { ending } from "./aside.js";
 import { h, inSeconds } from "./dom.js";
@@ -8,7 +8,7 @@ import { replicas } from "./logs.js";
 /** @typedef {import("./run.js").Told} Told */
 
 /**
- * What tells a run from the other.
+ * Returns the label that distinguishes `run` from `other`: its release or its overridden settings.
  * @param {Run} run
  * @param {Run} other
  */
@@ -18,7 +18,7 @@ export function called(run, other) {
 }
 
 /**
- * The first facts at which two stories differ: what each tells there.
+ * Returns the first line at which two stories differ, from each story, or null if they do not differ.
  * @param {Run} run
  * @param {Run} other
  * @returns {{ one: Told | undefined, two: Told | undefined, place: number } | null}
@@ -26,7 +26,7 @@ export function called(run, other) {
 export function parting(run, other) {
   const facts = (/** @type {Run} */ of) => of.trace.story.filter(({ node, kind }) => node !== undefined || kind === "violated");
   const [all, others] = [facts(run), facts(other)];
-  // Some releases write no leader epoch beside a record: that alone is no difference.
+  // Some releases store no leader epoch with a record. Do not count that as a difference.
   const plain = (/** @type {Told | undefined} */ told) => told && `${told.who} ${told.text.replace(/@\d+/g, "")}`;
   const differs = (/** @type {Told} */ told, /** @type {number} */ index) => plain(told) !== plain(others[index]);
   const index = all.findIndex(differs);
@@ -36,12 +36,12 @@ export function parting(run, other) {
 }
 
 /**
- * The other run at the moment of this one.
+ * Renders the other run at the time of this run's selected event.
  * @param {Run} run
  * @param {Run} other
- * @param {number} event of this run
+ * @param {number} event an event of `run`
  * @param {number} since
- * @param {number} chosen which partition
+ * @param {number} chosen the index of the selected partition
  * @param {Set<string>} meant
  */
 export function beside(run, other, event, since, chosen, meant) {
@@ -53,28 +53,28 @@ export function beside(run, other, event, since, chosen, meant) {
   return h(
     "section",
     { class: "beside" },
-    h("h3", {}, `Beside it: ${called(other, run)}`, h("small", {}, " at the same moment")),
+    h("h3", {}, `Second run: ${called(other, run)}`, h("small", {}, " at the same time")),
     told && h("p", {}, h("span", { class: "time" }, `${Math.floor(told.time)} `), h("b", {}, `${told.who} `), told.text),
     partition && replicas(other, partition, there, before, meant),
   );
 }
 
 /**
- * Where the two part, and how the other one ended.
+ * Renders the first difference between the two runs, and the result of the other run.
  * @param {Run} run
  * @param {Run} other
  * @param {(place: number) => void} go
  */
 export function comparison(run, other, go) {
   const parts = parting(run, other);
-  const says = (/** @type {Told | undefined} */ told) => (told ? `${inSeconds(Math.floor(told.time))}: ${told.who ?? "VIOLATED"} ${told.text.split("\n")[0]}` : "nothing more");
+  const says = (/** @type {Told | undefined} */ told) => (told ? `${inSeconds(Math.floor(told.time))}: ${told.who ?? "VIOLATED"} ${told.text.split("\n")[0]}` : "no further events");
   const row = (/** @type {Run} */ one, /** @type {Run} */ two, /** @type {Told | undefined} */ told) =>
     h("tr", {}, h("th", { scope: "row" }, called(one, two)), h("td", {}, says(told)), h("td", { class: one.trace.end?.is_broken ? "verdict broken" : "" }, one.trace.end?.in_full));
-  const head = h("tr", {}, ...["", "where they part", "what came of it"].map((name) => h("th", { scope: "col" }, name)));
+  const head = h("tr", {}, ...["", "first difference", "result"].map((name) => h("th", { scope: "col" }, name)));
   return [
     h("h3", {}, "Side by side"),
-    parts ? h("table", { class: "parting" }, h("thead", {}, head), h("tbody", {}, row(run, other, parts.one), row(other, run, parts.two))) : h("p", {}, "Both tell the same story."),
-    parts && h("button", { type: "button", onclick: () => go(parts.place) }, "Show where they part"),
+    parts ? h("table", { class: "parting" }, h("thead", {}, head), h("tbody", {}, row(run, other, parts.one), row(other, run, parts.two))) : h("p", {}, "Both runs have the same story."),
+    parts && h("button", { type: "button", onclick: () => go(parts.place) }, "Go to the first difference"),
     h("h3", {}, called(other, run)),
     ...ending(other, false).slice(1),
   ];

@@ -1,9 +1,9 @@
-// Elements. What users wrote becomes text here, never markup.
+// Creates DOM elements. User input is always inserted as text, never as markup.
 
 /** @typedef {Node | string | number | null | undefined | false} Child */
 
 /**
- * An element with attributes, listeners (`onclick`) and children.
+ * Creates an element with attributes, event listeners (such as `onclick`) and children.
  * @template {keyof HTMLElementTagNameMap} K
  * @param {K} tag
  * @param {Record<string, string | number | boolean | undefined | ((event: any) => void)>} attributes
@@ -31,7 +31,7 @@ function decorate(element, attributes, children) {
 }
 
 /**
- * Time as stories write it.
+ * Formats a time as stories do: in milliseconds below 10 s, otherwise in seconds.
  * @param {number} millis
  */
 export function inSeconds(millis) {

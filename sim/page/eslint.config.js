@@ -1,4 +1,5 @@
-// What the types do not see. Text of users is text: nothing on the page is made from markup.
+// Lint rules for mistakes that type checking misses. They forbid building the page from markup, so that user input
+// stays text.
 
 import js from "@eslint/js";
 import globals from "globals";

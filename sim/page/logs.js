@@ -1,4 +1,4 @@
-// The replicas of a partition at one moment: who leads, who is in sync, and the log of each as cells.
+// Renders the replicas of a partition at one event: the leader, the ISR, and each log as a row of cells, one per batch.
 
 import { after } from "./run.js";
 import { h } from "./dom.js";
@@ -7,12 +7,12 @@ import { h } from "./dom.js";
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./run.js").Replica} Replica */
 
-/** So many cells of a log are shown, from its end. */
+/** The number of batches shown from the end of a log. */
 const CELLS = 12;
-/** Cells that went lately are looked for among so many. */
+/** How many of a log's last batches are searched for recently removed ones. */
 const LATELY = 400;
 
-/** A shape for each part that a replica can play: colour alone says nothing. */
+/** A symbol for each replica role, so that roles can be distinguished without colour. */
 export const SHAPES = {
   leader: "◆",
   follower: "○",
@@ -22,18 +22,18 @@ export const SHAPES = {
   unknown: "?",
 };
 
-/** What a replica is called by its part. */
+/** The label of each replica role. */
 const PARTS = {
-  leader: "leads",
-  follower: "follows",
-  neither: "neither",
+  leader: "leader",
+  follower: "follower",
+  neither: "no role",
   paused: "paused",
   down: "down",
-  unknown: "down, disk uncertain",
+  unknown: "down, disk state unknown",
 };
 
 /**
- * The last batches of a log after an event, and those that went since another.
+ * Returns the last batches of a log after `event`, and the batches that were removed after the event `since`.
  * @param {Replica} replica
  * @param {number} event
  * @param {number} since
@@ -61,7 +61,7 @@ export function cells(replica, event, since) {
 }
 
 /**
- * A log as cells, with the last stable offset and the high watermark between them, and its open transactions behind them.
+ * Renders a log as cells, with markers for the last stable offset and the high watermark, then its open transactions.
  * @param {Run} run
  * @param {Replica} replica
  * @param {number} event
@@ -70,19 +70,19 @@ export function cells(replica, event, since) {
  */
 function log(run, replica, event, since, meant) {
   const { part } = run.part(replica, event);
-  if (part === "unknown") return h("td", { class: "log" }, "known at the next start");
+  if (part === "unknown") return h("td", { class: "log" }, "unknown until the broker restarts");
   const mark = part === "down" ? undefined : after(replica.high_watermark, event);
   const start = after(replica.start, event) ?? 0;
   const { there, gone, more } = cells(replica, event, since);
   const line = h("td", { class: "log" });
   if (start > 0) line.append(h("span", { class: "from" }, `from ${start}`));
-  if (more) line.append(h("span", { class: "from", title: "what came before" }, "…"));
+  if (more) line.append(h("span", { class: "from", title: "earlier batches" }, "…"));
   let stable = part === "down" ? null : (after(replica.last_stable_offset ?? [], event) ?? null);
   let isDrawn = mark === undefined;
-  const bar = () => h("span", { class: "mark", title: `high watermark ${mark}: what is left of it is committed` });
+  const bar = () => h("span", { class: "mark", title: `high watermark ${mark}: records to the left are committed` });
   for (const [from, , base, last, epoch, name] of there) {
     if (stable !== null && stable <= last) {
-      line.append(h("span", { class: "stable", title: `last stable offset ${stable}: read_committed reads what is left of it` }));
+      line.append(h("span", { class: "stable", title: `last stable offset ${stable}: read_committed consumers can read the records to the left` }));
       stable = null;
     }
     if (!isDrawn && mark !== undefined && mark <= base) {
@@ -98,7 +98,7 @@ function log(run, replica, event, since, meant) {
   }
   if (!isDrawn) line.append(bar());
   for (const [, , base, , epoch, name] of gone) {
-    const cell = h("span", { class: "cell gone", title: `${name} at offset ${base} was dropped just now` }, name);
+    const cell = h("span", { class: "cell gone", title: `${name} at offset ${base} has just been removed` }, name);
     if (epoch >= 0) cell.append(h("sub", {}, epoch));
     line.append(cell);
   }
@@ -110,18 +110,18 @@ function log(run, replica, event, since, meant) {
 }
 
 /**
- * All replicas of a partition.
+ * Renders all replicas of a partition.
  * @param {Run} run
  * @param {Partition} partition
  * @param {number} event
- * @param {number} since what has changed since this event is marked
- * @param {Set<string>} meant names of which the present line speaks
+ * @param {number} since changes after this event are highlighted
+ * @param {Set<string>} meant the names that the selected line mentions
  */
 export function replicas(run, partition, event, since, meant) {
   const agreed = after(partition.agreed, event);
   const names = run.trace.nodes;
-  if (!agreed) return h("section", { class: "partition" }, h("h3", {}, partition.name), h("p", {}, "does not exist now"));
-  const leader = agreed.leader === null ? "nobody" : names[agreed.leader].name;
+  if (!agreed) return h("section", { class: "partition" }, h("h3", {}, partition.name), h("p", {}, "does not exist at this time"));
+  const leader = agreed.leader === null ? "none" : names[agreed.leader].name;
   const isr = agreed.isr.map((node) => names[node].id ?? names[node].name).join(", ");
   const order = (/** @type {Replica} */ replica) => (agreed.assigned.indexOf(replica.node) + 99) % 99;
   const rows = [...partition.replicas].sort((one, other) => order(one) - order(other)).map((replica) => {
@@ -139,7 +139,7 @@ export function replicas(run, partition, event, since, meant) {
   return h(
     "section",
     { class: "partition", "data-partition": partition.name },
-    h("h3", {}, partition.name, h("small", {}, ` leader by agreement: ${leader}, epoch ${agreed.epoch}; ISR {${isr}}`)),
+    h("h3", {}, partition.name, h("small", {}, ` leader in the cluster metadata: ${leader}, epoch ${agreed.epoch}; ISR {${isr}}`)),
     h("table", { class: "replicas" }, h("tbody", {}, ...rows)),
   );
 }

@@ -1,4 +1,4 @@
-// The page: it stands at one moment, and everything shows that moment.
+// The page that shows a run. One event is selected, and every panel shows the state after that event.
 
 import { FORMAT, Run } from "./run.js";
 import { h, inSeconds } from "./dom.js";
@@ -11,7 +11,7 @@ import { beside, called, comparison } from "./beside.js";
 
 /** @typedef {import("./rows.js").Row} Row */
 
-/** Logs of so many partitions stand below each other; of more only the chosen one. */
+/** Up to this many partitions, all logs are shown. With more, only the selected partition is shown. */
 const PARTITIONS = 2;
 
 /** The page of a run. */
@@ -21,28 +21,28 @@ class Page {
     this.run = new Run(trace);
     this.other = trace.beside ? new Run(trace.beside) : null;
     this.all = rowsOf(this.run);
-    /** Those that may be seen. */
+    /** The rows that are currently visible. */
     this.rows = this.all;
     this.isOpen = false;
     this.allMetrics = false;
     this.partition = 0;
     const questions = this.all.filter(({ told }) => told?.kind === "asks");
     this.questions = questions;
-    /** Those that were answered, or passed over. @type {Set<Row>} */
+    /** The questions that were answered or skipped. @type {Set<Row>} */
     this.answered = new Set();
     this.now = this.all[0];
     this.timeline = new Timeline(this.run, lanesOf(this.run, this.all), (row) => this.go(row), (row) => this.answer(row));
     const runs = this.other ? [this.run, this.other] : [this.run];
     const until = Math.max(...runs.map((run) => run.times[run.last]));
-    /** One for each run, on the same scale. */
+    /** One overview per run, all on the same time scale. */
     this.overviews = runs.map((run) => {
       const name = this.other ? called(run, run === this.run ? this.other : this.run) : "";
       return new Overview(run, until, name, (micros) => this.goTo(this.run.eventAt(micros)), (partition) => this.choose(partition));
     });
-    this.state = h("div", { class: "state", tabindex: 0, "aria-label": "The cluster at this moment" });
+    this.state = h("div", { class: "state", tabindex: 0, "aria-label": "Cluster state at the selected event" });
     this.clock = h("output", { class: "clock" });
     this.said = h("p", { class: "said", "aria-live": "polite" });
-    this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Moment", oninput: () => this.go(this.rows[Number(this.slider.value)]) });
+    this.slider = h("input", { type: "range", min: 0, value: 0, "aria-label": "Selected event", oninput: () => this.go(this.rows[Number(this.slider.value)]) });
     const every = h("input", { type: "checkbox", id: "every", onchange: () => this.open(every.checked) });
     this.every = every;
     const button = (/** @type {string} */ sign, /** @type {string} */ title, /** @type {() => void} */ onclick) => h("button", { type: "button", title, "aria-label": title, onclick }, sign);
@@ -50,19 +50,19 @@ class Page {
     const facts = [head.era, `seed ${head.seed}`, ...head.set, ...head.rules.map(({ name, value }) => `${name}: ${value}`)];
     this.skip = h("button", { type: "button", class: "skip", onclick: () => this.skipQuestions() }, "Skip the questions");
     document.body.append(
-      h("header", {}, h("h1", {}, head.title), h("p", { class: "facts", title: "release, seed, and the rules of the release that decided" }, `Kafka ${facts.join(" · ")}`), questions.length === 0 && h("p", { class: "about" }, head.about.join(" "))),
+      h("header", {}, h("h1", {}, head.title), h("p", { class: "facts", title: "release, seed, and the rules that affected this run" }, `Kafka ${facts.join(" · ")}`), questions.length === 0 && h("p", { class: "about" }, head.about.join(" "))),
       ...this.overviews.map(({ element }) => element),
       h(
         "nav",
-        { "aria-label": "Moments" },
-        button("|◀", "To the beginning (Home)", () => this.step(-Infinity)),
-        button("◀", "Back (←)", () => this.step(-1)),
-        button("▶", "On (→)", () => this.step(1)),
-        button("▶|", "To the end (End)", () => this.step(Infinity)),
-        button("▶▼", "To the next fault or violation (f)", () => this.seek()),
+        { "aria-label": "Event navigation" },
+        button("|◀", "First event (Home)", () => this.step(-Infinity)),
+        button("◀", "Previous event (←)", () => this.step(-1)),
+        button("▶", "Next event (→)", () => this.step(1)),
+        button("▶|", "Last event (End)", () => this.step(Infinity)),
+        button("▶▼", "Next fault or violation (f)", () => this.seek()),
         this.slider,
         this.clock,
-        h("label", { for: "every", title: "Also those that brought nothing about (m)" }, every, " every message"),
+        h("label", { for: "every", title: "Also show messages that caused no story line (m)" }, every, " all messages"),
         questions.length > 0 && this.skip,
       ),
       h("main", {}, this.state, this.timeline.element),
@@ -71,17 +71,17 @@ class Page {
     );
     addEventListener("keydown", (event) => this.key(event));
     addEventListener("hashchange", () => this.follow());
-    // On paper there is no way to see more.
+    // Render all rows for printing, because paper cannot load more.
     addEventListener("beforeprint", () => this.timeline.render(0, this.rows.length));
     this.follow();
   }
 
-  /** The first question that nobody has answered. */
+  /** The first unanswered question. */
   get question() {
     return this.questions.find((row) => !this.answered.has(row));
   }
 
-  /** The rows that may be seen: up to an open question, and all messages only if they are wanted. */
+  /** Recomputes the visible rows: up to the first unanswered question, with all messages only if selected. */
   refill() {
     const { question } = this;
     const until = question ? this.all.indexOf(question) + 1 : this.all.length;
@@ -96,7 +96,7 @@ class Page {
   }
 
   /**
-   * The last row up to an event.
+   * Returns the last visible row at or before an event.
    * @param {number} event
    * @returns {Row}
    */
@@ -110,7 +110,7 @@ class Page {
     return found;
   }
 
-  /** Goes where the address says. Whoever sends an address has seen the questions before it. */
+  /** Selects the row that the URL fragment names. Questions before that row count as answered. */
   follow() {
     const key = decodeURIComponent(location.hash.slice(1));
     const row = this.all.find((one) => one.key === key) ?? (/^\d+$/.test(key) ? this.nearest(Number(key)) : null);
@@ -145,10 +145,10 @@ class Page {
     if (by > 0 && this.now === this.question) this.timeline.element.querySelector("input")?.focus();
   }
 
-  /** To the next fault or violation, or to a question on the way. */
+  /** Selects the next fault, violation or unanswered question. */
   seek() {
     const { rows, question } = this;
-    // Where a fault has a line of its own that one, else the step that did it.
+    // Use the fault's own story line if it has one, otherwise the step that injected the fault.
     const row = (/** @type {number} */ event) => rows.find(({ event: own, told }) => own === event && told?.kind === "fault") ?? this.nearest(event - 1);
     const faults = new Set(this.run.trace.faults.filter(({ mends }) => !mends).map(({ event }) => row(event)));
     const place = rows.indexOf(this.now);
@@ -206,18 +206,18 @@ class Page {
     action();
   }
 
-  /** Everything shows the present moment. */
+  /** Updates all panels to show the selected event. */
   show() {
     const { run, now } = this;
     const { trace } = run;
     const rows = this.rows;
     const place = rows.indexOf(now);
-    // What came with rows of the same moment is new as well.
+    // Highlight changes since the last row of an earlier event, because several rows can share one event.
     let since = place - 1;
     while (since >= 0 && rows[since].event === now.event) since--;
     const before = since >= 0 ? rows[since].event : now.event;
     const causes = ledTo(run, now.place);
-    // Messages that a story holds up are no incident.
+    // Ignore faults that affect no process, such as a scenario holding back messages.
     const fault = trace.faults.filter(({ event, node, mends }) => !mends && node !== null && event <= now.event).pop();
     const partitions = trace.partitions.length <= PARTITIONS ? trace.partitions : trace.partitions.slice(this.partition, this.partition + 1);
     const controller = activeController(run, now.event);
@@ -257,12 +257,12 @@ function activeController(run, event) {
 }
 
 function legend() {
-  const shapes = `${SHAPES.leader} leads  ${SHAPES.follower} follows  ${SHAPES.paused} paused  ${SHAPES.down} down`;
-  return h("footer", {}, `${shapes} · a cell is a batch, with its leader epoch; the bar is the high watermark: what is left of it is committed; a dotted bar is the last stable offset · keys: ← → Home End, f fault, m messages`);
+  const shapes = `${SHAPES.leader} leader  ${SHAPES.follower} follower  ${SHAPES.paused} paused  ${SHAPES.down} down`;
+  return h("footer", {}, `${shapes} · a cell is a batch, with its leader epoch; the bar is the high watermark (records to its left are committed); a dotted bar is the last stable offset · keys: ← → Home End, f fault, m messages`);
 }
 
 /**
- * Shows a trace, or says why not.
+ * Shows a trace, or an error if its format is not supported.
  * @param {import("./run.js").Trace} trace
  */
 function open(trace) {
@@ -277,5 +277,5 @@ function open(trace) {
 /** @type {import("./run.js").Trace | null} */
 const given = JSON.parse(document.getElementById("trace")?.textContent ?? "null");
 if (given) open(given);
-// In a frame the page around it brings the trace.
+// In an iframe, the parent page sends the trace.
 else addEventListener("message", (event) => event.source === parent && open(event.data), { once: true });

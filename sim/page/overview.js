@@ -1,4 +1,4 @@
-// The whole run at a glance: for each partition who led it, when nobody did, how many were in sync; a mark for each fault.
+// The overview of the whole run: a bar per partition with its leader and ISR size over time, and a marker per fault.
 
 import { after } from "./run.js";
 import { h, inSeconds } from "./dom.js";
@@ -6,11 +6,11 @@ import { h, inSeconds } from "./dom.js";
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./run.js").Partition} Partition */
 
-/** Bars of so many partitions are drawn; of more those in which most happened. */
+/** The maximum number of partition bars. The partitions with the most changes are chosen. */
 const BARS = 6;
 
 /**
- * Who led a partition, from event to event, and how many were in sync.
+ * Splits the run into intervals in which a partition's leader and ISR size are constant.
  * @param {Run} run
  * @param {Partition} partition
  */
@@ -33,12 +33,12 @@ export function stretches(run, partition) {
   return all;
 }
 
-/** The overview, drawn once; what changes with the moment is the cursor, and how far one may look. */
+/** The overview. It is drawn once; only the cursor and the area hidden by an unanswered question change. */
 export class Overview {
   /**
    * @param {Run} run
-   * @param {number} until when the drawing ends, in microseconds
-   * @param {string} name what the run is called, if there are two
+   * @param {number} until the end of the time axis, in microseconds
+   * @param {string} name the label of the run, if two runs are compared
    * @param {(micros: number) => void} go
    * @param {(partition: number) => void} choose
    */
@@ -48,7 +48,7 @@ export class Overview {
     const begins = run.times[0];
     const whole = Math.max(1, until - begins);
     /**
-     * How far from the left, in percent.
+     * Returns the horizontal position of an event, in percent from the left.
      * @param {number} event
      */
     this.place = (event) => ((run.times[event] - begins) / whole) * 100;
@@ -92,14 +92,14 @@ export class Overview {
     if (!exists || width <= 0) return null;
     const who = leader === null ? null : this.run.trace.nodes[leader];
     const took = inSeconds(this.run.millis(until) - this.run.millis(from));
-    const title = `${partition.name}, ${took}: ${who ? `${who.name} leads` : "nobody leads"}, ${inSync} of ${assigned} in sync`;
+    const title = `${partition.name}, ${took}: ${who ? `leader ${who.name}` : "no leader"}, ${inSync} of ${assigned} in sync`;
     const kind = who ? `led by-${(who.id ?? 0) % 6}` : "unled";
-    return h("span", { class: `${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title }, who ? who.id : "nobody");
+    return h("span", { class: `${kind}${inSync < assigned ? " short" : ""}`, style: `left:${left}%;width:${width}%`, title }, who ? who.id : "no leader");
   }
 
   /**
-   * @param {number} event the moment
-   * @param {number} limit nothing is shown behind this event
+   * @param {number} event the selected event
+   * @param {number} limit everything after this event is hidden
    * @param {number} partition
    */
   show(event, limit, partition) {

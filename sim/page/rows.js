@@ -1,30 +1,30 @@
-// What stands in the time line, in order: the lines of the story, and the messages between them.
+// Builds the rows of the timeline, in order: the story lines and the messages between them.
 
 import { HELD, IDLE, LOST } from "./run.js";
 
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./run.js").Told} Told */
 
-/** So many processes have a lane. */
+/** The maximum number of processes that get a lane. */
 const LANES = 12;
 
 /**
- * A message as it is shown: where it arrives, is held, or is lost.
+ * A message in the timeline, drawn at the event where it arrives, is held back or is lost.
  * @typedef {{ from: number, to: number, words: string, how: "arrives" | "late" | "held" | "lost" | "open", sent: number }} Arrow
  */
 /**
- * A row. `key` is its address: the event, and which row of that event it is.
+ * A timeline row. `key` is its URL fragment: the event number, and the row's index among the rows of that event.
  * @typedef {{ event: number, key: string, told: Told | null, place: number, arrow: Arrow | null, matters: boolean }} Row
  */
 
 /**
- * All rows of a run. A message matters if it brought about a line of the story, or was kept from arriving.
+ * Returns all rows of a run. A message has `matters` set if it caused a story line, or was held back or lost.
  * @param {Run} run
  * @returns {Row[]}
  */
 export function rowsOf(run) {
   const { story, messages, words } = run.trace;
-  /** What the story tells of whom, by event. @type {Map<number, Set<number>>} */
+  /** The nodes that have a story line, by event. @type {Map<number, Set<number>>} */
   const facts = new Map();
   for (const { event, node } of story) {
     if (node === undefined) continue;
@@ -53,7 +53,7 @@ export function rowsOf(run) {
   const rows = [];
   let next = 0;
   story.forEach((told, place) => {
-    // What a step does comes behind its heading.
+    // A step's heading comes before the messages of the same event.
     const isHeading = told.node === undefined;
     while (next < arrows.length && (arrows[next].event < told.event || (arrows[next].event === told.event && !isHeading))) rows.push(arrows[next++]);
     rows.push({ event: told.event, key: "", told, place, arrow: null, matters: true });
@@ -62,7 +62,7 @@ export function rowsOf(run) {
   let before = -1;
   let number = 0;
   for (const row of rows) {
-    // A heading may stand a little before messages of its own moment.
+    // A heading can have a slightly earlier event than the messages before it. Keep event numbers from decreasing.
     row.event = Math.max(row.event, before);
     number = row.event === before ? number + 1 : 0;
     before = row.event;
@@ -72,7 +72,7 @@ export function rowsOf(run) {
 }
 
 /**
- * The processes that have a lane: all brokers of a small cluster, and whoever has to do with what is told.
+ * Returns the processes that get a lane: all brokers of a small cluster, then the processes that appear in most rows.
  * @param {Run} run
  * @param {Row[]} rows
  * @returns {number[]}

@@ -1,7 +1,7 @@
-// The trace of a run, and what the cluster was after any of its events. docs/trace.md explains the format.
+// The trace of a run, with lookups of the cluster state after any event. docs/trace.md describes the format.
 
 /**
- * What something is from an event on.
+ * A value over time: each entry holds from its event until the next entry.
  * @template T
  * @typedef {[event: number, is: T][]} Changes
  */
@@ -38,15 +38,15 @@
  * @property {{ verdict: string, in_full: string, is_broken: boolean, clients: string, audit: [string, string, string, string][] } | null} end
  */
 
-/** The newest format that this page can read. */
+/** The newest version of the trace format that this page can read. */
 export const FORMAT = 1;
-/** Marks of a message. */
+/** Bit flags in the `marks` field of a message. */
 export const IDLE = 1;
 export const HELD = 2;
 export const LOST = 4;
 
 /**
- * What something was after an event; nothing before it was anything.
+ * Returns the value after an event, or undefined if the event precedes the first change.
  * @template T
  * @param {Changes<T>} changes
  * @param {number} event
@@ -62,12 +62,12 @@ export function after(changes, event) {
   return low > 0 ? changes[low - 1][1] : undefined;
 }
 
-/** A run that can be looked at after any event. */
+/** A run whose state can be queried after any event. */
 export class Run {
   /** @param {Trace} trace */
   constructor(trace) {
     this.trace = trace;
-    /** When each event was, in microseconds. */
+    /** The time of each event, in microseconds. */
     this.times = new Float64Array(trace.times.length);
     let now = trace.begins_us;
     trace.times.forEach((since, event) => {
@@ -75,12 +75,12 @@ export class Run {
       this.times[event] = now;
     });
     this.last = trace.times.length - 1;
-    /** Events that nothing in the run has caused. */
+    /** The events of injected faults. They have no cause inside the run. */
     this.faults = new Set(trace.faults.map(({ event }) => event));
   }
 
   /**
-   * A fault in words.
+   * Describes a fault in words.
    * @param {Fault} fault
    */
   says({ what, node }) {
@@ -93,7 +93,7 @@ export class Run {
   }
 
   /**
-   * The last event up to a time.
+   * Returns the last event at or before a time.
    * @param {number} micros
    */
   eventAt(micros) {
@@ -107,7 +107,7 @@ export class Run {
   }
 
   /**
-   * Whether a process runs.
+   * Returns whether a process is up, down or paused after an event.
    * @param {number} node
    * @param {number} event
    */
@@ -116,7 +116,7 @@ export class Run {
   }
 
   /**
-   * What a replica is, as somebody sees it who knows whether its broker runs.
+   * Returns the role and leader epoch of a replica. If its broker is paused or down, that replaces the role.
    * @param {Replica} replica
    * @param {number} event
    * @returns {{ part: Part | "paused", epoch: number }}
@@ -130,7 +130,7 @@ export class Run {
   }
 
   /**
-   * Who leads a partition and runs; of several the one in the newest epoch.
+   * Returns the running broker that acts as a partition's leader. Of several, returns the one with the highest epoch.
    * @param {Partition} partition
    * @param {number} event
    * @returns {number | null}
@@ -146,7 +146,7 @@ export class Run {
   }
 
   /**
-   * All events that led to one, itself among them, back to what was done to the cluster.
+   * Returns an event and its chain of causes, back to the nearest injected fault.
    * @param {number} event
    */
   chain(event) {

@@ -1,4 +1,4 @@
-// The time line: a lane for each process, a row for each thing that happens, and its words beside it.
+// The timeline: a lane for each process, and a row with text for each story line or message.
 
 import { SHAPES } from "./logs.js";
 import { h, inSeconds } from "./dom.js";
@@ -7,17 +7,17 @@ import { h, inSeconds } from "./dom.js";
 /** @typedef {import("./run.js").Partition} Partition */
 /** @typedef {import("./rows.js").Row} Row */
 
-/** How wide a lane is. */
+/** The width of a lane, in pixels. */
 const LANE = 26;
-/** So many rows are there at once, around the present one. */
+/** The number of rows that are rendered at once, around the selected row. */
 const ROWS = 200;
-/** More than that between two rows is worth a word. */
+/** A gap of at least this many milliseconds between two rows is marked with an ellipsis. */
 const LATER = 2000;
 
-/** What is done with a message on its way. */
-const FATES = { arrives: "", late: ", which was held", held: " is held on its way", lost: " is lost on its way", open: " is on its way" };
+/** The text appended to a message, by its delivery outcome. */
+const FATES = { arrives: "", late: ", which was held back", held: " is held back", lost: " is lost in transit", open: " is in flight" };
 
-/** The rows that are shown, and the one that is now. */
+/** The timeline panel: the visible rows, with the selected row highlighted. */
 export class Timeline {
   /**
    * @param {Run} run
@@ -32,7 +32,7 @@ export class Timeline {
     this.answer = answer;
     /** @type {Row[]} */
     this.rows = [];
-    /** What readers have guessed, by the key of the question. @type {Map<string, string>} */
+    /** The reader's guesses, by the row key of the question. @type {Map<string, string>} */
     this.guesses = new Map();
     /** @type {Map<Row, HTMLElement>} */
     this.elements = new Map();
@@ -45,13 +45,13 @@ export class Timeline {
 
   /**
    * @param {Row[]} rows
-   * @param {Partition | undefined} partition whose leader the lanes show
+   * @param {Partition | undefined} partition the partition whose leader the lanes show
    * @param {Row} now
    */
   fill(rows, partition, now) {
     this.rows = rows;
     this.partition = partition;
-    this.legend.textContent = partition ? `thick: leads ${partition.name}` : "";
+    this.legend.textContent = partition ? `thick line: leader of ${partition.name}` : "";
     this.render(rows.indexOf(now), ROWS);
   }
 
@@ -71,14 +71,14 @@ export class Timeline {
       elements.push(element);
     }
     const more = (/** @type {string} */ words, /** @type {number} */ to) => h("li", { class: "more" }, h("button", { type: "button", onclick: () => this.go(this.rows[to]) }, words));
-    if (from > 0) elements.unshift(more(`${from} rows before`, from - 1));
-    if (until < this.rows.length) elements.push(more(`${this.rows.length - until} rows behind`, until));
+    if (from > 0) elements.unshift(more(`${from} earlier rows`, from - 1));
+    if (until < this.rows.length) elements.push(more(`${this.rows.length - until} later rows`, until));
     this.list.replaceChildren(...elements);
   }
 
   /**
    * @param {Row} now
-   * @param {Set<number>} chain places in the story of what led to it
+   * @param {Set<number>} chain the indexes of the story lines that caused the selected row
    */
   show(now, chain) {
     if (!this.elements.has(now)) this.render(this.rows.indexOf(now), ROWS);
@@ -92,7 +92,7 @@ export class Timeline {
     if (!element) return;
     const { top, bottom } = element.getBoundingClientRect();
     const frame = this.element.getBoundingClientRect();
-    // A third from above there is room for what came before and for what comes.
+    // Scroll the selected row to a third of the height, so that earlier and later rows are both visible.
     if (top < frame.top + 40 || bottom > frame.bottom - 40) this.element.scrollTop += top - frame.top - frame.height / 3;
   }
 
@@ -128,7 +128,7 @@ export class Timeline {
     });
     if (arrow) {
       const [from, to] = [this.lanes.indexOf(arrow.from), this.lanes.indexOf(arrow.to)];
-      // Who has no lane is somewhere to the right.
+      // A process without a lane is drawn to the right of the last lane.
       const [x, y] = [from, to].map((lane) => (lane < 0 ? this.lanes.length : lane) * LANE + LANE / 2);
       const way = x === y ? "itself" : x < y ? "right" : "left";
       lanes.append(h("s", { class: way, style: `left:${Math.min(x, y)}px;width:${Math.abs(x - y)}px` }));
@@ -140,13 +140,13 @@ export class Timeline {
   words(row) {
     const { told } = row;
     if (!told) return null;
-    const rule = told.rule && h("small", { class: "rule", title: "the rule of this release that decided" }, `${told.rule.name}: ${told.rule.value}`);
+    const rule = told.rule && h("small", { class: "rule", title: "the rule that determines this behaviour in this release" }, `${told.rule.name}: ${told.rule.value}`);
     const [first, ...rest] = told.text.split("\n");
     const text = h("span", { class: "text" }, told.who && h("b", {}, told.who, " "), told.kind === "violated" && h("b", {}, "VIOLATED "), first, ...rest.map((line) => h("span", { class: "report" }, line)), rule);
     if (told.kind !== "asks") return text;
     const guess = this.guesses.get(row.key);
     if (guess !== undefined) {
-      text.append(guess && h("span", { class: "report" }, `You said: ${guess}`) || "");
+      text.append(guess && h("span", { class: "report" }, `Your guess: ${guess}`) || "");
       return text;
     }
     const field = h("input", { type: "text", name: "guess", "aria-label": "Your guess", placeholder: "What do you think?", autocomplete: "off" });
@@ -155,13 +155,13 @@ export class Timeline {
       this.guesses.set(row.key, field.value.trim());
       this.answer(row, field.value.trim());
     };
-    text.append(h("form", { onsubmit: submit }, field, h("button", { type: "submit" }, "Go on and see")));
+    text.append(h("form", { onsubmit: submit }, field, h("button", { type: "submit" }, "Continue")));
     return text;
   }
 }
 
 /**
- * A name for the head of a lane.
+ * Returns a short process name for the header of a lane.
  * @param {import("./run.js").Process} process
  */
 function short({ name, kind, id }) {

@@ -1,5 +1,4 @@
-// The browser and the command that all checks use. `TRIAL` is the command, `CHROMIUM` the browser; both are found by themselves
-// otherwise.
+// Locates the browser and the `trial` binary for all browser tests. Set `TRIAL` or `CHROMIUM` to override the defaults.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -8,13 +7,13 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright-core";
 
-/** The repository. */
+/** The root directory of the repository. */
 export const root = fileURLToPath(new URL("../../../", import.meta.url));
 const command = process.env["TRIAL"] ?? join(root, "target/debug/trial");
-/** What a browser would ask of the network by itself. */
+/** Chromium flags that disable the GPU and the browser's own network traffic. */
 const QUIET = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
 
-/** What the command says. @param {string[]} words */
+/** Runs `trial` and returns its standard output. @param {string[]} words */
 export const trial = (...words) => execFileSync(command, words, { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 });
 
 export function launch() {
@@ -26,6 +25,6 @@ function findBrowser() {
   if (given) return given;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
   const found = ["chromium", "chromium-browser", "google-chrome"].flatMap((name) => folders.map((place) => join(place, name))).find((path) => existsSync(path));
-  assert(found, "no Chromium on the path: install it, or name it in CHROMIUM");
+  assert(found, "Chromium is not on PATH: install it, or set CHROMIUM to its path");
   return found;
 }

@@ -1,4 +1,4 @@
-// The page in a real browser: what it shows at random moments is what the trace says.
+// Tests the page of a run in a real browser: at random events, the page must show the state that the trace records.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,9 +13,9 @@ import { launch, root, trial } from "./browser.js";
 
 const folder = mkdtempSync(join(tmpdir(), "trial-page-"));
 
-/** Stories of several kinds. */
+/** The scenarios to test, from different subjects. */
 const STORIES = ["truncation/high-watermark", "quorum/quick-restart-after-kill", "groups/cooperative", "replication/min-isr", "durability/page-cache"];
-/** So many moments of each are compared. */
+/** The number of events to compare in each scenario. */
 const MOMENTS = 12;
 
 /** @type {import("playwright-core").Browser} */
@@ -41,7 +41,7 @@ function view(story, format) {
 }
 
 /**
- * Opens a page. Whatever it would load, and every error, fails the test.
+ * Opens a page. Any request for another resource, and any page error, fails the test.
  * @param {string} file
  * @param {string} moment
  */
@@ -49,12 +49,12 @@ async function open(file, moment = "") {
   const page = await browser.newPage({ viewport: { width: 1300, height: 900 } });
   const address = pathToFileURL(file).href;
   page.on("pageerror", (error) => assert.fail(error));
-  page.on("request", (request) => assert(request.url().startsWith(address), `it loads ${request.url()}`));
+  page.on("request", (request) => assert(request.url().startsWith(address), `the page loads ${request.url()}`));
   await page.goto(address + moment);
   return page;
 }
 
-/** Numbers that look like chance, the same every time. */
+/** Returns a seeded pseudo-random number generator. */
 function chance(seed = 1) {
   return (/** @type {number} */ below) => {
     seed = (seed * 48271) % 2147483647;
@@ -63,7 +63,7 @@ function chance(seed = 1) {
 }
 
 /**
- * What the trace says of a moment: read as docs/trace.md has it, by other code than the page's.
+ * Returns the replica states after an event. It reads the trace as docs/trace.md specifies, without the page's code.
  * @param {Trace} trace
  * @param {number} event
  */
@@ -97,7 +97,7 @@ function shown(page) {
 }
 
 for (const story of STORIES) {
-  test(`${story}: leader, ISR and logs are those of the trace`, async () => {
+  test(`${story}: leader, ISR and logs match the trace`, async () => {
     /** @type {Trace} */
     const trace = JSON.parse(readFileSync(view(story, "trace"), "utf8"));
     const page = await open(view(story, "html"));
@@ -113,12 +113,12 @@ for (const story of STORIES) {
       compared.add(event);
       assert.deepEqual(replicas, told(trace, event), `after event ${event}`);
     }
-    assert(compared.size > MOMENTS / 3, `only ${compared.size} moments`);
+    assert(compared.size > MOMENTS / 3, `only ${compared.size} distinct events were compared`);
     await page.close();
   });
 }
 
-test("one steps to the violation, and sees what led to it", async () => {
+test("the f key reaches the violation, and the page lists its causes", async () => {
   const page = await open(view(STORIES[0], "html"));
   const skip = page.getByRole("button", { name: "Skip the questions" });
   if (await skip.isVisible()) await skip.click();
@@ -129,7 +129,7 @@ test("one steps to the violation, and sees what led to it", async () => {
   assert(await causes.count() > 2);
   await causes.first().getByRole("button").click();
   assert.doesNotMatch(await now.innerText(), /VIOLATED/);
-  // The moment has an address, which somebody else can open.
+  // The URL identifies the selected event, so another page opens at the same event.
   const other = await open(view(STORIES[0], "html"), new URL(page.url()).hash);
   assert.equal(await other.locator("[aria-current=step]").innerText(), await now.innerText());
   await other.close();
@@ -141,16 +141,16 @@ test("a question stops the page until it is answered", async () => {
   await page.keyboard.press("End");
   const now = page.locator("[aria-current=step]");
   assert.match(await now.innerText(), /How long is orders-0 without a leader/);
-  assert.equal(await page.getByText("as if nobody had restarted it").count(), 0);
+  assert.equal(await page.getByText("the same as without the restart").count(), 0);
   await page.getByLabel("Your guess").fill("two seconds");
-  await page.getByRole("button", { name: "Go on and see" }).click();
-  assert.equal(await page.getByText("You said: two seconds").count(), 1);
+  await page.getByRole("button", { name: "Continue" }).click();
+  assert.equal(await page.getByText("Your guess: two seconds").count(), 1);
   await page.keyboard.press("End");
   assert.equal(await page.locator(".answers").count(), 1);
   await page.close();
 });
 
-test("what users wrote is text", async () => {
+test("user input is shown as text, not as markup", async () => {
   const scenario = JSON.parse(readFileSync(join(root, "scenarios", `${STORIES[0]}.json`), "utf8"));
   const evil = "<img src=x onerror=document.title=1></script><b>";
   scenario.title = evil;
@@ -164,7 +164,7 @@ test("what users wrote is text", async () => {
   await page.close();
 });
 
-test("it fits a phone held sideways, and a narrow one", async () => {
+test("the page fits a phone in landscape and portrait, and a large screen", async () => {
   const page = await open(view(STORIES[0], "html"));
   for (const [width, height] of [[844, 390], [390, 844], [1920, 1080]]) {
     await page.setViewportSize({ width, height });

@@ -1,5 +1,5 @@
-// The site as a reader has it: served below some path, in a real browser. SITE is the folder, target/site otherwise.
-// What the browser runs is held against the command line.
+// Tests the site in a real browser, served below a path prefix. `SITE` is its folder (default: target/site). Runs in
+// the browser are compared with runs on the command line.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -19,7 +19,7 @@ const TYPES = { ".html": "text/html", ".js": "text/javascript", ".css": "text/cs
 
 /** @type {import("playwright-core").Browser} */
 let browser;
-/** Where the site begins: some way below the top of its server. */
+/** The base URL of the site, which includes a path prefix. */
 let address = "";
 
 const server = createServer((request, response) => {
@@ -46,18 +46,18 @@ after(async () => {
   server.close();
 });
 
-/** Opens a page. Whatever it loads from elsewhere, and every error, fails the test. @param {string} place */
+/** Opens a page. Any request outside the site, and any error, fails the test. @param {string} place */
 async function open(place) {
   const page = await browser.newPage({ viewport: { width: 1400, height: 900 } });
   page.on("pageerror", (error) => assert.fail(error));
   page.on("console", (message) => assert.notEqual(message.type(), "error", message.text()));
-  page.on("request", (request) => assert(request.url().startsWith(address) || /^(blob|data):/.test(request.url()), `it loads ${request.url()}`));
+  page.on("request", (request) => assert(request.url().startsWith(address) || /^(blob|data):/.test(request.url()), `the page loads ${request.url()}`));
   page.on("response", (response) => assert(response.ok(), `${response.status()} ${response.url()}`));
   await page.goto(address + place);
   return page;
 }
 
-/** The playground, once it can be used. @param {string} hash */
+/** Opens the playground and waits until it is ready. @param {string} hash */
 async function play(hash) {
   const page = await open(`play/${hash}`);
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();
@@ -70,7 +70,7 @@ async function run(page) {
   return page.locator(".hash").first().innerText({ timeout: 60_000 });
 }
 
-/** What the command line comes to. @param {string} file @param {string[]} more */
+/** Returns the hash of a run on the command line. @param {string} file @param {string[]} more */
 const hashOf = (file, ...more) => JSON.parse(trial("run", file, "--format", "json", ...more)).hash;
 
 /** @param {Page} page @param {string} text */
@@ -80,7 +80,7 @@ async function write(page, text) {
   await page.keyboard.insertText(text);
 }
 
-test("the module comes to the hashes of the command line", () => {
+test("the WebAssembly module produces the same hashes as the command line", () => {
   const module = new WebAssembly.Module(gunzipSync(readFileSync(join(site, "play/trial.wasm.gz"))));
   const own = new Trial(module, () => true);
   for (const [name, era] of [["truncation/high-watermark", "0.10.2"], ["quorum/quick-restart-after-kill", "4.1"], ["producer/compression", "2.8.0"]]) {
@@ -97,7 +97,7 @@ test("the cooperative livelock in two releases, as on the command line", async (
   await page.getByRole("button", { name: "Run", exact: true }).click();
   await page.getByText("Kafka 2.6.1, seed").waitFor({ timeout: 60_000 });
   assert.equal(await page.locator(".hash").innerText(), hashOf(LIVELOCK, "--era", "2.6.1"));
-  // The run stands on the page that `trial view` writes.
+  // The iframe shows the run on the page that `trial view` writes.
   const view = page.frameLocator("iframe");
   await view.getByRole("button", { name: "Skip the questions" }).click();
   assert(await view.locator(".rows > li").count() > 5);
@@ -121,7 +121,7 @@ test("an edited scenario runs, and a mistake is marked where it is", async () =>
   await page.close();
 });
 
-test("an address holds a scenario, and runs nothing by itself", async () => {
+test("a link contains a scenario, and opening it runs nothing", async () => {
   const page = await play("#story=truncation/high-watermark&era=0.11.0.3&set=acks%3D1&beside=0.10.2&profile=network");
   await page.locator(".cm-content").click();
   await page.keyboard.press("Control+End");
@@ -139,7 +139,7 @@ test("an address holds a scenario, and runs nothing by itself", async () => {
   await Promise.all([other.close(), page.close()]);
 });
 
-test("a run without end can be stopped, and the page goes on", async () => {
+test("an endless run can be stopped, and the page still works", async () => {
   const page = await play("");
   const endless = { title: "Endless", cluster: { brokers: 9, topics: { orders: { partitions: 30, "replication-factor": 3 } } }, steps: [{ run_for: "24h" }], verdicts: { 2.8: "holds" } };
   await write(page, JSON.stringify(endless));
@@ -148,12 +148,12 @@ test("a run without end can be stopped, and the page goes on", async () => {
   await page.getByRole("button", { name: "Stop" }).click();
   await page.getByRole("status").filter({ hasText: "stopped" }).waitFor();
   await page.getByLabel("Scenario", { exact: true }).first().selectOption("truncation/high-watermark");
-  await page.getByText("Press Run to see it").waitFor();
+  await page.getByText("Press Run to run the scenario").waitFor();
   assert.match(await run(page), /^[0-9a-f]{16}$/);
   await page.close();
 });
 
-test("releases, seeds and a smaller scenario", async () => {
+test("a scenario runs in every release and can be shrunk", async () => {
   const page = await play("#story=truncation/high-watermark");
   await page.getByRole("button", { name: "Every release" }).click();
   await page.getByText(/^\d+ runs$/).waitFor({ timeout: 60_000 });
@@ -169,7 +169,7 @@ test("releases, seeds and a smaller scenario", async () => {
   await page.close();
 });
 
-test("two releases side by side, on the page of the command line", async () => {
+test("two releases side by side, on the page that trial view writes", async () => {
   const page = await play("#story=truncation/high-watermark");
   await page.getByLabel("Kafka").selectOption("0.10.2.2");
   await page.getByLabel("Beside").fill("0.11.0");
@@ -185,7 +185,7 @@ test("two releases side by side, on the page of the command line", async () => {
   await page.close();
 });
 
-test("random failures of another profile, if the release has it", async () => {
+test("random failures use the selected profile, if the release supports it", async () => {
   const page = await play("#story=truncation/high-watermark");
   const search = page.getByRole("button", { name: "random failures" });
   await page.getByLabel("Profile").selectOption("elections");
@@ -195,11 +195,11 @@ test("random failures of another profile, if the release has it", async () => {
   await page.getByRole("button", { name: "Stop" }).click();
   await page.getByLabel("Profile").selectOption("quorum");
   await search.click();
-  assert.match(await page.locator(".problems").innerText(), /has no quorum of controllers, and the profile `quorum` is about one/);
+  assert.match(await page.locator(".problems").innerText(), /has no KRaft controller quorum, which the profile `quorum` needs/);
   await page.close();
 });
 
-test("a cell of the matrix leads to its story in that release", async () => {
+test("a cell of the matrix opens its scenario in that release", async () => {
   const page = await open("matrix.html");
   await page.getByTitle(/^truncation\/high-watermark in 0\.10\.2/).click();
   await page.getByRole("button", { name: "Run", exact: true }).waitFor();

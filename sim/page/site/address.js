@@ -1,17 +1,17 @@
-// An address holds a scenario behind its `#`, which no server receives.
+// Encodes a scenario in the URL fragment (after `#`), which browsers do not send to the server.
 
-/** What a reader has chosen: as `Subject` in sim/src/playground/subject.rs. @typedef {{ name: string, text: string, era: string, seed: string, rules: string[], set: string[], beside: string }} Subject */
-/** The same, with the profile of random failures; none if it is the usual one. @typedef {Subject & { profile: string }} Choices */
+/** The scenario and options that the user chose. Mirrors `Subject` in sim/src/playground/subject.rs. @typedef {{ name: string, text: string, era: string, seed: string, rules: string[], set: string[], beside: string }} Subject */
+/** A `Subject` with the profile for random failures, which is empty for the default profile. @typedef {Subject & { profile: string }} Choices */
 
-/** Mail programs and chats cut longer addresses. */
+/** The maximum URL length. Mail and chat programs truncate longer URLs. */
 export const LONGEST = 8000;
-/** No scenario is longer. */
+/** The maximum size of a decompressed scenario. */
 const MOST_BYTES = 1_000_000;
 
 /**
- * What stands behind the `#`. A story of the course is named; other texts are packed.
+ * Returns the URL fragment. A built-in scenario is given by name; any other text is compressed.
  * @param {Choices} choices
- * @param {boolean} isStory whether the text is still that of the story
+ * @param {boolean} isStory whether the text is an unedited built-in scenario
  */
 export async function written({ name, text, era, seed, rules, set, beside, profile }, isStory) {
   const words = new URLSearchParams(isStory ? { story: name } : { name, text: await packed(text) });
@@ -25,7 +25,7 @@ export async function written({ name, text, era, seed, rules, set, beside, profi
 }
 
 /**
- * Reads it back. `text` is empty if a story is only named; nothing if the address holds none.
+ * Parses a URL fragment. `text` is empty if it only names a built-in scenario. Returns null if it has no scenario.
  * @param {string} hash
  * @returns {Promise<Choices | null>}
  */
@@ -55,9 +55,9 @@ async function unpacked(packed) {
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return text + decoder.decode();
-    // A few bytes can become any number of them.
+    // Limit the output, because a small compressed input can expand enormously.
     length += value.length;
-    if (length > MOST_BYTES) throw new Error("it is longer than a scenario may be");
+    if (length > MOST_BYTES) throw new Error("it exceeds the maximum size of a scenario");
     text += decoder.decode(value, { stream: true });
   }
 }

@@ -1,11 +1,11 @@
-// Whoever works for the page: a worker that answers one question after the other, and can be stopped.
+// The page's client for a web worker that runs Trial. The worker handles one request at a time and can be stopped.
 
 /** @typedef {import("./trial.js").Answer} Answer */
 
-/** Said to whoever waits when somebody presses "Stop", or the time is over. */
+/** The error for a pending request when the user presses "Stop" or the worker times out. */
 export class Stopped extends Error {}
 
-/** Whoever tells nothing for so many milliseconds is stopped. */
+/** A worker that reports nothing for this many milliseconds is stopped. */
 const SILENCE = 75_000;
 
 export class Clerk {
@@ -14,16 +14,16 @@ export class Clerk {
     this.module = module;
     /** @type {Worker | null} */
     this.worker = null;
-    /** Whoever waits. @type {((why: Error) => void) | null} */
+    /** Rejects the pending request. @type {((why: Error) => void) | null} */
     this.leave = null;
     /** @type {Promise<unknown>} */
     this.last = Promise.resolve();
   }
 
   /**
-   * Asks, once everything before is answered.
+   * Sends a request after all earlier requests have completed.
    * @param {object} question
-   * @param {number} time after so many milliseconds a search is told to end
+   * @param {number} time the time limit of a search, in milliseconds
    * @param {(told: any) => void} onTold
    * @returns {Promise<Answer>}
    */
@@ -42,7 +42,7 @@ export class Clerk {
    */
   now(module, question, time, onTold) {
     const worker = (this.worker ??= new Worker(new URL("worker.js", import.meta.url), { type: "module" }));
-    const wait = () => setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s: it may never end`), SILENCE);
+    const wait = () => setTimeout(() => this.stop(`stopped after ${SILENCE / 1000} s without progress: the run may never end`), SILENCE);
     let late = wait();
     /** @type {Promise<Answer>} */
     const answer = new Promise((resolve, reject) => {
@@ -62,7 +62,7 @@ export class Clerk {
   }
 
   /**
-   * Ends what is being done. The next question has a new worker.
+   * Terminates the worker and rejects the pending request. The next request starts a new worker.
    * @param {string} why
    * @param {new (why: string) => Error} Kind
    */

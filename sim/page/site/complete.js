@@ -1,4 +1,4 @@
-// What the schema of scenario files knows of a place in the text: keys that may stand there, and words.
+// Editor completion: finds the keys and values that the scenario schema allows at a position in the text.
 
 import { syntaxTree } from "@codemirror/language";
 
@@ -7,7 +7,7 @@ import { syntaxTree } from "@codemirror/language";
 /** @typedef {import("@lezer/common").SyntaxNode} Node */
 
 /**
- * All that a schema allows, one by one.
+ * Flattens a schema into its alternatives, following `$ref`, `anyOf`, `oneOf` and `allOf`.
  * @param {Schema} root
  * @param {Schema | boolean | undefined} schema
  * @returns {Schema[]}
@@ -20,7 +20,7 @@ function variants(root, schema, depth = 0) {
 }
 
 /**
- * What may stand at the end of a path of keys and places.
+ * Returns the schemas that apply at a path of object keys and array indexes.
  * @param {Schema} root
  * @param {(string | number)[]} path
  */
@@ -33,11 +33,11 @@ function allowed(root, path) {
   return all;
 }
 
-/** What a node is called where a value can stand. */
+/** The names of the syntax nodes that are JSON values. */
 const VALUES = new Set(["Object", "Array", "String", "Number", "True", "False", "Null"]);
 
 /**
- * The way from the top to a node.
+ * Returns the path of keys and indexes from the root of the document to a node.
  * @param {Node} node
  * @param {(from: number, to: number) => string} text
  */
@@ -58,7 +58,7 @@ function pathOf(node, text) {
 }
 
 /**
- * Whose settings by Kafka's names stand there.
+ * Returns the kind of Kafka settings that belong at a path, such as "broker" or "topic", or "" if none do.
  * @param {(string | number)[]} path
  */
 function whose([top, part, name, ...more]) {
@@ -69,9 +69,9 @@ function whose([top, part, name, ...more]) {
 }
 
 /**
- * Completes keys and words inside of quotes, and where either may begin.
+ * Completes keys and string values, inside quotes or where a key or value can start.
  * @param {Schema} schema
- * @param {Record<string, string[]>} settings Kafka's names, by whose they are
+ * @param {Record<string, string[]>} settings Kafka's setting names by kind, such as "broker" or "topic"
  * @returns {import("@codemirror/autocomplete").CompletionSource}
  */
 export function completion(schema, settings) {

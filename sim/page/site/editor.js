@@ -1,4 +1,4 @@
-// The editor: CodeMirror, with the problems that `trial run` names at their place, and completion from the schema.
+// The scenario editor: CodeMirror, with the errors of `trial run` marked in place and completion from the schema.
 
 import { basicSetup } from "codemirror";
 import { json, jsonLanguage } from "@codemirror/lang-json";
@@ -11,7 +11,7 @@ import { completion } from "./complete.js";
 
 /** @typedef {import("./trial.js").Problem} Problem */
 
-/** Colours of play.css, which are others in the dark. */
+/** Syntax colours. They are CSS variables, so they follow dark mode. */
 const COLOURS = HighlightStyle.define([
   { tag: tags.propertyName, color: "var(--accent)" },
   { tag: tags.string, color: "var(--ink)" },
@@ -34,7 +34,7 @@ export function editor(parent, { schema, settings }, check, onChange) {
     parent,
     extensions: [
       basicSetup,
-      // Tab leaves the editor after Escape, as CodeMirror has it.
+      // As usual in CodeMirror, Escape followed by Tab moves the focus out of the editor.
       keymap.of([indentWithTab]),
       json(),
       syntaxHighlighting(COLOURS),
@@ -48,7 +48,7 @@ export function editor(parent, { schema, settings }, check, onChange) {
   });
   return {
     text: () => view.state.doc.toString(),
-    /** Another text, as a change that can be undone. @param {string} text */
+    /** Replaces the text, as a change that can be undone. @param {string} text */
     fill: (text) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, selection: { anchor: 0 }, scrollIntoView: true }),
     /** @param {number} at */
     goTo: (at) => {

@@ -1,4 +1,4 @@
-// The playground: an editor, choices, and what came of a run. Trial itself runs in workers.
+// The playground: an editor, run options and results. Trial itself runs in web workers.
 
 import { h } from "../dom.js";
 import { LONGEST, read, written } from "./address.js";
@@ -10,17 +10,17 @@ import { Results } from "./results.js";
 /** @typedef {import("./trial.js").Answer} Answer */
 /** @typedef {{ releases: string[], profiles: { name: string, about: string }[], rules: { name: string, about: string, values: string[] }[], stories: { story: string, chapter: string, title: string, first: boolean }[], schema: object, settings: Record<string, string[]>, version: string }} About */
 
-/** So long a run or a search may take, in milliseconds. */
+/** The time limit of a run or a search, in milliseconds. */
 const TIME = 60_000;
-/** So many seeds are tried, and so many random plans. */
+/** The number of seeds, or of random plans, to try. */
 const SEEDS = 200;
-/** Whose text there is. */
+/** The default file name of a scenario that the user wrote. */
 const OWN = "scenario.json";
 
 class Playground {
   /**
-   * @param {Clerk} clerk who checks what is written
-   * @param {Clerk} runner who runs it
+   * @param {Clerk} clerk the worker that validates the editor's text
+   * @param {Clerk} runner the worker that runs scenarios
    * @param {About} about
    */
   constructor(clerk, runner, about) {
@@ -28,9 +28,9 @@ class Playground {
     this.runner = runner;
     this.about = about;
     this.name = OWN;
-    /** The story as it is in the course. */
+    /** The unedited text of the selected built-in scenario. */
     this.original = "";
-    /** Rules and settings that are others. @type {string[]} */
+    /** Overrides of rules and settings, as NAME=VALUE. @type {string[]} */
     this.changes = [];
 
     const option = (/** @type {string} */ value, /** @type {string} */ text = value) => h("option", { value }, text);
@@ -39,27 +39,27 @@ class Playground {
     this.story = h(
       "select",
       { id: "story", onchange: () => this.open(this.story.value) },
-      option("", "your own"),
-      h("optgroup", { label: "to begin with" }, ...chosen(({ first }) => first)),
-      ...chapters.map((chapter) => h("optgroup", { label: chapter || "to measure" }, ...chosen((story) => story.chapter === chapter && !story.first))),
+      option("", "your own scenario"),
+      h("optgroup", { label: "start here" }, ...chosen(({ first }) => first)),
+      ...chapters.map((chapter) => h("optgroup", { label: chapter || "measurements" }, ...chosen((story) => story.chapter === chapter && !story.first))),
     );
-    this.era = h("select", { id: "era" }, option("", "as the file says"), ...about.releases.map((release) => option(release)));
-    this.seed = h("input", { id: "seed", type: "text", inputmode: "numeric", size: 8, placeholder: "as the file" });
+    this.era = h("select", { id: "era" }, option("", "from the file"), ...about.releases.map((release) => option(release)));
+    this.seed = h("input", { id: "seed", type: "text", inputmode: "numeric", size: 8, placeholder: "from file" });
     const known = about.rules.flatMap(({ name, about: what, values }) => values.map((value) => option(`${name}=${value}`, what)));
     this.change = h("input", { id: "change", type: "text", list: "known", placeholder: "min.insync.replicas=1", onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === "Enter" && this.add() });
     this.chips = h("span", { class: "chips" });
     this.beside = h("input", { id: "beside", type: "text", list: "releases", placeholder: "2.8 or acks=1" });
     this.profile = h("select", { id: "profile" }, ...about.profiles.map(({ name, about: what }) => option(name, `${name}: ${what}`)));
     const button = (/** @type {string} */ text, /** @type {string} */ title, /** @type {() => void} */ onclick, more = {}) => h("button", { type: "button", title, onclick, ...more }, text);
-    this.stop = button("Stop", "Ends what is being done", () => this.runner.stop("stopped"), { class: "stop", hidden: true });
+    this.stop = button("Stop", "Stop the current run or search", () => this.runner.stop("stopped"), { class: "stop", hidden: true });
     this.works = h(
       "span",
       { class: "works" },
       button("Run", "Ctrl-Enter", () => this.run(), { class: "first" }),
-      button("Every release", "The same in each release that the file speaks of", () => this.releases()),
-      button(`${SEEDS} seeds`, "The same with other delays on the network", () => this.seeds()),
-      button(`${SEEDS} random failures`, "Random plans on this cluster: its steps do not count", () => this.explore()),
-      button("Shrink", "The smallest scenario that fails in the same way", () => this.shrink()),
+      button("Every release", "Run the scenario in each release for which the file has a verdict", () => this.releases()),
+      button(`${SEEDS} seeds`, "Run the scenario with different seeds, which vary the network delays", () => this.seeds()),
+      button(`${SEEDS} random failures`, "Run random plans on this cluster, ignoring the scenario's steps", () => this.explore()),
+      button("Shrink", "Find the smallest scenario that fails in the same way", () => this.shrink()),
     );
     this.file = h("input", { type: "file", accept: ".json,application/json", hidden: true, onchange: () => this.load() });
     const place = h("div", { class: "editor" });
@@ -72,19 +72,19 @@ class Playground {
         this.story,
         h("span", {}, h("label", { for: "era" }, "Kafka"), this.era),
         h("span", {}, h("label", { for: "seed" }, "Seed"), this.seed),
-        h("span", {}, h("label", { for: "change", title: "SETTING=VALUE, or a rule that is decided otherwise" }, "Change"), this.change),
+        h("span", {}, h("label", { for: "change", title: "Override a setting or a rule: SETTING=VALUE or RULE=VALUE" }, "Change"), this.change),
         h("datalist", { id: "known" }, ...known),
         this.chips,
-        h("span", {}, h("label", { for: "beside", title: "A second run on the same page: in another release, or with another setting" }, "Beside"), this.beside),
+        h("span", {}, h("label", { for: "beside", title: "Compare with a second run, in another release or with another setting" }, "Beside"), this.beside),
         h("datalist", { id: "releases" }, ...about.releases.map((release) => option(release))),
-        h("span", {}, h("label", { for: "profile", title: "Which random failures there are" }, "Profile"), this.profile),
+        h("span", {}, h("label", { for: "profile", title: "The kinds of random failures to inject" }, "Profile"), this.profile),
       ),
       h(
         "div",
         { class: "actions" },
         this.works,
         this.stop,
-        h("span", { class: "keep" }, button("Link", "An address that holds this scenario", () => this.link()), button("Save", "The scenario as a file", () => save(this.name.split("/").pop() ?? OWN, this.editor.text())), button("Open", "A scenario from a file", () => this.file.click()), this.file),
+        h("span", { class: "keep" }, button("Link", "Copy a link that contains this scenario", () => this.link()), button("Save", "Save the scenario to a file", () => save(this.name.split("/").pop() ?? OWN, this.editor.text())), button("Open", "Open a scenario file", () => this.file.click()), this.file),
       ),
       h("main", {}, place, this.results.element),
     );
@@ -97,7 +97,7 @@ class Playground {
     addEventListener("hashchange", () => this.follow());
   }
 
-  /** What the address holds, or the first story. Nothing runs before somebody asks for it. */
+  /** Loads the scenario from the URL, or the first built-in scenario. Nothing runs until the user starts it. */
   async follow() {
     this.works.hidden = true;
     try {
@@ -114,11 +114,11 @@ class Playground {
       choose(this.profile, found.profile || this.about.profiles[0].name);
       this.changes = [...found.rules, ...found.set];
       this.draw();
-      this.results.say(found.text ? "This scenario came with the address. Nothing runs until you press Run." : "Press Run to see it.");
+      this.results.say(found.text ? "This scenario was loaded from the link. Nothing runs until you press Run." : "Press Run to run the scenario.");
     } catch (error) {
-      this.results.say(`The address holds no scenario that can be read: ${error instanceof Error ? error.message : error}`, true);
+      this.results.say(`Cannot read the scenario in this link: ${error instanceof Error ? error.message : error}`, true);
     } finally {
-      // They come back when what runs has ended.
+      // If a run is in progress, the buttons stay hidden until it ends.
       this.works.hidden = !this.stop.hidden;
     }
   }
@@ -135,11 +135,11 @@ class Playground {
     this.fill(story, answer);
     this.original = answer;
     this.named();
-    this.results.say("Press Run to see it.");
+    this.results.say("Press Run to run the scenario.");
   }
 
   /**
-   * Another text, with nothing chosen beside it.
+   * Replaces the editor's text and resets the run options.
    * @param {string} name
    * @param {string} text
    */
@@ -168,7 +168,7 @@ class Playground {
     return { name: this.name, text: this.editor.text(), era: this.era.value, seed: this.seed.value.trim(), rules: this.changes.filter(isRule), set: this.changes.filter((change) => !isRule(change)), beside: this.beside.value.trim() };
   }
 
-  /** Takes what was written into the list of changes. */
+  /** Moves the text of the "Change" field into the list of overrides. */
   add() {
     const text = this.change.value.trim();
     if (text) this.changes.push(text);
@@ -181,7 +181,7 @@ class Playground {
       this.changes = this.changes.filter((other) => other !== change);
       this.draw();
     };
-    this.chips.replaceChildren(...this.changes.map((change) => h("button", { type: "button", title: "Take it back", onclick: () => remove(change) }, `${change} ×`)));
+    this.chips.replaceChildren(...this.changes.map((change) => h("button", { type: "button", title: "Remove this override", onclick: () => remove(change) }, `${change} ×`)));
   }
 
   /** @param {string} text */
@@ -192,10 +192,10 @@ class Playground {
   }
 
   /**
-   * Asks the runner, and says what is wrong if there is no answer.
+   * Sends a request to the runner. If it fails, shows the error.
    * @param {object} question
    * @param {(told: any) => void} onTold
-   * @returns {Promise<any>} nothing if there is none
+   * @returns {Promise<any>} the response, or null if the request failed
    */
   async ask(question, onTold = () => {}) {
     this.works.hidden = true;
@@ -207,7 +207,7 @@ class Playground {
       this.results.problems(problems, (at) => this.editor.goTo(at));
     } catch (error) {
       if (error instanceof Stopped) this.results.add(error.message);
-      else this.results.say(`Trial broke: ${error instanceof Error ? error.message : error}`, true);
+      else this.results.say(`Internal error in Trial: ${error instanceof Error ? error.message : error}`, true);
     } finally {
       this.works.hidden = false;
       this.stop.hidden = true;
@@ -216,21 +216,21 @@ class Playground {
   }
 
   async run() {
-    this.results.say("It runs.");
+    this.results.say("Running…");
     const { subject } = this;
     const found = await this.ask({ do: "run", subject });
     if (found) await this.results.run(found.answer);
-    if (found && /compression\.type["\s]*[:=]["\s]*zstd/.test([subject.text, ...subject.set, subject.beside].join("\n"))) this.results.add("Records packed with zstd are larger in a browser: on the command line this run has another hash.");
+    if (found && /compression\.type["\s]*[:=]["\s]*zstd/.test([subject.text, ...subject.set, subject.beside].join("\n"))) this.results.add("Batches compressed with zstd are larger in the browser, so this run has a different hash on the command line.");
   }
 
   async releases() {
-    const groups = this.results.groups("came to", "releases", (era) => this.again({ era }));
+    const groups = this.results.groups("result", "releases", (era) => this.again({ era }));
     const found = await this.ask({ do: "releases", subject: this.subject }, (came) => groups.add(came.in_words, came.era, came.is_broken));
     if (found) groups.end();
   }
 
   async seeds() {
-    const groups = this.results.groups("came to", "seeds", (seed) => this.again({ seed }));
+    const groups = this.results.groups("result", "seeds", (seed) => this.again({ seed }));
     const found = await this.ask({ do: "seeds", subject: this.subject, from: 1, count: SEEDS }, (came) => groups.add(came.in_words, String(came.seed), came.is_broken));
     if (found) groups.end();
   }
@@ -238,7 +238,7 @@ class Playground {
   async explore() {
     /** @type {Map<string, string>} */
     const plans = new Map();
-    const groups = this.results.groups("random plans", "those that fail, to be opened", (seed) => this.fill(`found-${seed}.json`, plans.get(seed) ?? ""));
+    const groups = this.results.groups("random plans", "failing seeds (click to open)", (seed) => this.fill(`found-${seed}.json`, plans.get(seed) ?? ""));
     const question = { do: "explore", subject: this.subject, profile: this.profile.value, from: 1, count: SEEDS };
     const found = await this.ask(question, ({ era, profile, notes, seed, fails_by, why, scenario }) => {
       if (profile) {
@@ -252,16 +252,16 @@ class Playground {
   }
 
   async shrink() {
-    this.results.say("It looks for a smaller scenario with the same failure.");
+    this.results.say("Searching for a smaller scenario with the same failure…");
     const found = await this.ask({ do: "shrink", subject: this.subject }, ({ pass, tries, steps }) => this.results.say(`${steps} steps, ${tries} tries: ${pass}`));
     if (!found) return;
     const { scenario, in_words, cut_short } = found.answer;
     this.fill("shrunk.json", scenario);
-    this.results.say([...in_words, cut_short ? "The time is over: it may go on. Press Shrink again." : "Nothing can be left out. Undo (Ctrl-Z) brings the longer one back."].join("\n"));
+    this.results.say([...in_words, cut_short ? "The time limit was reached. Press Shrink again to continue." : "Nothing more can be removed. Undo (Ctrl-Z) restores the longer scenario."].join("\n"));
   }
 
   /**
-   * One of many runs, to be looked at.
+   * Repeats one run from a table of releases or seeds, and shows it in full.
    * @param {{ era?: string, seed?: string }} which
    */
   again({ era, seed }) {
@@ -275,12 +275,12 @@ class Playground {
     const hash = await written({ ...this.subject, profile }, this.isStory);
     const address = new URL(hash, location.href).href;
     if (address.length > LONGEST) {
-      this.results.say(`It is too long for an address (${address.length} characters). Save it, and send the file.`, true);
+      this.results.say(`The scenario is too long for a link (${address.length} characters). Save it, and send the file.`, true);
       return;
     }
     history.replaceState(null, "", hash);
     const isCopied = await navigator.clipboard?.writeText(address).then(() => true, () => false);
-    this.results.say(isCopied ? "Copied. The address holds the scenario behind its #: no server receives it." : "The address of this page now holds the scenario.");
+    this.results.say(isCopied ? "Link copied. The scenario is in the part after #, which is not sent to any server." : "The URL of this page now contains the scenario.");
   }
 
   async load() {
@@ -291,7 +291,7 @@ class Playground {
 }
 
 /**
- * Chooses what an address says. What the list lacks is added: Trial knows whether it can be.
+ * Selects a value from the URL. A value that is not in the list is added, and Trial validates it later.
  * @param {HTMLSelectElement} select
  * @param {string} value
  */
@@ -310,21 +310,21 @@ function save(name, text) {
   setTimeout(() => URL.revokeObjectURL(address), 1000);
 }
 
-/** What lies beside this page. @param {string} name */
+/** Fetches a file from the directory of this page. @param {string} name */
 async function file(name) {
   const answer = await fetch(new URL(name, import.meta.url));
   if (!answer.ok) throw new Error(`${name}: ${answer.status} ${answer.statusText}`);
   return answer;
 }
 
-/** The module comes packed; some servers unpack it on the way. */
+/** Loads the WebAssembly module. The file is gzipped, but some servers deliver it decompressed. */
 async function module() {
   const bytes = await (await file("trial.wasm.gz")).arrayBuffer();
   const isPacked = new Uint8Array(bytes)[0] === 0x1f;
   return WebAssembly.compile(isPacked ? await new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer() : bytes);
 }
 
-const waiting = h("p", { class: "waiting", role: "status" }, "Trial is being loaded.");
+const waiting = h("p", { class: "waiting", role: "status" }, "Loading Trial…");
 document.body.append(waiting);
 try {
   const trial = module();
@@ -332,10 +332,10 @@ try {
   const playground = new Playground(new Clerk(trial), new Clerk(trial), about);
   waiting.remove();
   playground.works.hidden = true;
-  playground.results.say("Trial is being loaded.");
+  playground.results.say("Loading Trial…");
   await trial;
   await playground.follow();
 } catch (error) {
-  waiting.textContent = `The playground cannot start: ${error instanceof Error ? error.message : error}. It needs a current browser, and a server: it does not run from disk.`;
+  waiting.textContent = `The playground cannot start: ${error instanceof Error ? error.message : error}. It needs a current browser and must be served over HTTP, not opened from disk.`;
   document.body.append(waiting);
 }

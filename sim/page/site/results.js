@@ -1,17 +1,17 @@
-// What came of a run or of many.
+// The results panel of the playground, for a single run or a table of runs.
 
 import { h } from "../dom.js";
 
 /** @typedef {import("./trial.js").Problem} Problem */
 
-/** So many of a kind have a button. */
+/** The maximum number of buttons in one row of a table of runs. */
 const BUTTONS = 40;
 
 export class Results {
   constructor() {
     this.said = h("div", { class: "said", role: "status" });
     this.rest = h("div", { class: "rest" });
-    this.element = h("section", { class: "results", "aria-label": "What came of it" }, this.said, this.rest);
+    this.element = h("section", { class: "results", "aria-label": "Results" }, this.said, this.rest);
   }
 
   /** @param {string} text */
@@ -21,7 +21,7 @@ export class Results {
     this.rest.replaceChildren();
   }
 
-  /** Something about what is there. @param {string} text */
+  /** Appends a line to the status text. @param {string} text */
   add(text) {
     this.said.append(`${this.said.textContent ? "\n" : ""}${text}`);
   }
@@ -31,29 +31,29 @@ export class Results {
    * @param {(at: number) => void} goTo
    */
   problems(problems, goTo = () => {}) {
-    this.say("It cannot run:", true);
+    this.say("The scenario cannot run:", true);
     const place = (/** @type {Problem} */ { line, column, from }) => line !== undefined && h("button", { type: "button", onclick: () => goTo(from ?? 0) }, `line ${line}:${column}`);
     this.rest.append(h("ul", { class: "problems" }, ...problems.map((problem) => h("li", {}, place(problem), " ", problem.what, ...problem.help.map((help) => h("p", {}, help))))));
   }
 
   /**
-   * A run, on the page that `trial view` writes, and the one beside it.
+   * Shows a run, and the second run if there is one, on the page that `trial view` writes.
    * @param {{ came: any, story: string, trace: any, beside?: any }} run
    */
   async run({ came, story, trace, beside }) {
-    /** Without them two runs of a release look the same here. @type {string[]} */
+    /** The second run's overrides, which distinguish two runs of the same release. @type {string[]} */
     const set = trace.beside?.head.set ?? [];
     this.say("");
     this.said.append(
       ...verdict(came),
       " ",
-      h("button", { type: "button", title: "What you see as one page that needs nothing else", onclick: () => savePage(trace) }, "Save the page"),
-      ...(beside ? [`\nBeside it${set.length > 0 ? `, with ${set.join(" ")}` : ""}: `, ...verdict(beside)] : []),
+      h("button", { type: "button", title: "Save this run as a self-contained HTML page", onclick: () => savePage(trace) }, "Save the page"),
+      ...(beside ? [`\nSecond run${set.length > 0 ? `, with ${set.join(" ")}` : ""}: `, ...verdict(beside)] : []),
     );
     const frame = h("iframe", { src: "run.html", title: "The run" });
     const loaded = new Promise((resolve) => frame.addEventListener("load", resolve, { once: true }));
     this.rest.append(frame, h("details", {}, h("summary", {}, "The story as text"), h("pre", {}, story)));
-    // On a narrow screen it stands below the editor.
+    // On a narrow screen the results are below the editor.
     this.said.scrollIntoView({ block: "nearest" });
     await loaded;
     frame.contentWindow?.postMessage(trace, location.origin);
@@ -61,7 +61,7 @@ export class Results {
   }
 
   /**
-   * A table of runs, those together that came to the same.
+   * Shows a table of runs, with one row per distinct result.
    * @param {string} what
    * @param {string} which
    * @param {(run: string) => void} open
@@ -74,7 +74,7 @@ export class Results {
     this.rest.append(h("table", { class: "groups" }, h("thead", {}, h("tr", {}, h("th", {}, what), h("th", {}, "runs"), h("th", {}, which))), body));
     let count = 0;
     return {
-      /** What is to be known of all of them. @param {string[]} lines */
+      /** Shows notes that apply to all runs above the table. @param {string[]} lines */
       about: (lines) => this.rest.prepend(...lines.map((line) => h("p", {}, line))),
       /**
        * @param {string} came
@@ -100,16 +100,16 @@ export class Results {
 }
 
 /**
- * What a run came to, and by what it is known.
+ * Renders the result of a run with its release, seed and hash.
  * @param {any} came
  */
 function verdict({ era, seed, hash, in_words, is_broken, as_expected, differences }) {
-  const isWritten = as_expected === null ? "" : as_expected ? ", as the file says" : `, not as the file says: ${differences.join("; ")}`;
+  const isWritten = as_expected === null ? "" : as_expected ? ", as the file expects" : `, which the file does not expect: ${differences.join("; ")}`;
   return [h("b", { class: is_broken ? "bad" : "good" }, in_words), isWritten, h("small", {}, ` Kafka ${era}, seed ${seed}, hash `, h("code", { class: "hash" }, hash))];
 }
 
 /**
- * The page with its trace inside, as `trial view` writes it.
+ * Downloads the page with its trace embedded, as `trial view` writes it.
  * @param {object} trace
  */
 async function savePage(trace) {

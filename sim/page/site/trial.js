@@ -1,12 +1,13 @@
-// Trial as a WebAssembly module: a question in, an answer out. sim/browser/src/lib.rs is the other side.
+// Calls Trial's WebAssembly module with a JSON request and returns its JSON response. sim/browser/src/lib.rs is the
+// Rust side.
 
-/** What is wrong with a question, or with the scenario that it is about. @typedef {{ what: string, help: string[], line?: number, column?: number, from?: number, to?: number }} Problem */
+/** An error in a request or in its scenario. @typedef {{ what: string, help: string[], line?: number, column?: number, from?: number, to?: number }} Problem */
 /** @typedef {{ answer?: any, problems?: Problem[], text?: string }} Answer */
 
 export class Trial {
   /**
    * @param {WebAssembly.Module} module
-   * @param {(told: any) => boolean} onTold what is known on the way; says whether to go on
+   * @param {(told: any) => boolean} onTold receives progress reports and returns whether to continue
    */
   constructor(module, onTold) {
     /** @type {Answer} */
@@ -31,7 +32,7 @@ export class Trial {
    */
   ask(question) {
     const bytes = new TextEncoder().encode(JSON.stringify(question));
-    // An address beyond 2^31 comes as a negative number.
+    // WebAssembly returns an address of 2^31 or more as a negative number.
     const at = this.room(bytes.length) >>> 0;
     new Uint8Array(this.memory.buffer).set(bytes, at);
     this.call(at, bytes.length);

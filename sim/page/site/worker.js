@@ -1,8 +1,8 @@
-// Trial beside the page: a run that never ends keeps nobody from pressing "Stop".
+// Runs Trial in a web worker, so that the page stays responsive and the user can stop an endless run.
 
 import { Trial } from "./trial.js";
 
-/** What a worker is asked, and for how many milliseconds it may tell more. @typedef {{ module: WebAssembly.Module, question: object, time: number }} Order */
+/** A request to the worker, with its time limit in milliseconds. @typedef {{ module: WebAssembly.Module, question: object, time: number }} Order */
 
 /** @type {Trial | undefined} */
 let trial;
@@ -17,7 +17,7 @@ addEventListener("message", (/** @type {MessageEvent<Order>} */ { data: { module
     });
     postMessage({ ended: trial.ask(question) });
   } catch (error) {
-    // What broke may have left anything behind.
+    // Discard the instance, because its state is undefined after an error.
     trial = undefined;
     postMessage({ broke: error instanceof Error ? error.message : String(error) });
   }
