@@ -34,9 +34,9 @@ const RETRY_BACKOFF: Micros = Micros::from_millis(100);
 /// The destination of an admin request.
 #[derive(Copy, Clone, Debug)]
 enum Destination {
-    /// Any broker.
+    /// The request can go to any broker.
     Any,
-    /// This specific broker.
+    /// The request must go to this broker.
     Node(NodeId),
     /// The current controller, which the tool must look up first.
     Controller,

@@ -9,7 +9,7 @@
 //! tools that never had a ZooKeeper mode do, such as unclean elections and listing or cancelling reassignments.
 //!
 //! Left out: the `--bootstrap-server` mode that other tools gained in ZooKeeper clusters. In that mode a broker makes
-//! the same ZooKeeper changes that these tools make directly.
+//! the ZooKeeper changes that these tools make directly.
 
 mod add_partitions;
 mod at_coordinators;

@@ -24,7 +24,7 @@ use std::collections::VecDeque;
 /// The destination of a connection. A consumer uses separate connections for its coordinator and for fetching.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Route {
-    /// The peer.
+    /// The node that the connection leads to.
     pub node: NodeId,
     /// Which of the connections to the peer is meant.
     pub channel: Channel,

@@ -331,7 +331,7 @@ impl Metadata {
         self.back_off.is_growing(self.failures)
     }
 
-    /// Whether the last update has failed.
+    /// Whether the last metadata update has failed.
     pub fn has_failed(&self) -> bool {
         self.failures > 0
     }

@@ -71,9 +71,9 @@ pub struct Sent {
 
 /// A client under test, with a record of its requests, deliveries and notes.
 pub struct Bench<N> {
-    /// The client.
+    /// The client under test.
     pub node: N,
-    /// Virtual time.
+    /// The current simulated time.
     pub now: Time,
     /// The release and rules of the brokers.
     pub peer: Era,

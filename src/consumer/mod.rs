@@ -61,7 +61,7 @@ use subscription_state::{AssignedPartition, FetchState, Subscriptions};
 pub struct Consumer {
     config: ConsumerConfig,
     rule: PositionValidation,
-    /// Rule `planted`.
+    /// The bug that is planted in this client to test the checkers, if any (rule `planted`).
     planted: Planted,
     retry: ExponentialBackoff,
     client: NetworkClient,

@@ -55,7 +55,7 @@ pub enum FetchState {
         to: End,
         /// The position before the reset, if there was one.
         from: Option<Offset>,
-        /// Whether `auto.offset.reset` decided, not the application.
+        /// Whether the reset comes from `auto.offset.reset`, and not from a seek by the application.
         by_policy: bool,
     },
     /// The consumer is waiting for the new leader to validate this position.

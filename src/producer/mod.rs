@@ -73,7 +73,7 @@ pub struct Producer {
     format: MessageFormat,
     /// Whether the producer's release has a Produce version that supports message format v2.
     speaks_v2: bool,
-    /// Rule `planted`.
+    /// The bug that is planted in this client to test the checkers, if any (rule `planted`).
     planted: Planted,
     new_partition: NewPartition,
     empty_batch_size: EmptyBatchSize,

@@ -35,7 +35,7 @@ enum Action {
 #[derive(Clone, Default, Debug)]
 pub(super) struct Calls {
     next: VecDeque<Action>,
-    /// The call that has not returned.
+    /// The transactional call in which the application is blocked, if any.
     blocked_call: Option<BlockedCall>,
     /// The last init, commit or abort operation, until a call has returned its result (`pendingTransition`).
     open: Option<PendingTransition>,
