@@ -1,7 +1,7 @@
-// The pages of the site: the manual, the stories of the course, and the matrix whose cells lead to them.
+// Generates the HTML pages of the site: the manual, a page for each story, and the matrix of stories and releases.
 
 import { existsSync, readFileSync, readdirSync } from "node:fs";
-import { dirname, join, posix } from "node:path";
+import { dirname, join, posix, sep } from "node:path";
 import { Marked, Renderer } from "marked";
 
 /** @typedef {{ story: string, title: string, lesson: string, read: string[] }} Story */
@@ -9,23 +9,27 @@ import { Marked, Renderer } from "marked";
 
 const escaped = (/** @type {string} */ text) => text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
 
-/** Where a file of the repository is on the site; nothing if it is not there. @param {string} path */
+/** Returns the site path of a repository file, or null if the file is not published. @param {string} path */
 function placeOf(path) {
   if (path === "README.md") return "index.html";
-  const page = /^(?:docs\/)?([^/]+)\.md$/.exec(path);
+  const page = /^docs\/(.+)\.md$/.exec(path) ?? /^([^/]+)\.md$/.exec(path);
   if (page) return `${page[1].toLowerCase()}.html`;
   const story = /^scenarios\/(.+)\.json$/.exec(path);
   if (story) return `stories/${story[1]}.html`;
-  return /^docs\/[^/]+\.png$/.test(path) ? posix.basename(path) : path === "scenarios" ? "course.html" : null;
+  return /^docs\/.+\.png$/.test(path) ? path.slice("docs/".length) : path === "scenarios" ? "course.html" : null;
 }
 
+/** Returns the relative path from a page to the root of the site. @param {string} place */
+const rootFrom = (place) => "../".repeat(place.split("/").length - 1);
+
 /**
+ * Wraps a body in a complete HTML page with the navigation bar.
  * @param {string} place
  * @param {string} title
  * @param {string} body
  */
 function page(place, title, body) {
-  const top = "../".repeat(place.split("/").length - 1);
+  const top = rootFrom(place);
   const links = [["index.html", "Trial"], ["play/", "Playground"], ["course.html", "Course"], ["matrix.html", "What breaks where"], ["commands.html", "Commands"]];
   return `<!doctype html>
 <html lang="en">
@@ -47,11 +51,11 @@ ${body}
 `;
 }
 
-/** The name of a heading in addresses, as GitHub makes it. @param {string} text */
-const anchor = (text) => text.toLowerCase().replace(/<[^>]*>/g, "").replace(/&[a-z]+;/g, "").replace(/[^\p{L}\p{N}\s_-]/gu, "").trim().replaceAll(" ", "-");
+/** Returns the anchor that GitHub generates for a heading. @param {string} text */
+const anchor = (text) => text.toLowerCase().replace(/<[^>]*>/g, "").replace(/&#?\w+;/g, "").replace(/[^\p{L}\p{N}\s_-]/gu, "").trim().replaceAll(" ", "-");
 
 /**
- * A document of the repository as a page.
+ * Converts a Markdown file of the repository to HTML, and rewrites its links to point into the site.
  * @param {string} root
  * @param {string} path
  */
@@ -62,18 +66,18 @@ function manual(root, path) {
     const text = this.parser.parseInline(tokens);
     return `<h${depth} id="${anchor(text)}">${text}</h${depth}>\n`;
   };
-  const there = (/** @type {string} */ href) => {
+  const siteLink = (/** @type {string} */ href) => {
     if (/^[a-z]+:/.test(href) || href.startsWith("#")) return href;
     const [file, hash] = href.split("#");
     const found = placeOf(posix.join(posix.dirname(path), file).replace(/\/$/, ""));
-    return found && found + (hash ? `#${hash}` : "");
+    return found && rootFrom(place) + found + (hash ? `#${hash}` : "");
   };
   renderer.link = function ({ href, tokens }) {
-    const [to, text] = [there(href), this.parser.parseInline(tokens)];
-    // The code is not on the site.
+    const [to, text] = [siteLink(href), this.parser.parseInline(tokens)];
+    // A link to a file that is not published, such as source code, becomes plain text.
     return to ? `<a href="${escaped(to)}">${text}</a>` : text;
   };
-  renderer.image = ({ href, text }) => `<img src="${escaped(there(href) ?? "")}" alt="${escaped(text)}">`;
+  renderer.image = ({ href, text }) => `<img src="${escaped(siteLink(href) ?? "")}" alt="${escaped(text)}">`;
   const table = renderer.table;
   renderer.table = function (token) {
     return `<div class="wide">${table.call(this, token)}</div>`;
@@ -90,14 +94,14 @@ function snapshot(root, story, ending) {
 }
 
 /**
- * The page of a story: as text, and in every release.
+ * Returns the path and HTML of a story's page: the story's text, and its result in each release.
  * @param {string} root
  * @param {Story} story
  * @returns {[string, string]}
  */
-function told(root, { story, title, lesson, read }) {
+function storyPage(root, { story, title, lesson, read }) {
   const place = `stories/${story}.html`;
-  const play = `${"../".repeat(place.split("/").length - 1)}play/#story=${encodeURIComponent(story)}`;
+  const play = `${rootFrom(place)}play/#story=${encodeURIComponent(story)}`;
   const [text, eras] = [snapshot(root, story, "snap"), snapshot(root, story, "eras.snap")];
   const parts = [
     `<h1>${escaped(title)}</h1>`,
@@ -105,13 +109,13 @@ function told(root, { story, title, lesson, read }) {
     `<p><a class="run" href="${play}">Run it, and change it</a></p>`,
     text && `<pre>${escaped(text)}</pre>`,
     eras && `<h2>In other releases</h2>\n<pre>${escaped(eras)}</pre>`,
-    read.length > 0 && `<p>To read: ${escaped(read.join(", "))}</p>`,
+    read.length > 0 && `<p>Further reading: ${escaped(read.join(", "))}</p>`,
   ];
   return [place, page(place, title, parts.filter(Boolean).join("\n"))];
 }
 
 /**
- * The table of stories by releases. A cell leads to the story in that release.
+ * Returns the table of stories by release. Each cell links to the playground, with that story and release.
  * @param {Matrix} matrix
  */
 function table({ releases, letters, stories }) {
@@ -128,8 +132,8 @@ function table({ releases, letters, stories }) {
     return `${head}<tr><th><a href="stories/${story}.html">${escaped(story.split("/").pop() ?? story)}</a></th>${own.join("")}</tr>`;
   });
   const sorted = [...letters].sort(([one], [other]) => (one < other ? -1 : 1));
-  const legend = [["·", "holds"], ["-", "loses only what was declared"], ...sorted, ["+", "and more"]];
-  return `<p>A cell leads to the story in that release: · holds, - loses only what was declared, and a letter stands for a promise that is broken.</p>
+  const legend = [["·", "holds"], ["-", "only loses records that the settings put at risk"], ...sorted, ["+", "more properties are violated"]];
+  return `<p>Each cell opens the story in that release. A dot (·) means that the scenario holds, a dash (-) that it only loses records that its settings put at risk, and a letter that a property is violated.</p>
 <details><summary>What the letters mean</summary>
 <ul class="legend">${legend.map(([sign, means]) => `<li><b>${escaped(sign)}</b> ${escaped(means)}</li>`).join("\n")}</ul></details>
 <div class="wide matrix"><table>
@@ -140,7 +144,7 @@ ${rows.join("\n")}
 }
 
 /**
- * All pages by their places, and the pictures in them.
+ * Returns all pages and images by their site paths. Throws if a link is broken.
  * @param {string} root
  * @param {Story[]} stories
  * @param {Matrix} matrix
@@ -149,27 +153,27 @@ ${rows.join("\n")}
 export function pages(root, stories, matrix) {
   /** @type {Map<string, string | Uint8Array>} */
   const all = new Map();
-  const docs = readdirSync(join(root, "docs")).sort();
-  /** What the site has instead of text. @type {Record<string, (body: string) => string>} */
+  const docs = readdirSync(join(root, "docs"), { encoding: "utf8", recursive: true }).map((name) => name.replaceAll(sep, "/")).sort();
+  /** Functions that add site-only content to a page. @type {Record<string, (body: string) => string>} */
   const more = {
     "README.md": (body) => body.replace("</p>", '</p>\n<p><a class="run" href="play/">Try it in your browser</a></p>'),
-    "docs/matrix.md": (body) => body.replace("<h2", () => `${table(matrix)}<h2`),
+    "docs/matrix.md": (body) => body.replace(/<ul>|<h2/, (tag) => `${table(matrix)}${tag}`),
   };
   for (const path of ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", ...docs.filter((name) => name.endsWith(".md")).map((name) => `docs/${name}`)]) {
     const { place, title, body } = manual(root, path);
     all.set(place, page(place, title, more[path]?.(body) ?? body));
   }
-  stories.forEach((story) => all.set(...told(root, story)));
+  stories.forEach((story) => all.set(...storyPage(root, story)));
   docs.filter((name) => name.endsWith(".png")).forEach((name) => all.set(name, readFileSync(join(root, "docs", name))));
-  for (const link of dead(all)) throw new Error(`a link leads nowhere: ${link}`);
+  for (const link of brokenLinks(all)) throw new Error(`broken link: ${link}`);
   return all;
 }
 
 /**
- * Links that lead nowhere on the site.
+ * Returns the links whose target page or anchor does not exist on the site.
  * @param {Map<string, string | Uint8Array>} all
  */
-function dead(all) {
+function brokenLinks(all) {
   const found = [];
   for (const [place, content] of all) {
     if (typeof content !== "string") continue;

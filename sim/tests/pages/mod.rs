@@ -1,52 +1,95 @@
-//! Pages of the documentation that are made from code or data: a test compares each with what it should say, and
-//! `TRIAL_BLESS=1` writes it.
+//! Documentation pages that are generated from code or data. A test compares each page with the generated text, and
+//! `TRIAL_BLESS=1` writes the page instead.
 
-#![allow(dead_code, reason = "each test makes some of the pages")]
+#![allow(dead_code, reason = "each test program uses only some of these functions")]
 
 use similar::TextDiff;
+use std::collections::BTreeSet;
 use std::path::Path;
 
-/// The repository.
+/// Returns the root directory of the repository.
 pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package is inside its workspace")
 }
 
-/// The text of a page.
+/// Returns the text of a page, given its path from the root of the repository.
 pub fn read(page: &str) -> String {
     let text = std::fs::read_to_string(root().join(page));
     text.unwrap_or_else(|error| panic!("{page} cannot be read: {error}"))
 }
 
-/// Whether pages and snapshots are written instead of compared.
+/// Returns the sorted paths of the pages in `docs/reference/`, from the root of the repository.
+pub fn reference_pages() -> Vec<String> {
+    let entries = std::fs::read_dir(root().join("docs/reference")).expect("docs/reference can be read");
+    let names = entries.map(|entry| entry.expect("the directory entry can be read").file_name());
+    let paths = names.map(|name| format!("docs/reference/{}", name.to_string_lossy()));
+    let mut pages: Vec<String> = paths.filter(|path| path.ends_with(".md")).collect();
+    pages.sort();
+    pages
+}
+
+/// Returns the anchor that GitHub generates for a heading.
+pub fn anchor(heading: &str) -> String {
+    let is_kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
+    heading.trim().to_lowercase().chars().filter(is_kept).collect::<String>().replace(' ', "-")
+}
+
+/// Returns `body` with a table of contents before it. Each `##` heading is a list item, followed by its `###` headings.
+///
+/// # Panics
+/// If two of these headings have the same anchor.
+pub fn with_contents(body: &str) -> String {
+    let mut anchors = BTreeSet::new();
+    let mut link = |heading: &str| {
+        let anchor = anchor(heading);
+        assert!(anchors.insert(anchor.clone()), "two headings have the anchor #{anchor}");
+        format!("[{heading}](#{anchor})")
+    };
+    let mut contents = String::new();
+    let mut separator = "";
+    for line in body.lines() {
+        if let Some(heading) = line.strip_prefix("## ") {
+            contents += &format!("\n- {}", link(heading));
+            separator = ": ";
+        } else if let Some(heading) = line.strip_prefix("### ") {
+            contents += &format!("{separator}{}", link(heading));
+            separator = ", ";
+        }
+    }
+    format!("{}\n\n{}", contents.trim_start(), body.trim_start())
+}
+
+/// Returns whether pages and snapshots are written instead of compared.
 pub fn are_written() -> bool {
     std::env::var_os("TRIAL_BLESS").is_some_and(|wanted| wanted == "1")
 }
 
-/// The command that writes what this test makes.
+/// Returns the command that regenerates the pages of `test`.
 fn command(test: &str) -> String {
     format!("TRIAL_BLESS=1 cargo test --workspace --all-features --test {test}")
 }
 
-/// A page that is made as a whole.
+/// Checks or writes a page that is entirely generated.
 ///
 /// # Errors
-/// If the page says something else: the difference, and the command that writes it.
+/// If the page differs from `text`. The error has the difference and the command that regenerates the page.
 pub fn whole(page: &str, text: &str, test: &str) -> Result<(), String> {
     let new = format!("<!-- This page is generated: {} -->\n\n{text}", command(test));
     let old = std::fs::read_to_string(root().join(page)).unwrap_or_default();
     compare(page, &old, &new, test)
 }
 
-/// The part of a page between `<!-- NAME: begin … -->` and `<!-- NAME: end -->`.
+/// Checks or writes the part of a page between `<!-- NAME: begin … -->` and `<!-- NAME: end -->`.
 ///
 /// # Errors
-/// As for a whole page; or if the page lacks the marks.
+/// If that part differs from `text`, or if the page lacks the two markers.
 pub fn part(page: &str, name: &str, text: &str, test: &str) -> Result<(), String> {
     let old = read(page);
-    let lacks = || format!("{page} has no marks `<!-- {name}: begin -->` and `<!-- {name}: end -->`");
+    let no_markers =
+        || format!("{page} lacks the markers `<!-- {name}: begin -->` and `<!-- {name}: end -->`");
     let end = format!("<!-- {name}: end -->");
-    let (before, rest) = old.split_once(&format!("<!-- {name}: begin")).ok_or_else(lacks)?;
-    let (_, after) = rest.split_once(&end).ok_or_else(lacks)?;
+    let (before, rest) = old.split_once(&format!("<!-- {name}: begin")).ok_or_else(no_markers)?;
+    let (_, after) = rest.split_once(&end).ok_or_else(no_markers)?;
     let begin = format!("<!-- {name}: begin. Generated: {} -->", command(test));
     compare(page, &old, &format!("{before}{begin}\n\n{}\n\n{end}{after}", text.trim_end()), test)
 }
@@ -56,10 +99,13 @@ fn compare(page: &str, old: &str, new: &str, test: &str) -> Result<(), String> {
         return Ok(());
     }
     if are_written() {
-        return std::fs::write(root().join(page), new)
+        let path = root().join(page);
+        let directory = path.parent().expect("a page is inside a directory");
+        return std::fs::create_dir_all(directory)
+            .and_then(|()| std::fs::write(&path, new))
             .map_err(|error| format!("{page} cannot be written: {error}"));
     }
     let diff = TextDiff::from_lines(old, new);
-    let diff = diff.unified_diff().context_radius(1).header("there", "now").to_string();
-    Err(format!("{page} is out of date. This writes it: {}\n{diff}", command(test)))
+    let diff = diff.unified_diff().context_radius(1).header("on disk", "generated").to_string();
+    Err(format!("{page} is out of date. To regenerate it, run: {}\n{diff}", command(test)))
 }

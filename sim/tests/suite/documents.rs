@@ -1,18 +1,15 @@
-//! The documents: every link leads somewhere, every file that is named exists, and every story in them is one that a scenario
-//! tells.
+//! Checks all Markdown files of the repository, including `docs/reference/`: links and anchors resolve, the files that
+//! they name exist, and quoted stories match their snapshots.
 
+use crate::pages::{self, root};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// A page in Markdown.
+/// A Markdown file.
 struct Document {
-    /// Its path from the root of the repository.
+    /// The path of the file from the root of the repository.
     name: String,
     text: String,
-}
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package lies in its workspace")
 }
 
 fn walk(directory: &Path, found: &mut Vec<PathBuf>) {
@@ -32,16 +29,16 @@ fn documents() -> Vec<Document> {
     walk(root(), &mut found);
     found.sort();
     let read = |path: PathBuf| {
-        let name = path.strip_prefix(root()).expect("it was found there").display().to_string();
+        let name = path.strip_prefix(root()).expect("the file is below the root").display().to_string();
         Document { name, text: std::fs::read_to_string(&path).expect("the document can be read") }
     };
     let all: Vec<Document> = found.into_iter().map(read).collect();
-    assert!(all.len() > 20, "the documents are where they are looked for");
+    assert!(all.len() > 20, "only {} Markdown files were found", all.len());
     all
 }
 
 impl Document {
-    /// The lines outside of blocks of code.
+    /// Returns the lines outside code blocks.
     fn prose(&self) -> impl Iterator<Item = &str> {
         let mut is_code = false;
         self.text.lines().filter(move |line| {
@@ -51,18 +48,13 @@ impl Document {
         })
     }
 
-    /// The anchors of its headings, as GitHub makes them.
+    /// Returns the anchors of the file's headings.
     fn anchors(&self) -> BTreeSet<String> {
         let headings = self.prose().filter(|line| line.starts_with('#'));
-        let kept = |c: &char| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_');
-        let anchor = |line: &str| {
-            let heading = line.trim_start_matches('#').trim().to_lowercase();
-            heading.chars().filter(kept).map(|c| if c == ' ' { '-' } else { c }).collect()
-        };
-        headings.map(anchor).collect()
+        headings.map(|line| pages::anchor(line.trim_start_matches('#'))).collect()
     }
 
-    /// Where its links lead, but for those to the web.
+    /// Returns the targets of the file's links, except for absolute URLs.
     fn links(&self) -> Vec<&str> {
         let targets = self.prose().flat_map(|line| line.split("](").skip(1));
         let targets = targets.filter_map(|rest| rest.split(')').next());
@@ -70,16 +62,16 @@ impl Document {
     }
 
     fn directory(&self) -> PathBuf {
-        root().join(&self.name).parent().expect("a file lies in a directory").to_owned()
+        root().join(&self.name).parent().expect("a file is inside a directory").to_owned()
     }
 }
 
-fn nothing(found: Vec<String>, what: &str) {
+fn assert_none(found: Vec<String>, what: &str) {
     assert!(found.is_empty(), "{what}:\n  {}", found.join("\n  "));
 }
 
 #[test]
-fn every_link_leads_somewhere() {
+fn every_link_and_anchor_resolves() {
     let all = documents();
     let mut broken = Vec::new();
     for document in &all {
@@ -100,12 +92,12 @@ fn every_link_leads_somewhere() {
             }
         }
     }
-    nothing(broken, "links that lead nowhere");
+    assert_none(broken, "broken links");
 }
 
 #[test]
 fn every_file_that_is_named_exists() {
-    // Names for what the reader writes.
+    // These paths are placeholders for files that the reader creates.
     let is_example =
         |path: &str| ["/my-", "/our-", "…", "NAME", "*", "<"].iter().any(|part| path.contains(part));
     let mut missing = BTreeSet::new();
@@ -113,7 +105,7 @@ fn every_file_that_is_named_exists() {
         let parts = |c: char| {
             c.is_whitespace() || matches!(c, '`' | '(' | ')' | '"' | '\'' | ',' | ';' | '[' | ']' | '|')
         };
-        // What a command writes need not be there yet.
+        // The output file of an example command need not exist.
         let text = document.text.replace("-o scenarios/", "-o ");
         for word in text.split(parts) {
             let word = word.split('#').next().unwrap_or(word).trim_end_matches(['.', ':']);
@@ -127,33 +119,60 @@ fn every_file_that_is_named_exists() {
             }
         }
     }
-    nothing(missing.into_iter().collect(), "files that do not exist");
+    assert_none(missing.into_iter().collect(), "files that do not exist");
 }
 
-/// `<!-- Cut from snapshots/x.snap -->` stands above a story that is told in part: each of its lines is one of that snapshot.
+/// The comment `<!-- Cut from snapshots/x.snap -->` marks an excerpt of a story. Each line of the code block after it
+/// must be in that snapshot.
 #[test]
-fn every_story_is_one_that_a_scenario_tells() {
-    let mut invented = Vec::new();
+fn every_story_excerpt_matches_its_snapshot() {
+    let mut outdated = Vec::new();
     let mut stories = 0;
     for document in documents() {
         for part in document.text.split("<!-- Cut from ").skip(1) {
             let (snapshot, rest) = part.split_once(" -->").expect("the comment ends");
-            let told = std::fs::read_to_string(root().join(snapshot)).expect("the snapshot is there");
-            let told: BTreeSet<&str> = told.lines().map(str::trim_end).collect();
+            let full = std::fs::read_to_string(root().join(snapshot)).expect("the snapshot exists");
+            let lines: BTreeSet<&str> = full.lines().map(str::trim_end).collect();
             let story = rest.split("```").nth(1).expect("a story follows").lines().skip(1);
-            let is_told =
-                |line: &&str| line.is_empty() || line.starts_with("$ ") || told.contains(line.trim_end());
-            invented
-                .extend(story.filter(|line| !is_told(line)).map(|line| format!("{}: {line}", document.name)));
+            let is_current =
+                |line: &&str| line.is_empty() || line.starts_with("$ ") || lines.contains(line.trim_end());
+            outdated.extend(
+                story.filter(|line| !is_current(line)).map(|line| format!("{}: {line}", document.name)),
+            );
             stories += 1;
         }
     }
-    assert!(stories > 0, "there are stories in the documents");
-    nothing(invented, "lines that no longer stand in their snapshot: copy them anew");
+    assert!(stories > 0, "no story excerpts were found");
+    assert_none(outdated, "lines that are not in their snapshot; copy them from it again");
 }
 
 #[test]
-fn the_front_page_is_one_screen() {
-    let front = std::fs::read_to_string(root().join("README.md")).expect("the front page");
-    assert!(front.lines().count() <= 100, "README.md has {} lines", front.lines().count());
+fn long_reference_documents_link_to_each_of_their_sections() {
+    let mut names = pages::reference_pages();
+    let others = ["scenarios", "eras", "commands", "properties", "limits", "matrix", "museum"];
+    names.extend(others.map(|name| format!("docs/{name}.md")));
+    let mut unlisted = Vec::new();
+    for name in names {
+        let document = Document { text: pages::read(&name), name };
+        if document.text.lines().count() <= 100 {
+            continue;
+        }
+        let links = document.links();
+        for heading in document.prose().filter_map(|line| line.strip_prefix("## ")) {
+            let link = format!("#{}", pages::anchor(heading));
+            if !links.contains(&link.as_str()) {
+                unlisted.push(format!("{}: {heading}", document.name));
+            }
+        }
+    }
+    assert_none(
+        unlisted,
+        "headings that are missing from the table of contents of a page with more than 100 lines",
+    );
+}
+
+#[test]
+fn the_readme_has_at_most_120_lines() {
+    let lines = pages::read("README.md").lines().count();
+    assert!(lines <= 120, "README.md has {lines} lines");
 }

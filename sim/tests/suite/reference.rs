@@ -1,5 +1,5 @@
-//! What a scenario file can say: the lists of `docs/scenarios.md` and the table of `docs/limits.md` are made from the code,
-//! the examples run as they stand, and whole ones come to their verdicts.
+//! The reference for scenario files. Generates the pages of steps, conditions and limits, and runs the JSON examples of
+//! `docs/scenarios.md` and `docs/reference/`.
 
 use crate::pages;
 use serde_json::Value;
@@ -7,16 +7,208 @@ use trial::scenario::file::schema;
 use trial::scenario::parse::parse;
 use trial::scenario::run::run;
 use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
+use trial::scenario::validate::validate;
 
-/// The blocks of JSON, each with the line it begins on.
-fn examples() -> Vec<(usize, String)> {
-    let text = pages::read("docs/scenarios.md");
+const TEST: &str = "suite page";
+
+/// A section of the page of steps or of conditions.
+struct Section {
+    heading: &'static str,
+    /// The page with examples for this section, relative to `docs/reference/`.
+    examples: &'static str,
+    /// The entries that start this section in the order of the schema. Every other entry is in the section of the entry
+    /// before it, so a new verb or condition usually needs no change here.
+    starts: &'static [&'static str],
+}
+
+const STEP_SECTIONS: &[Section] = &[
+    Section {
+        heading: "Time and assertions",
+        examples: "flow.md#waiting-and-triggers",
+        starts: &["run_for"],
+    },
+    Section { heading: "Narration", examples: "flow.md#narration", starts: &["say"] },
+    Section { heading: "Producers and consumers", examples: "clients.md", starts: &["produce", "workload"] },
+    Section { heading: "Consumer groups", examples: "groups.md", starts: &["subscribe"] },
+    Section {
+        heading: "Transactions",
+        examples: "transactions.md",
+        starts: &["transform", "list_transactions"],
+    },
+    Section {
+        heading: "Admin operations",
+        examples: "admin.md",
+        starts: &["create_topic", "elect_preferred"],
+    },
+    Section {
+        heading: "Processes and machines",
+        examples: "faults.md#processes-and-machines",
+        starts: &["kill"],
+    },
+    Section { heading: "Clocks", examples: "faults.md#clocks", starts: &["step_clock"] },
+    Section { heading: "Network links", examples: "faults.md#network-links", starts: &["cut"] },
+    Section { heading: "Messages", examples: "faults.md#messages", starts: &["hold"] },
+    Section { heading: "Disks", examples: "faults.md#disks", starts: &["disk"] },
+];
+
+const CONDITION_SECTIONS: &[Section] = &[
+    Section { heading: "Records", examples: "clients.md", starts: &["acked"] },
+    Section {
+        heading: "Partitions and replicas",
+        examples: "flow.md#conditions",
+        starts: &["replica", "state"],
+    },
+    Section {
+        heading: "Brokers and controllers",
+        examples: "flow.md#conditions",
+        starts: &["controller", "session_of"],
+    },
+    Section { heading: "Consumer groups", examples: "groups.md", starts: &["group"] },
+    Section { heading: "Transactions", examples: "transactions.md", starts: &["call_result"] },
+    Section { heading: "Measurements", examples: "flow.md#conditions", starts: &["waited", "metric"] },
+    Section { heading: "Combinations", examples: "flow.md#waiting-and-triggers", starts: &["all"] },
+];
+
+const STEPS_INTRODUCTION: &str = "\
+# Steps
+
+Each step of [a scenario](../scenarios.md) is an object with one verb, as in `{ \"kill\": \"broker-1\" }`. Every step must
+have an effect, unless it has [`allow_no_effect`](flow.md#steps-without-effect) next to its verb.
+[The scenario file](file.md#durations-nodes-and-records) explains how to write durations, nodes, roles and records.
+`trial help verbs` prints this reference in a terminal.
+";
+
+const CONDITIONS_INTRODUCTION: &str = "\
+# Conditions
+
+A condition is an object with one name, as in `{ \"acked\": \"m1\" }`. [`run_until`](steps.md#run_until) waits for a
+condition, [`expect`](steps.md#expect) asserts it, and [`when`](steps.md#when) reacts to it. An omitted field matches any
+value. `trial help conditions` prints this reference in a terminal.
+";
+
+/// Returns the description of a part of the schema, on one line. It is empty if there is none.
+fn description(part: &Value) -> String {
+    part["description"].as_str().unwrap_or_default().replace('\n', " ")
+}
+
+/// Returns whether a part of the schema is the older name of a keyword. `docs/reference/file.md` lists those names.
+fn is_older_name(part: &Value) -> bool {
+    description(part).starts_with("The older name of")
+}
+
+/// Follows a `$ref`. Returns any other part of the schema unchanged.
+fn resolve<'a>(schema: &'a Value, part: &'a Value) -> &'a Value {
+    let name = part["$ref"].as_str().and_then(|path| path.strip_prefix("#/$defs/"));
+    name.map_or(part, |name| &schema["$defs"][name])
+}
+
+/// Returns the form of an argument that is an object with fixed keys, if the argument has such a form.
+fn object_form<'a>(schema: &'a Value, argument: &'a Value) -> Option<&'a Value> {
+    let argument = resolve(schema, argument);
+    if argument["properties"].is_object() {
+        return Some(argument);
+    }
+    argument["anyOf"].as_array()?.iter().find_map(|form| object_form(schema, form))
+}
+
+/// Returns all alternatives of a part of the schema, with nested `oneOf` and `anyOf` flattened.
+fn alternatives<'a>(schema: &'a Value, part: &'a Value) -> Vec<&'a Value> {
+    let part = resolve(schema, part);
+    match part["oneOf"].as_array().or(part["anyOf"].as_array()) {
+        Some(forms) => forms.iter().flat_map(|form| alternatives(schema, form)).collect(),
+        None => vec![part],
+    }
+}
+
+/// Returns the keys of an argument as a Markdown list, with the values of enumerations nested below their keys.
+fn key_list(schema: &Value, argument: &Value, indent: &str) -> String {
+    let Some(object) = object_form(schema, argument) else { return String::new() };
+    let mut text = String::new();
+    for (key, part) in object["properties"].as_object().expect("an object form has keys") {
+        let is_required =
+            object["required"].as_array().into_iter().flatten().any(|name| name == key.as_str());
+        let required = if is_required { " (required)" } else { "" };
+        let about = match key.as_str() {
+            "partitions" | "replication-factor" if description(part).is_empty() => {
+                "See [the topics of a cluster](cluster.md#topics).".to_owned()
+            }
+            _ => description(part),
+        };
+        assert!(!about.is_empty(), "the argument `{key}` has no doc comment");
+        text += &format!("{indent}- `{key}`{required}: {about}\n");
+        text += &value_list(schema, part, &format!("{indent}  "));
+    }
+    text
+}
+
+/// Returns the described values of an enumeration as a Markdown list. Returns an empty string for any other type.
+fn value_list(schema: &Value, part: &Value, indent: &str) -> String {
+    let mut text = String::new();
+    for form in alternatives(schema, part) {
+        let about = description(form);
+        if about.is_empty() || is_older_name(form) {
+            continue;
+        }
+        if let Some(name) = form["const"].as_str() {
+            text += &format!("{indent}- `\"{name}\"`: {about}\n");
+        } else if let Some(name) = form["required"][0].as_str() {
+            text += &format!("{indent}- `{{ \"{name}\": … }}`: {about}\n");
+            text += &key_list(schema, &form["properties"][name], &format!("{indent}  "));
+        }
+    }
+    text
+}
+
+/// Returns the sections that describe every variant of the schema's type `kind`, after a table of contents.
+fn entries(schema: &Value, kind: &str, sections: &[Section]) -> String {
+    let forms = schema["$defs"][kind]["oneOf"].as_array().expect("the type is an enumeration");
+    let start = |section: &Section| {
+        format!("\n## {}\n\nSee also the [examples and details]({}).\n", section.heading, section.examples)
+    };
+    let mut texts: Vec<String> = sections.iter().map(start).collect();
+    let mut unused: Vec<&str> = sections.iter().flat_map(|section| section.starts).copied().collect();
+    let mut current = None;
+    for form in forms.iter().filter(|form| !is_older_name(form)) {
+        let name = form["required"][0].as_str().expect("a variant requires its name");
+        current = sections.iter().position(|section| section.starts.contains(&name)).or(current);
+        unused.retain(|start| *start != name);
+        let entry = format!(
+            "\n### `{name}`\n\n{}\n\n{}",
+            description(form),
+            key_list(schema, &form["properties"][name], "")
+        );
+        texts[current.expect("the first variant starts a section")] += &format!("{}\n", entry.trim_end());
+    }
+    assert!(unused.is_empty(), "sections start at entries that {kind} does not have: {unused:?}");
+    pages::with_contents(&texts.concat())
+}
+
+#[test]
+fn the_pages_of_steps_and_conditions_match_the_schema() {
+    let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
+    for (page, introduction, kind, sections) in [
+        ("docs/reference/steps.md", STEPS_INTRODUCTION, "Step", STEP_SECTIONS),
+        ("docs/reference/conditions.md", CONDITIONS_INTRODUCTION, "Condition", CONDITION_SECTIONS),
+    ] {
+        let text = format!("{introduction}\n{}", entries(&schema, kind, sections));
+        pages::whole(page, &text, TEST).unwrap_or_else(|why| panic!("{why}"));
+    }
+}
+
+#[test]
+fn the_limits_page_matches_the_code() {
+    pages::part("docs/limits.md", "limits", &trial::limits::table(), TEST)
+        .unwrap_or_else(|why| panic!("{why}"));
+}
+
+/// Returns the JSON blocks of a page, each with its location (`page:line`).
+fn examples(page: &str) -> Vec<(String, String)> {
+    let text = pages::read(page);
     let mut found = Vec::new();
-    let mut block: Option<(usize, String)> = None;
+    let mut block: Option<(String, String)> = None;
     for (number, line) in text.lines().enumerate() {
         match &mut block {
-            None if line == "```json" => block = Some((number + 2, String::new())),
+            None if line == "```json" => block = Some((format!("{page}:{}", number + 2), String::new())),
             None => {}
             Some(_) if line == "```" => found.extend(block.take()),
             Some((_, text)) => *text += &format!("{line}\n"),
@@ -25,8 +217,8 @@ fn examples() -> Vec<(usize, String)> {
     found
 }
 
-/// The cluster that the text describes, with these steps.
-fn scenario(steps: &str) -> String {
+/// Returns a scenario that runs `steps` on the example cluster that `docs/reference/cluster.md` describes.
+fn on_example_cluster(steps: &str) -> String {
     format!(
         r#"{{
   "title": "an example",
@@ -36,7 +228,6 @@ fn scenario(steps: &str) -> String {
     "topics": {{ "orders": {{ "assignment": [[0, 1, 2], [1, 2, 0]], "min.insync.replicas": 2 }} }},
     "clients": {{ "producer-1": {{ "acks": "all" }}, "consumer-1": {{}} }}
   }},
-  "may_miss": true,
   "steps": [
 {steps}  ],
   "verdicts": {{ "2.8": "holds", "3.9": "holds" }}
@@ -44,53 +235,24 @@ fn scenario(steps: &str) -> String {
     )
 }
 
-fn check(line: usize, text: &str) -> Ready {
-    let parsed = parse(Source::of(&format!("the example at line {line}"), text));
-    parsed
-        .and_then(|parsed| validate(parsed, None, &[]))
-        .unwrap_or_else(|problem| panic!("{}", problem.render(false)))
-}
-
+/// An example is either a complete scenario, which must also match its verdicts, or a list of steps.
 #[test]
-fn the_page_of_limits_is_what_the_code_says() {
-    pages::part("docs/limits.md", "limits", &trial::limits::table(), "suite page")
-        .unwrap_or_else(|why| panic!("{why}"));
-}
-
-/// The words that an object of one word may have, each with its description.
-fn words(schema: &Value, kind: &str) -> String {
-    let entries = schema["$defs"][kind]["oneOf"].as_array().expect("it is one of several");
-    let row = |entry: &Value| {
-        let word = entry["required"][0].as_str().expect("it has one word");
-        let about = entry["description"].as_str().expect("it is described").replace('\n', " ");
-        format!("| `{word}` | {about} |\n")
-    };
-    let rows: String = entries.iter().map(row).collect();
-    format!("| word | what it says |\n|---|---|\n{rows}")
-}
-
-#[test]
-fn the_page_lists_every_step_and_every_condition() {
-    let schema: Value = serde_json::from_str(&schema()).expect("the schema is JSON");
-    for (mark, kind) in [("steps", "Step"), ("conditions", "Condition")] {
-        pages::part("docs/scenarios.md", mark, &words(&schema, kind), "suite page")
-            .unwrap_or_else(|why| panic!("{why}"));
-    }
-}
-
-#[test]
-fn every_example_of_the_reference_runs_as_it_stands() {
-    let all = examples();
-    assert!(all.len() > 8, "the examples are where they are looked for");
-    for (line, text) in all {
-        let is_whole = text.starts_with("{\n");
-        let ready = if is_whole { check(line, &text) } else { check(line, &scenario(&text)) };
+fn every_json_example_runs() {
+    let mut all = examples("docs/scenarios.md");
+    all.extend(pages::reference_pages().iter().flat_map(|page| examples(page)));
+    assert!(all.len() > 15, "only {} examples were found", all.len());
+    for (place, text) in all {
+        let is_complete = text.starts_with("{\n");
+        let text = if is_complete { text } else { on_example_cluster(&text) };
+        let ready = parse(Source::of(&format!("the example at {place}"), &text))
+            .and_then(|parsed| validate(parsed, None, &[]))
+            .unwrap_or_else(|problem| panic!("{}", problem.render(false)));
         for era in &ready.eras {
             let result = run(&ready, era, 0, false);
             let result = result.unwrap_or_else(|aborted| panic!("{}", aborted.render(false)));
-            assert_eq!(result.unmet, None, "line {line} in {era}");
-            if is_whole {
-                assert_eq!(Some(&result.verdict), ready.verdict(era), "line {line} in {era}");
+            assert_eq!(result.unmet, None, "{place} in {era}");
+            if is_complete {
+                assert_eq!(Some(&result.verdict), ready.verdict(era), "{place} in {era}");
             }
         }
     }

@@ -1,22 +1,22 @@
-//! The pages that list what Trial knows: rules by subject (`docs/eras.md`), properties (`docs/properties.md`), commands
-//! (`docs/commands.md`), profiles (in `docs/exploring.md`), and the APIs that nodes speak (in `docs/fidelity.md`).
+//! Generates the documentation of rules (`docs/eras.md`, `docs/reference/`), properties (`docs/properties.md`), commands
+//! (`docs/commands.md`), profiles (`docs/exploring.md`) and simulated APIs (`docs/fidelity.md`).
 
 use crate::pages;
 use kafka::era::{RELEASES, Release, ReleaseRange};
 use kafka::messages::ApiKey;
 use kafka::rules::quorum::left_out::{LEFT_OUT, LeftOut};
-use kafka::rules::{RuleInfo, Rules, Subject};
+use kafka::rules::{RuleInfo, Rules, Subject, plain_name};
 use std::process::Command;
 use trial::checkers::{PROPERTIES, PropertyInfo, PropertyKind};
 use trial::explore::profile::Profile;
 
 const TEST: &str = "suite page";
 
-fn hold(result: Result<(), String>) {
+fn assert_current(result: Result<(), String>) {
     result.unwrap_or_else(|why| panic!("{why}"));
 }
 
-/// The releases of these ranges, in words.
+/// Describes the releases in these ranges: `up to 2.6.3, 2.7.2, from 2.8.1 on`.
 fn releases(ranges: &[ReleaseRange]) -> String {
     let is_in: Vec<bool> = RELEASES.iter().map(|release| release.is_in(ranges)).collect();
     let mut parts = Vec::new();
@@ -40,8 +40,37 @@ fn releases(ranges: &[ReleaseRange]) -> String {
     }
 }
 
-fn rule(rule: &RuleInfo) -> String {
-    let mut text = format!("\n### {}\n\n{}\n\n", rule.name, rule.about);
+/// Returns the path of the page that lists a subject's rules, relative to `docs/`. Planted bugs are listed in
+/// `docs/museum.md` instead.
+fn rules_page(subject: Subject) -> Option<String> {
+    let name = match subject {
+        Subject::Copying => "replication",
+        Subject::Committing => "isr",
+        Subject::Answering => "leader",
+        Subject::Storing => "storage",
+        Subject::Controlling => "controller",
+        Subject::Electing => "quorum",
+        Subject::Clients => "clients",
+        Subject::Producing => "producers",
+        Subject::Compacting => "compaction",
+        Subject::Members => "group-members",
+        Subject::Coordinators => "group-coordinator",
+        Subject::Transactions => "transactions",
+        Subject::Planted => return None,
+    };
+    Some(format!("reference/rules-{name}.md"))
+}
+
+/// Returns a rule's item in the table of contents.
+fn rule_link(rule: &RuleInfo) -> String {
+    let second_name = plain_name(rule.name).map(|name| format!(" (`{name}`)")).unwrap_or_default();
+    format!("- [`{}`](#{}){second_name}\n", rule.name, pages::anchor(rule.name))
+}
+
+/// Returns a rule's section: the decision that it makes, and its value in each release.
+fn rule_section(rule: &RuleInfo) -> String {
+    let second_name = plain_name(rule.name).map(|name| format!("Also named `{name}`. ")).unwrap_or_default();
+    let mut text = format!("\n## {}\n\n{second_name}{}\n\n", rule.name, rule.about);
     for value in &rule.values {
         let about = value.about.trim();
         text += &format!("- {}: `{}`. {about} ({})\n", releases(value.ranges), value.name, value.source);
@@ -49,35 +78,65 @@ fn rule(rule: &RuleInfo) -> String {
     text
 }
 
-#[test]
-fn the_page_of_eras_has_every_rule() {
-    let rules = Rules::list();
-    let mut text = String::new();
-    for subject in Subject::ALL.iter().filter(|subject| **subject != Subject::Planted) {
-        text += &format!("\n## {}\n", subject.heading());
-        text.extend(rules.iter().filter(|rule| rule.subject == *subject).map(rule));
-    }
-    hold(pages::part("docs/eras.md", "rules", text.trim_start(), TEST));
-}
+const RULES_INTRODUCTION: &str = "\
+Each rule is one decision that Kafka releases make differently. Each list item gives the releases, the rule's value in
+those releases, and the KIP or KAFKA issue. [How releases differ](../eras.md) explains how to override a rule, and lists
+the other subjects.
+";
 
 #[test]
-fn the_page_of_eras_says_what_is_left_out() {
-    let mut text = String::new();
+fn the_rules_pages_list_every_rule() {
+    let all = Rules::list();
+    let mut index = String::from("| subject | rules |\n|---|---:|\n");
+    let mut generated = Vec::new();
+    for subject in Subject::ALL.iter().copied() {
+        let Some(page) = rules_page(subject) else { continue };
+        let rules = || all.iter().filter(move |rule| rule.subject == subject);
+        let contents: String = rules().map(rule_link).collect();
+        let sections: String = rules().map(rule_section).collect();
+        let heading = subject.heading();
+        index += &format!("| [{heading}]({page}) | {} |\n", rules().count());
+        let path = format!("docs/{page}");
+        let text = format!("# {heading} (rules)\n\n{RULES_INTRODUCTION}\n{contents}{sections}");
+        assert_current(pages::whole(&path, &text, TEST));
+        generated.push(path);
+    }
+    assert_current(pages::part("docs/eras.md", "rules", &index, TEST));
+    let mut obsolete = pages::reference_pages();
+    obsolete.retain(|page| page.starts_with("docs/reference/rules-") && !generated.contains(page));
+    assert!(obsolete.is_empty(), "these pages belong to no subject; delete them: {obsolete:?}");
+}
+
+const LEFT_OUT_INTRODUCTION: &str = "\
+# Fixes that are not modelled
+
+Kafka has fixed more bugs in brokers, controllers and the KRaft quorum than [the rules](../eras.md) model. This page lists
+the fixes since 3.3.1 that make no difference in Trial, grouped by reason. They are the rows of `src/fixes/brokers.tsv`
+that give a reason.
+";
+
+#[test]
+fn the_left_out_page_lists_every_fix_that_is_not_modelled() {
+    let mut body = String::new();
     for LeftOut { why, fixes } in LEFT_OUT {
-        text += &format!("\n{why}:\n\n| fixed by | first in | the flaw |\n|---|---|---|\n");
-        text.extend(
-            fixes.iter().map(|(number, first_in, flaw)| format!("| {number} | {first_in} | {flaw} |\n")),
+        body += &format!("\n## {why}\n\n| issue | fixed in | bug |\n|---|---|---|\n");
+        body.extend(
+            fixes
+                .iter()
+                .map(|(number, first_in, bug)| format!("| {number} | {first_in} | {} |\n", cell(bug))),
         );
     }
-    hold(pages::part("docs/eras.md", "left out", text.trim_start(), TEST));
+    let text = format!("{LEFT_OUT_INTRODUCTION}\n{}", pages::with_contents(&body));
+    assert_current(pages::whole("docs/reference/left-out.md", &text, TEST));
 }
 
+/// Escapes text for a cell of a Markdown table.
 fn cell(text: &str) -> String {
     text.replace('|', "\\|")
 }
 
 fn property(info: &PropertyInfo) -> String {
-    // One that no release puts in force for everybody says itself where it holds.
+    // If no release introduced the mechanism, its claim or its exceptions say where it applies.
     let is_of_releases = RELEASES.contains(&info.since) && info.since != Release::FIRST;
     let since = match info.kind {
         PropertyKind::Mechanism if is_of_releases => format!("from {} on: ", info.since),
@@ -87,95 +146,75 @@ fn property(info: &PropertyInfo) -> String {
 }
 
 #[test]
-fn the_page_of_properties_has_every_claim() {
+fn the_properties_page_lists_every_property() {
     let kinds = [
         (
             PropertyKind::Promise,
             "Promises",
-            "What Kafka promises to its users. Checked in every release.",
-            "exceptions",
+            "Guarantees that Kafka gives its users. They are checked in every release.",
         ),
         (
             PropertyKind::Mechanism,
             "Mechanisms",
-            "Rules of the protocol. Checked from the release that introduced each, or earlier where a scenario names it in \
-             `in_force`.",
-            "exceptions",
+            "Invariants of Kafka's protocols. Each is checked from the release that introduced it, and in earlier \
+             releases if a scenario lists it in `also_check`.",
         ),
         (
             PropertyKind::Liveness,
             "Liveness",
-            "The cluster recovers. Checked at the end of a run, and only where a scenario names the property in `in_force`. Such \
-             a scenario must give the cluster enough time at its end, and must not hold messages or cut links then.",
-            "exceptions",
+            "Claims that the cluster recovers. Each is checked at the end of a run, and only if a scenario lists it \
+             in `also_check`. Such a scenario must give the cluster enough time at its end, without held messages \
+             or cut links.",
         ),
     ];
-    let mut text = String::new();
-    for (kind, title, about, excused) in kinds {
-        text += &format!("\n## {title}\n\n{about}\n\n| property | claim | {excused} |\n|---|---|---|\n");
-        let own = PROPERTIES.iter().filter(|info| info.kind == kind);
-        text.extend(own.map(property));
+    let mut body = String::new();
+    for (kind, title, about) in kinds {
+        body += &format!("\n## {title}\n\n{about}\n\n| property | claim | exceptions |\n|---|---|---|\n");
+        body.extend(PROPERTIES.iter().filter(|info| info.kind == kind).map(property));
     }
-    hold(pages::part("docs/properties.md", "properties", text.trim_start(), TEST));
+    assert_current(pages::part("docs/properties.md", "properties", &pages::with_contents(&body), TEST));
 }
 
-/// What `trial` prints for these arguments, without spaces at the ends of lines.
-fn said(arguments: &[&str]) -> String {
+/// Returns the name and description of each command that `trial --help` lists.
+fn commands() -> Vec<(String, String)> {
     let mut trial = Command::new(env!("CARGO_BIN_EXE_trial"));
     let output =
-        trial.args(arguments).env("NO_COLOR", "1").env_remove("COLUMNS").output().expect("it starts");
-    assert!(output.status.success(), "trial {arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
-    let text = String::from_utf8(output.stdout).expect("help is text");
-    text.lines().map(|line| format!("{}\n", line.trim_end())).collect()
-}
-
-/// The options of a help text: each with the lines that describe it.
-fn options(help: &str) -> Vec<String> {
-    let section = help.split_once("\nOptions:\n").map_or("", |(_, rest)| rest);
-    let is_over = |line: &&str| line.is_empty() || line.starts_with(' ');
-    let mut options: Vec<String> = Vec::new();
-    for line in section.lines().take_while(is_over) {
-        if line.trim_start().starts_with('-') && !line.starts_with("          ") {
-            options.push(String::new());
-        }
-        if let Some(option) = options.last_mut() {
-            *option += &format!("{line}\n");
+        trial.arg("--help").env("NO_COLOR", "1").env_remove("COLUMNS").output().expect("trial starts");
+    assert!(output.status.success(), "trial --help: {}", String::from_utf8_lossy(&output.stderr));
+    let help = String::from_utf8(output.stdout).expect("the help text is UTF-8");
+    let (_, list) = help.split_once("\nCommands:\n").expect("the help text lists commands");
+    let mut commands: Vec<(String, String)> = Vec::new();
+    for line in list.lines().take_while(|line| !line.is_empty()) {
+        // A long description continues on lines that are indented further than the command names.
+        if line.starts_with("   ") {
+            let (_, about) = commands.last_mut().expect("the list starts with a command");
+            *about += &format!(" {}", line.trim());
+        } else {
+            let (name, about) = line.trim().split_once(' ').expect("a command has a description");
+            commands.push((name.to_owned(), about.trim().to_owned()));
         }
     }
-    options.iter().map(|option| format!("{}\n", option.trim_end())).collect()
+    commands
 }
 
 #[test]
-fn the_page_of_commands_is_what_help_says() {
-    let help = said(&["--help"]);
-    let shared = options(&help);
-    assert!(shared.len() > 2, "{help}");
-    let commands = help.split_once("\nCommands:\n").expect("there are commands").1;
-    let names = commands.lines().take_while(|line| !line.is_empty());
-    let names = names.filter(|line| line.starts_with("  ") && !line.starts_with("   "));
-    let mut text = format!("## trial\n\n```\n{}\n```\n", help.trim_end());
-    for name in names.filter_map(|line| line.split_whitespace().next()).filter(|name| *name != "help") {
-        let mut own = said(&[name, "--help"]);
-        // Options that every command has are told once, above.
-        shared.iter().for_each(|option| own = own.replacen(option, "", 1));
-        while own.contains("\n\n\n") {
-            own = own.replace("\n\n\n", "\n\n");
-        }
-        let own = own.replace("\nOptions:\n\n ", "\nOptions:\n ").replace("\nOptions:\n\n", "\n");
-        text += &format!("\n## trial {name}\n\n```\n{}\n```\n", own.trim_end());
-    }
-    hold(pages::part("docs/commands.md", "help", &text, TEST));
+fn the_commands_page_lists_every_command() {
+    let commands = commands();
+    assert!(commands.len() > 10, "too few commands were found: {commands:?}");
+    let mut text = String::from("| command | description |\n|---|---|\n");
+    text.extend(commands.iter().map(|(name, about)| format!("| `trial {name}` | {}. |\n", cell(about))));
+    assert_current(pages::part("docs/commands.md", "commands", &text, TEST));
 }
 
 #[test]
-fn the_page_of_exploring_lists_every_profile() {
+fn the_exploring_page_lists_every_profile() {
     let rows = Profile::ALL.map(|profile| format!("| `{profile}` | {} |\n", profile.about()));
     let text = format!("| profile | faults and load |\n|---|---|\n{}", rows.concat());
-    hold(pages::part("docs/exploring.md", "profiles", &text, TEST));
+    assert_current(pages::part("docs/exploring.md", "profiles", &text, TEST));
 }
 
 #[test]
-fn the_page_of_fidelity_lists_every_api() {
+fn the_fidelity_page_lists_every_api() {
     let mut text = String::from("| key | API | since | versions |\n|---:|---|---|---|\n");
     for api in ApiKey::ALL.iter().filter(|api| api.key() >= 0) {
         let mut known = RELEASES.iter().filter_map(|release| Some((release, api.newest_version(*release)?)));
@@ -183,5 +222,5 @@ fn the_page_of_fidelity_lists_every_api() {
         let last = known.next_back().map_or(first, |(_, last)| last);
         text += &format!("| {} | {} | {since} | {first} to {last} |\n", api.key(), api.name());
     }
-    hold(pages::part("docs/fidelity.md", "apis", &text, TEST));
+    assert_current(pages::part("docs/fidelity.md", "apis", &text, TEST));
 }

@@ -104,19 +104,20 @@ pub fn matrix(rows: &[Row]) -> String {
     text
 }
 
-/// Returns the matrix page as Markdown.
+/// Returns the matrix page as Markdown: an introduction, a table of contents, and a table for each chapter.
 pub fn matrix_page(all: &[Ready], directory: &str) -> String {
-    let mut text = INTRODUCTION.to_owned();
+    let mut contents = String::new();
+    let mut text = String::new();
     let mut chapter = None;
     for (path, cells) in demanded(all, directory) {
         let own = chapter_of(&path);
         if chapter.as_deref() != Some(own) {
-            text += &match (own, about(own)) {
-                ("", _) => "\n## Benchmarks\n".to_owned(),
-                (own, "") => format!("\n## {own}\n"),
-                (own, about) => format!("\n## {own}: {about}\n"),
+            let heading = if own.is_empty() { "benchmarks" } else { own };
+            contents += &match about(own) {
+                "" => format!("- [{heading}](#{heading})\n"),
+                about => format!("- [{heading}](#{heading}): {about}\n"),
             };
-            text += "\n| scenario | releases | verdict |\n|---|---|---|\n";
+            text += &format!("\n## {heading}\n\n| scenario | releases | verdict |\n|---|---|---|\n");
             chapter = Some(own.to_owned());
         }
         let (file, mark) = match path.strip_suffix(OVERRIDDEN) {
@@ -130,13 +131,14 @@ pub fn matrix_page(all: &[Ready], directory: &str) -> String {
                 .replace("|  |", "| |");
         }
     }
-    text
+    format!("{INTRODUCTION}\n{contents}{text}")
 }
 
 const INTRODUCTION: &str = "\
 # What breaks where
 
-Each scenario of [the course](course.md) has one row for each verdict, with the releases that end with that verdict.
+This page lists every built-in scenario: the lessons of [the course](course.md), and the tests of single bug fixes.
+A scenario has one row for each verdict, with the releases that end with that verdict.
 `2.0 – 2.7` is a range: the scenario was run in some of its releases, including the first and the last, and all had the
 same verdict. The scenario's file lists those releases. [Properties](properties.md) explains the violated properties.
 A scenario marked with \\* overrides a rule of the release.
