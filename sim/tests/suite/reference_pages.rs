@@ -1,5 +1,5 @@
-//! Generates the documentation of rules (`docs/eras.md`, `docs/reference/`), properties (`docs/properties.md`), commands
-//! (`docs/commands.md`), profiles (`docs/exploring.md`) and simulated APIs (`docs/fidelity.md`).
+//! Generates the documentation of rules (`docs/eras.md`, `docs/reference/`), properties (`docs/properties.md`),
+//! commands (`docs/commands.md`), profiles (`docs/exploring.md`) and simulated APIs (`docs/fidelity.md`).
 
 use crate::pages;
 use kafka::era::{RELEASES, Release, ReleaseRange};
