@@ -1,15 +1,15 @@
-//! One file: its bytes as pieces, and which of them a power failure would leave.
+//! A simulated file: its bytes as a list of pieces, and which of them would survive a power failure.
 //!
-//! A piece is what one append wrote. The *live* file, which processes see, is a list of pieces; most of it stands in
-//! chunks that are shared between clones of a disk, so that a clone that is written to copies the last few pieces only.
-//! All but the last chunk are packed if their pieces are small, or the file is long ([`super::packed`]).
+//! A piece is the data of one append. The *live* file, which processes see, is a list of pieces. Most of them are
+//! stored in chunks that clones of a disk share, so writing to a clone copies only the last few pieces. All chunks but
+//! the last are compressed if their pieces are small or the file is long ([`super::packed`]).
 //!
-//! The *durable* file is told by two marks on the same pieces: it is the first `common` bytes of the live file, followed
-//! by `tail`, which is there only while a truncation or an overwrite has not been flushed. So an append changes neither
-//! mark, a flush sets them (`common` to the length, no tail) without looking at any piece, and both cost nothing.
+//! The *durable* file is the first `common` bytes of the live file, followed by `tail`. The tail exists only while a
+//! truncation or an overwrite is unflushed. An append changes neither field, and a flush sets `common` to the length
+//! and drops the tail without reading any piece, so both are cheap.
 //!
-//! The length of a file is not a byte of it: it stands in the journal, with the names. So a truncation can be durable
-//! before the bytes that were written after it are: then the tail is gone ([`File::commit_cuts`]).
+//! A file's length is metadata, stored in the journal together with the names. A truncation can therefore be durable
+//! before the bytes written after it are, in which case the tail is dropped ([`File::commit_truncations`]).
 //!
 //! Left out: the order in which a page cache writes back.
 
@@ -20,27 +20,27 @@ use kafka::log::batch::KnownCrc;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// What one append wrote, or what is left of it.
+/// The data of one append, or the part of it that remains.
 #[derive(Clone, Debug)]
 pub(super) struct Piece {
     pub(super) start: u64,
     pub(super) extent: Extent,
-    /// Whether it is as long as when it was appended.
+    /// Whether the piece still has the length with which it was appended.
     pub(super) whole: bool,
 }
 
-/// A file's bytes.
+/// The contents of a simulated file.
 #[derive(Clone, Debug, Default)]
 pub struct File {
     /// Full chunks of pieces.
     sealed: Arc<Vec<Chunk>>,
-    /// The pieces after them: never empty unless there are none at all, or a chunk was just sealed.
+    /// The pieces after the full chunks. Empty only if the file is empty or a chunk was just sealed.
     recent: Vec<Piece>,
     length: u64,
     common: u64,
     tail: Option<Arc<Vec<Piece>>>,
-    /// Truncations of what was durable, not flushed: the number of each in the journal, and the length it left.
-    cuts: Vec<(u64, u64)>,
+    /// The unflushed truncations of durable data, each as its journal number and the resulting length.
+    truncations: Vec<(u64, u64)>,
 }
 
 impl Piece {
@@ -48,7 +48,7 @@ impl Piece {
         self.start + self.extent.length()
     }
 
-    /// The part of it between two positions of the file, which must touch it.
+    /// Returns the part of this piece between two file positions. The range must overlap the piece.
     fn part(&self, from: u64, to: u64) -> Piece {
         let (from, to) = (from.max(self.start), to.min(self.end()));
         if from == self.start && to == self.end() {
@@ -66,7 +66,7 @@ impl Piece {
         Piece { start: from, extent: Extent::plain(body), whole: false }
     }
 
-    /// The same bytes elsewhere in the file.
+    /// Returns this piece at a different file position.
     fn moved(mut self, start: u64) -> Piece {
         self.start = start;
         self
@@ -74,12 +74,12 @@ impl Piece {
 }
 
 impl File {
-    /// Its length in bytes.
+    /// Returns the length of the file in bytes.
     pub fn length(&self) -> u64 {
         self.length
     }
 
-    /// About how much memory it takes: its bytes, and what tells where each piece stands.
+    /// Returns the approximate memory use of the file: its bytes plus the overhead of each piece.
     pub fn held(&self) -> u64 {
         let packed = (self.sealed.len().saturating_sub(1) * CHUNK) as u64;
         let loose = (self.sealed.len().min(1) * CHUNK + self.recent.len()) as u64;
@@ -92,7 +92,7 @@ impl File {
     }
 
     fn push(&mut self, piece: Piece) {
-        debug_assert_eq!(piece.start, self.length, "pieces follow each other");
+        debug_assert_eq!(piece.start, self.length, "pieces must be contiguous");
         if piece.extent.length() == 0 {
             return;
         }
@@ -101,7 +101,7 @@ impl File {
         if self.recent.len() == CHUNK {
             let chunk = std::mem::replace(&mut self.recent, Vec::with_capacity(CHUNK));
             let sealed = Arc::make_mut(&mut self.sealed);
-            // Who reads is nearly always at the end, and seldom as far back as this.
+            // Compress the previous chunk: reads are nearly always at the end of the file and rarely go back that far.
             if let Some(last) = sealed.last_mut() {
                 last.pack();
             }
@@ -109,12 +109,12 @@ impl File {
         }
     }
 
-    /// The piece that holds `position`.
+    /// Returns the piece that contains `position`.
     fn find(&self, position: u64) -> Option<Cow<'_, Piece>> {
         if position >= self.length {
             return None;
         }
-        // Who reads is nearly always at the end.
+        // Reads are nearly always at the end of the file.
         match (self.recent.first(), self.recent.last()) {
             (_, Some(last)) if last.start <= position => Some(Cow::Borrowed(last)),
             (Some(first), _) if first.start <= position => Some(Cow::Borrowed(find(&self.recent, position))),
@@ -125,13 +125,13 @@ impl File {
         }
     }
 
-    /// The piece that begins exactly at `position`, if it is as it was appended.
+    /// Returns the piece that starts exactly at `position`, if it is complete as appended.
     pub fn extent(&self, position: u64) -> Option<Extent> {
         let piece = self.find(position)?;
         (piece.start == position && piece.whole).then(|| piece.into_owned().extent)
     }
 
-    /// Up to `length` bytes from `position`.
+    /// Reads up to `length` bytes from `position`.
     pub fn read(&self, position: u64, length: usize) -> Bytes {
         let end = position.saturating_add(length as u64).min(self.length);
         let Some(first) = self.find(position).filter(|_| end > position) else { return Bytes::new() };
@@ -149,8 +149,8 @@ impl File {
         bytes.into()
     }
 
-    /// Takes off everything from `length` on, oldest first.
-    fn cut(&mut self, length: u64) -> Vec<Piece> {
+    /// Removes everything from `length` on, and returns the removed pieces in file order.
+    fn remove_from(&mut self, length: u64) -> Vec<Piece> {
         let mut removed = Vec::new();
         while self.length > length {
             if self.recent.is_empty() {
@@ -172,9 +172,9 @@ impl File {
         removed
     }
 
-    /// Takes off everything from `length` on; what of it was durable stays so until a flush.
-    fn cut_marking(&mut self, length: u64) -> Vec<Piece> {
-        let removed = self.cut(length);
+    /// Removes everything from `length` on. Removed data that was durable stays durable until the next flush.
+    fn remove_keeping_durable(&mut self, length: u64) -> Vec<Piece> {
+        let removed = self.remove_from(length);
         if length < self.common {
             let mut tail: Vec<Piece> = removed
                 .iter()
@@ -188,25 +188,29 @@ impl File {
         removed
     }
 
-    /// Cuts the file to `length` bytes; a longer length changes nothing. `number` is its place in the journal. True if
-    /// the journal has to know: what was durable is gone.
+    /// Truncates the file to `length` bytes; a greater length changes nothing. `number` is the operation's journal
+    /// number. Returns whether durable data was removed, in which case the journal must record the truncation.
     pub fn truncate(&mut self, length: u64, number: u64) -> bool {
         if length >= self.length {
             return false;
         }
-        self.cut_marking(length);
+        self.remove_keeping_durable(length);
         if self.tail.is_some() {
-            self.cuts.push((number, length));
+            self.truncations.push((number, length));
         }
         self.tail.is_some()
     }
 
-    /// The journal has made durable what comes before `number`: what truncations of that time have cut off is gone for
-    /// good.
-    pub fn commit_cuts(&mut self, number: u64) {
-        let committed = self.cuts.iter().filter(|cut| cut.0 < number).map(|cut| cut.1).min();
+    /// Commits the truncations whose journal number is below `number`. The data that they removed is lost permanently.
+    pub fn commit_truncations(&mut self, number: u64) {
+        let committed = self
+            .truncations
+            .iter()
+            .filter(|truncation| truncation.0 < number)
+            .map(|truncation| truncation.1)
+            .min();
         let Some(length) = committed else { return };
-        self.cuts.retain(|cut| cut.0 >= number);
+        self.truncations.retain(|truncation| truncation.0 >= number);
         let tail = self.tail.take().into_iter().flat_map(|tail| (*tail).clone());
         let left: Vec<Piece> = tail
             .filter(|piece| piece.start < length)
@@ -215,18 +219,18 @@ impl File {
         self.tail = (!left.is_empty()).then(|| Arc::new(left));
     }
 
-    /// The numbers of the truncations that the journal has not made durable.
-    pub fn cuts(&self) -> impl Iterator<Item = u64> {
-        self.cuts.iter().map(|cut| cut.0)
+    /// Returns the journal numbers of the truncations that are not durable yet.
+    pub fn truncations(&self) -> impl Iterator<Item = u64> {
+        self.truncations.iter().map(|truncation| truncation.0)
     }
 
-    /// Overwrites from `position` on; a gap before it is filled with zeros.
+    /// Overwrites the file at `position`. A gap between the end of the file and `position` is filled with zeros.
     pub fn write_at(&mut self, position: u64, bytes: &[u8]) {
         if position > self.length {
             let gap = (position - self.length) as usize;
             self.append(Extent::plain(vec![0; gap].into()));
         }
-        let removed = self.cut_marking(position);
+        let removed = self.remove_keeping_durable(position);
         self.push(Piece {
             start: position,
             extent: Extent::plain(Bytes::copy_from_slice(bytes)),
@@ -243,15 +247,16 @@ impl File {
     pub fn flush(&mut self) {
         self.common = self.length;
         self.tail = None;
-        self.cuts.clear();
+        self.truncations.clear();
     }
 
-    /// Whether the durable file is the live one.
+    /// Returns whether the durable file equals the live file.
     pub fn is_flushed(&self) -> bool {
         self.common == self.length && self.tail.is_none()
     }
 
-    /// Flips the lowest bit of the byte at `position`; negative counts from the end. False if there is no such byte.
+    /// Flips the lowest bit of the byte at `position`, counted from the end if negative. Returns whether that byte
+    /// exists.
     pub fn rot(&mut self, position: i64) -> bool {
         let from_end = || self.length.checked_sub(position.unsigned_abs());
         let position = if position < 0 { from_end() } else { Some(position as u64) };
@@ -277,16 +282,16 @@ impl File {
         true
     }
 
-    /// The power is gone and nothing unflushed survives.
+    /// Simulates a power failure in which no unflushed write survives.
     pub fn lose_all(&mut self) {
-        self.cut(self.common);
+        self.remove_from(self.common);
         for piece in self.tail.take().into_iter().flat_map(|tail| (*tail).clone()) {
             self.push(piece);
         }
         self.flush();
     }
 
-    /// The power is gone; of the unflushed writes a prefix survives, its last piece perhaps torn.
+    /// Simulates a power failure in which a prefix of the unflushed writes survives. The last one may be torn.
     pub fn lose_suffix(&mut self, draw: &mut dyn FnMut() -> u64) {
         if self.is_flushed() {
             return;
@@ -299,7 +304,7 @@ impl File {
         }
         survive -= shortened;
         self.tail = None;
-        self.cut(self.common);
+        self.remove_from(self.common);
         for (number, piece) in writes.into_iter().enumerate() {
             if (number as u64) < survive {
                 self.push(piece);
@@ -311,8 +316,8 @@ impl File {
         self.flush();
     }
 
-    /// The power is gone; any subset of the unflushed writes survives, the last of them perhaps torn. Where a lost write
-    /// lies before one that survived, there are zeros.
+    /// Simulates a power failure in which any subset of the unflushed writes survives. The last one may be torn. A lost
+    /// write that precedes a surviving one is replaced by zeros.
     pub fn lose_some(&mut self, draw: &mut dyn FnMut() -> u64) {
         if self.is_flushed() {
             return;
@@ -322,7 +327,7 @@ impl File {
         }
         self.tail = None;
         let writes = self.unflushed();
-        self.cut(self.common);
+        self.remove_from(self.common);
         let survives: Vec<bool> = writes.iter().map(|_| draw() & 1 == 1).collect();
         let last = survives.iter().rposition(|survives| *survives);
         let torn = draw() & 1 == 1;
@@ -342,26 +347,26 @@ impl File {
         self.flush();
     }
 
-    /// The power is gone; of the last unflushed write the first half survives, of the others all.
+    /// Simulates a power failure in which all unflushed writes survive, except the second half of the last one.
     pub fn tear(&mut self) {
         if self.is_flushed() {
             return;
         }
         if let Some(last) = self.unflushed().pop() {
-            self.cut(last.start);
+            self.remove_from(last.start);
             self.push_torn(&last, last.extent.length() / 2);
         }
         self.flush();
     }
 
-    /// The pieces after the common part.
+    /// Returns the pieces after the prefix that the live and the durable file share.
     fn unflushed(&self) -> Vec<Piece> {
         let sealed = self.sealed.iter().filter(|chunk| chunk.end() > self.common);
         let pieces = sealed.map(Chunk::pieces).chain([Cow::Borrowed(&self.recent[..])]);
         pieces.flat_map(Cow::into_owned).filter(|piece| piece.start >= self.common).collect()
     }
 
-    /// Appends the first bytes of a piece.
+    /// Appends the first `kept` bytes of a piece.
     fn push_torn(&mut self, piece: &Piece, kept: u64) {
         if kept > 0 {
             let start = self.length;

@@ -1,22 +1,23 @@
-//! The disk of one simulated machine: real bytes, a page cache, and everything that can happen to both.
+//! The disk of one simulated machine: real file contents, a page cache, and the faults that can affect them.
 //!
-//! [`file`] is a file's bytes with the marks of what is durable, `tree` the names with theirs; this is the disk as a
-//! node is lent it, and as the kernel does things to it. A clone shares everything and costs two reference counts;
-//! what is written afterwards is copied, the last few pieces of a file at a time.
+//! [`file`] stores a file's bytes and `tree` stores the names; both track what is durable. This module provides the
+//! disk interface that nodes use and the fault injection that the kernel uses. A clone shares everything and costs two
+//! reference counts. Later writes copy only the last few pieces of a file.
 //!
-//! What a call costs in time adds up until the kernel takes it ([`SimDisk::take_cost`]): an append or a read 1 µs and
-//! 1 µs for every 64 KiB, an operation on names 5 µs, a flush 500 µs or what was set; times the slow factor.
+//! The time cost of calls accumulates until the kernel collects it ([`SimDisk::take_cost`]). An append or a read costs
+//! 1 µs plus 1 µs per 64 KiB, an operation on names 5 µs, and a flush 500 µs by default. All costs are multiplied by
+//! the slowdown factor.
 //!
-//! **Names and lengths after a power failure.** A node may only count on a name once it has flushed the directory, and on
-//! a truncation once it has flushed the file. What the file system does by itself is a choice, [`Journal`]: ext4 and XFS
-//! write names and lengths to one journal, in order, and commit all that came before with any flush; a file system that
-//! promises nothing commits what it was asked to. Kafka before 3.0 flushes no directory (KAFKA-3968), no release flushes
-//! a log that it truncates: they live by the first kind.
+//! **Names and lengths after a power failure.** A name is guaranteed durable only after its directory is flushed, and a
+//! truncation only after its file is flushed. [`Journal`] selects what else the file system commits. ext4 and XFS write
+//! names and lengths to one ordered journal, and any flush commits all earlier entries. A file system with only POSIX
+//! guarantees commits just what was flushed. Kafka relies on the ordered journal: before 3.0 it flushes no directory
+//! (KAFKA-3968), and no release flushes a log that it truncates.
 //!
-//! **What is not flushed** is written back by itself after some time, [`write_back`] says when; and at once if a world has it
-//! done, [`DiskFault::WrittenBack`].
+//! **Unflushed data** is written back by the operating system after a delay (see [`write_back`]), or immediately by
+//! [`DiskFault::WrittenBack`].
 //!
-//! Left out: reordering within a file but by [`Survives::AnySubset`]; a bad sector spoils a whole file.
+//! Left out: reordering within a file, except by [`Survives::AnySubset`]. A bad sector makes a whole file unreadable.
 
 mod entries;
 mod file;
@@ -39,32 +40,32 @@ use std::sync::Arc;
 use tree::Tree;
 use write_back::WriteBack;
 
-/// How many closed files without a name are kept before they are cleared away, and the part of all files that they must
-/// be: to find them all are looked at.
+/// Closed, unlinked files are freed once there are more than `GARBAGE` of them and they exceed 1/`PART` of all files.
+/// Finding them takes a scan of every file.
 const GARBAGE: u32 = 64;
 const PART: u32 = 16;
-/// Bytes that cost a microsecond more.
+/// A read or write costs one extra microsecond for this many bytes.
 const BYTES_PER_MICRO: u64 = 64 * 1024;
 const NAME_COST: u64 = 5;
 
 #[derive(Clone, Debug, Default)]
 struct Slot {
     file: File,
-    /// Since when it differs from what is durable, if it does.
+    /// The time since which the file has had unflushed changes, if it has any.
     dirty_since: Time,
-    /// The number in the journal of its last truncation; 0 if there was none since it was written back.
+    /// The journal number of the file's last truncation, or 0 if there was none since the last write-back.
     truncated: u64,
-    /// The life in which it was opened and not closed since; 0 for none.
+    /// The process incarnation that has the file open, or 0 if the file is closed.
     opened_in: u32,
-    /// Whether reading it fails.
+    /// Whether reading the file fails.
     unreadable: bool,
 }
 
-/// A truncation of what was durable.
+/// A truncation that removed durable data.
 #[derive(Copy, Clone, Debug)]
-struct Cut {
+struct Truncation {
     slot: u32,
-    /// Its number in the journal.
+    /// The journal number of the truncation.
     number: u64,
     at: Time,
 }
@@ -75,12 +76,12 @@ pub struct SimDisk {
     slots: Arc<Vec<Arc<Slot>>>,
     tree: Arc<Tree>,
     free: Vec<u32>,
-    /// Files truncated below what was durable, since the journal was last committed.
-    cut: Vec<Cut>,
+    /// The truncations of durable data since the journal was last committed.
+    truncations: Vec<Truncation>,
     write_back: WriteBack,
-    /// Files closed without a name since the last clearing, at most.
+    /// An upper bound on the number of files that became closed and unlinked since such files were last freed.
     garbage: u32,
-    /// Counted from 1; part of every [`FileId`], so that one kept over a restart is found out.
+    /// The process incarnation, from 1. Every [`FileId`] contains it, which detects ids that are kept across a restart.
     life: u32,
     journal: Journal,
     broken: bool,
@@ -88,7 +89,7 @@ pub struct SimDisk {
     slow: u64,
     flush_cost: Micros,
     cost: u64,
-    /// How often a process has felt that something is wrong with it.
+    /// The number of operations that a disk fault has affected.
     felt: u64,
 }
 
@@ -99,13 +100,13 @@ impl Default for SimDisk {
 }
 
 impl SimDisk {
-    /// An empty disk of a file system with a journal in order.
+    /// Creates an empty disk whose file system has an ordered journal.
     pub fn new() -> SimDisk {
         SimDisk {
             slots: Arc::default(),
             tree: Arc::default(),
             free: Vec::new(),
-            cut: Vec::new(),
+            truncations: Vec::new(),
             write_back: WriteBack::default(),
             garbage: 0,
             life: 1,
@@ -119,13 +120,13 @@ impl SimDisk {
         }
     }
 
-    /// The same disk with another kind of file system.
+    /// Returns this disk with a different journal mode.
     pub fn with_journal(mut self, journal: Journal) -> SimDisk {
         self.journal = journal;
         self
     }
 
-    /// An empty disk as a world has it.
+    /// Creates an empty disk from a specification.
     pub fn of(spec: DiskSpec) -> SimDisk {
         let mut disk = SimDisk::new().with_journal(spec.journal);
         disk.set_flush_cost(spec.flush);
@@ -133,65 +134,65 @@ impl SimDisk {
         disk
     }
 
-    /// What time it is from now on.
+    /// Sets the current virtual time.
     pub fn set_now(&mut self, now: Time) {
         self.write_back.now = now;
     }
 
-    /// From now on the operating system looks for what is to be written back in step with this moment.
+    /// Aligns the operating system's periodic write-back check so that one check falls at the time `a_look`.
     pub fn looks_in_step_with(&mut self, a_look: Time) {
         self.write_back.a_look = a_look;
     }
 
-    /// What a flush costs from now on.
+    /// Sets the time that a flush takes.
     pub fn set_flush_cost(&mut self, cost: Micros) {
         self.flush_cost = cost;
     }
 
-    /// How many files it has had room for.
+    /// Returns the number of file slots allocated so far.
     pub fn files(&self) -> u64 {
         self.slots.len() as u64
     }
 
-    /// About how much memory its files take.
+    /// Returns the approximate memory use of all files, in bytes.
     pub fn held(&self) -> u64 {
         self.slots.iter().map(|slot| slot.file.held()).sum()
     }
 
-    /// What the calls since the last time cost.
+    /// Returns the time cost of the operations since the previous call, and resets it.
     pub fn take_cost(&mut self) -> Micros {
         Micros(std::mem::take(&mut self.cost))
     }
 
-    /// The process is gone: its files are closed, the page cache stays. To be called at every end of a life.
+    /// Closes all files of a process that has ended; the page cache is kept. Must be called whenever a process ends.
     pub fn end_of_life(&mut self) {
         self.life += 1;
         self.garbage = 0;
         self.clear_garbage();
     }
 
-    /// Whether it works, at its own speed.
+    /// Returns whether the disk is not broken, full or slowed down.
     pub fn is_sound(&self) -> bool {
         !self.broken && !self.full && self.slow == 1
     }
 
-    /// Whether it is broken, whether it is full, and how many times slower than its own speed.
+    /// Returns whether the disk is broken, whether it is full, and its slowdown factor.
     pub fn troubles(&self) -> (bool, bool, u64) {
         (self.broken, self.full, self.slow)
     }
 
-    /// Whether every file on it can be read.
+    /// Returns whether every file on the disk can be read.
     pub fn is_readable(&self) -> bool {
         !self.broken && !self.slots.iter().any(|slot| slot.unreadable)
     }
 
-    /// How often a process has felt that it is broken, full or slow, or that a file cannot be read.
+    /// Returns the number of operations that were affected by a broken, full or slow disk, or by an unreadable file.
     pub fn felt(&self) -> u64 {
         self.felt
     }
 
-    /// The machine has lost its power: the process is gone, and what was not flushed with it, but for what `survives`.
-    /// Files are taken in a fixed order; `draw` is called a number of times that depends on what was unflushed.
+    /// Simulates a power failure: the process ends, and unflushed data is lost except for what `survives` selects.
+    /// Files are processed in a fixed order. The number of calls to `draw` depends on the unflushed data.
     pub fn power_loss(&mut self, survives: Survives, draw: &mut dyn FnMut() -> u64) {
         self.catch_up();
         let journal = (self.journal == Journal::InOrder).then(|| self.journal_left(survives, draw));
@@ -212,25 +213,27 @@ impl SimDisk {
         let slots = Arc::make_mut(&mut self.slots);
         for slot in slots.iter_mut().filter(|slot| !slot.file.is_flushed()) {
             let file = &mut Arc::make_mut(slot).file;
-            file.commit_cuts(journal.unwrap_or(0));
+            file.commit_truncations(journal.unwrap_or(0));
             match survives {
-                // What was written after a truncation cannot be there without it.
-                _ if journal.is_some() && file.cuts().next().is_some() => file.lose_all(),
+                // Data written after a truncation cannot survive unless the truncation does.
+                _ if journal.is_some() && file.truncations().next().is_some() => file.lose_all(),
                 Survives::Nothing => file.lose_all(),
                 Survives::SomePrefix => file.lose_suffix(draw),
                 Survives::AnySubset => file.lose_some(draw),
                 Survives::TornTail => file.tear(),
             }
         }
-        self.cut.clear();
+        self.truncations.clear();
         self.end_of_life();
     }
 
-    /// Up to which of the operations that are not committed the journal is there after a power failure: those before this
-    /// number.
+    /// Chooses how much of the uncommitted journal survives a power failure: the operations below the returned number.
     fn journal_left(&self, survives: Survives, draw: &mut dyn FnMut() -> u64) -> u64 {
-        let cuts = self.cut.iter().flat_map(|cut| self.slots[cut.slot as usize].file.cuts());
-        let mut open: Vec<u64> = self.tree.pending().map(|(number, _)| number).chain(cuts).collect();
+        let truncations = self
+            .truncations
+            .iter()
+            .flat_map(|truncation| self.slots[truncation.slot as usize].file.truncations());
+        let mut open: Vec<u64> = self.tree.pending().map(|(number, _)| number).chain(truncations).collect();
         open.sort_unstable();
         match survives {
             Survives::Nothing => 0,
@@ -243,7 +246,7 @@ impl SimDisk {
         }
     }
 
-    /// Does this to the disk. False if there is no such file, or it has no such byte.
+    /// Injects a fault. Returns false if the file or byte that it names does not exist.
     pub fn fault(&mut self, fault: DiskFault) -> bool {
         match fault {
             DiskFault::Broken(broken) => self.broken = broken,
@@ -272,31 +275,31 @@ impl SimDisk {
             }
             DiskFault::Wipe => {
                 self.tree = Arc::default();
-                // Not one file of a running process is left either: every handle fails from now on.
+                // Files that a running process has open are wiped too: every existing handle fails.
                 for slot in Arc::make_mut(&mut self.slots) {
                     *slot = Arc::default();
                 }
                 self.garbage = 0;
                 self.free.clear();
-                self.cut.clear();
+                self.truncations.clear();
             }
         }
         true
     }
 
-    /// The paths of all files, sorted.
+    /// Returns the paths of all files, sorted.
     pub fn paths(&self) -> Vec<String> {
         self.tree.files().into_iter().map(|(path, _)| path).collect()
     }
 
-    /// A file's bytes as a process would read them, faults or not.
+    /// Returns a file's current contents, even if the disk is broken or the file is unreadable.
     pub fn read_path(&self, path: &str) -> Option<Bytes> {
         let Some(Entry::File(slot)) = self.tree.resolve(path) else { return None };
         let file = &self.slots[slot as usize].file;
         Some(file.read(0, file.length() as usize))
     }
 
-    /// A copy to look at with `kafka::log::inspect`: without faults, in a life of its own.
+    /// Returns a copy for `kafka::log::inspect`, with read faults cleared and a new incarnation number.
     pub fn to_look_at(&self) -> SimDisk {
         let mut copy = self.clone();
         copy.broken = false;
@@ -332,12 +335,12 @@ impl SimDisk {
         FileId(self.life << 24 | slot)
     }
 
-    /// The slot of an open file; `None` if it went with the disk.
+    /// Returns the slot of an open file, or `None` if the file was closed or the disk was wiped.
     ///
     /// # Panics
-    /// If the id is of an earlier life: a bug of the node.
+    /// If the file id belongs to an earlier incarnation of the process, which is a bug in the node.
     fn slot(&self, file: FileId) -> Option<u32> {
-        assert_eq!(file.0 >> 24, self.life & 0xff, "a file opened in an earlier life is used");
+        assert_eq!(file.0 >> 24, self.life & 0xff, "a file opened by an earlier incarnation is used");
         let slot = file.0 & 0xff_ffff;
         (self.slots.get(slot as usize)?.opened_in == self.life).then_some(slot)
     }
@@ -354,7 +357,7 @@ impl SimDisk {
         if *unreadable { Err(DiskError::Io) } else { Ok(file) }
     }
 
-    /// A file that is about to be changed, or flushed.
+    /// Returns a file that is about to be changed or flushed, after applying any write-back that is due.
     #[inline]
     fn open_file_mut(&mut self, file: FileId) -> Result<&mut File, DiskError> {
         let slot = self.slot(file).ok_or(DiskError::Io)?;
@@ -362,15 +365,15 @@ impl SimDisk {
         if file.is_flushed() {
             self.slot_mut(slot).dirty_since = self.write_back.now;
         } else if self.write_back.is_over(*dirty_since) {
-            self.is_written_back(slot);
+            self.mark_written_back(slot);
             self.slot_mut(slot).dirty_since = self.write_back.now;
         }
         Ok(&mut self.slot_mut(slot).file)
     }
 
-    /// The operating system has written back a file. With a journal in order its length is durable only with whatever the
-    /// journal has before it.
-    fn is_written_back(&mut self, slot: u32) {
+    /// Marks a file as written back by the operating system. With an ordered journal, making a truncation durable also
+    /// commits all earlier journal entries.
+    fn mark_written_back(&mut self, slot: u32) {
         let Slot { file, truncated, .. } = self.slot_mut(slot);
         file.flush();
         let truncated = std::mem::take(truncated);
@@ -379,24 +382,24 @@ impl SimDisk {
         }
     }
 
-    /// What the journal has before this number is durable.
+    /// Makes the journal entries below `number` durable.
     fn commit_before(&mut self, number: u64) {
         if self.tree.has_pending() {
             Arc::make_mut(&mut self.tree).flush_before(number);
         }
-        let (committed, left) = self.cut.iter().partition(|cut| cut.number < number);
-        self.cut = left;
-        for Cut { slot, .. } in committed {
-            self.slot_mut(slot).file.commit_cuts(number);
+        let (committed, left) = self.truncations.iter().partition(|truncation| truncation.number < number);
+        self.truncations = left;
+        for Truncation { slot, .. } in committed {
+            self.slot_mut(slot).file.commit_truncations(number);
         }
     }
 
-    /// Whatever the operating system has written back by now is durable.
+    /// Makes everything durable that the operating system would have written back by now.
     fn catch_up(&mut self) {
         let write_back = self.write_back;
-        let cuts = self.cut.iter().map(|cut| (cut.number, cut.at));
-        let cuts = cuts.filter(|_| self.journal == Journal::InOrder);
-        let old = self.tree.pending().chain(cuts).filter(|(_, at)| write_back.is_over(*at));
+        let truncations = self.truncations.iter().map(|truncation| (truncation.number, truncation.at));
+        let truncations = truncations.filter(|_| self.journal == Journal::InOrder);
+        let old = self.tree.pending().chain(truncations).filter(|(_, at)| write_back.is_over(*at));
         if let Some(last) = old.map(|(number, _)| number).max() {
             match self.journal {
                 Journal::InOrder => self.commit_before(last + 1),
@@ -406,7 +409,7 @@ impl SimDisk {
         for slot in 0..self.slots.len() as u32 {
             let Slot { file, dirty_since, .. } = &*self.slots[slot as usize];
             if !file.is_flushed() && write_back.is_over(*dirty_since) {
-                self.is_written_back(slot);
+                self.mark_written_back(slot);
             }
         }
     }
@@ -421,12 +424,12 @@ impl SimDisk {
             let slots = Arc::make_mut(&mut self.slots);
             slots.push(Arc::default());
             let slot = slots.len() as u32 - 1;
-            assert!(slot < 1 << 24, "a disk has room for 16 million files");
+            assert!(slot < 1 << 24, "a disk holds at most 16 million files");
             slot
         })
     }
 
-    /// Notes that a file may have no use any more, and clears such files away once they are many.
+    /// Counts files that may have become unused, and frees the unused files once there are enough of them.
     fn may_be_garbage(&mut self, files: u32) {
         self.garbage += files;
         if self.garbage > GARBAGE.max(self.slots.len() as u32 / PART) {
@@ -459,7 +462,7 @@ impl SimDisk {
         }
     }
 
-    /// With a journal in order, a flush of anything commits every name and every truncation.
+    /// With an ordered journal, commits every name and truncation, as any flush does.
     fn commit_journal(&mut self) {
         if self.journal != Journal::InOrder {
             return;
@@ -467,8 +470,8 @@ impl SimDisk {
         if self.tree.has_pending() {
             Arc::make_mut(&mut self.tree).flush_all();
         }
-        for Cut { slot, .. } in std::mem::take(&mut self.cut) {
-            self.slot_mut(slot).file.commit_cuts(u64::MAX);
+        for Truncation { slot, .. } in std::mem::take(&mut self.truncations) {
+            self.slot_mut(slot).file.commit_truncations(u64::MAX);
         }
     }
 }
@@ -584,7 +587,7 @@ impl Disk for SimDisk {
             let truncated = self.slot_mut(slot);
             truncated.truncated = number;
             if truncated.file.truncate(length, number) {
-                self.cut.push(Cut { slot, number, at: self.write_back.now });
+                self.truncations.push(Truncation { slot, number, at: self.write_back.now });
             }
         }
         Ok(())

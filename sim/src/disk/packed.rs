@@ -1,9 +1,10 @@
 //! Chunks of a file's pieces, shared between clones of a disk.
 //!
-//! A piece of a log is a header and a body, and replicas share the bodies. That takes more room than a small batch has bytes,
-//! and a long run holds millions of them: so once another chunk has come behind it, and its batches are small, a chunk keeps
-//! nothing but its bytes, compressed, and where each piece begins. Replicas hold the same, so each such chunk is kept once for all disks
-//! ([`Pool`]). Whoever needs a piece gets it as it was; only that its CRC fits has to be found out again.
+//! A piece of a log is a header and a body, and replicas share the bodies. For a small batch the overhead exceeds the
+//! data, and a long run holds millions of batches. A chunk of small batches is therefore packed once the next chunk is
+//! full: it keeps only its compressed bytes and the start of each piece. Replicas have identical chunks, so each packed
+//! chunk is stored once for all disks ([`Pool`]). Unpacking restores a piece exactly, except that its CRC must be
+//! verified again.
 
 use super::file::Piece;
 use super::shrunk::Shrunk;
@@ -17,26 +18,26 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// How many pieces a chunk holds: few, since the last pieces of every file stay loose until they fill one, and since one
-/// piece cannot be unpacked without the others.
+/// The number of pieces in a chunk. It is small, because the last pieces of every file stay unpacked until they fill a
+/// chunk, and because reading one piece unpacks its whole chunk.
 pub(super) const CHUNK: usize = 16;
 
-/// Bytes that a loose piece takes besides its body.
+/// The memory overhead of an unpacked piece, in bytes, excluding its body.
 pub(super) const LOOSE: u64 = 128;
 
-/// The same of a packed one.
+/// The memory overhead of a packed piece, in bytes.
 pub(super) const PACKED: u64 = 8;
 
-/// Longer pieces than this on average are not packed together: to read one, all would have to be unpacked.
+/// The maximum average piece size for packing a chunk as a whole, since reading one piece unpacks all of them.
 const SMALL: u64 = 512;
 
-/// Such pieces are compressed one by one ([`super::shrunk`]), from this position of a file on. Most files never come so far.
+/// From this file position on, large pieces are compressed individually ([`super::shrunk`]). Most files are shorter.
 const LONG: u64 = 512 * 1024;
 
-/// The fastest: what is packed is seldom read again, and batches of one producer are much alike.
+/// The fastest codec is enough: packed data is rarely read again, and one producer's batches are very similar.
 const COMPRESSION: CompressionType = CompressionType::Snappy;
 
-/// Pieces that follow each other: [`CHUNK`] of them.
+/// [`CHUNK`] consecutive pieces of a file.
 #[derive(Clone, Debug)]
 pub(super) enum Chunk {
     Loose(Arc<Vec<Piece>>),
@@ -52,10 +53,10 @@ pub(super) struct Packed {
     marks: Box<[Mark]>,
 }
 
-/// What is left of a piece besides its bytes.
+/// The metadata of a piece in a packed chunk.
 #[derive(PartialEq, Debug)]
 struct Mark {
-    /// Where it begins in the chunk.
+    /// The position of the piece within the chunk.
     start: u32,
     header_length: u8,
     whole: bool,
@@ -66,7 +67,7 @@ impl Chunk {
         Chunk::Loose(Arc::new(pieces))
     }
 
-    /// Where it begins in the file.
+    /// Returns the file position at which the chunk starts.
     pub fn start(&self) -> u64 {
         match self {
             Chunk::Loose(pieces) => pieces[0].start,
@@ -75,7 +76,7 @@ impl Chunk {
         }
     }
 
-    /// Where it ends.
+    /// Returns the file position at which the chunk ends.
     pub fn end(&self) -> u64 {
         match self {
             Chunk::Loose(pieces) => pieces[pieces.len() - 1].end(),
@@ -84,7 +85,7 @@ impl Chunk {
         }
     }
 
-    /// The piece that holds a position of the file, which lies in this chunk.
+    /// Returns the piece that contains a file position, which must lie in this chunk.
     pub fn find(&self, position: u64) -> Cow<'_, Piece> {
         match self {
             Chunk::Loose(pieces) => Cow::Borrowed(find(pieces, position)),
@@ -92,7 +93,7 @@ impl Chunk {
                 let within = position - packed.start;
                 let after = packed.marks.partition_point(|mark| u64::from(mark.start) <= within);
                 let mut piece = packed.piece(after - 1, &packed.bytes());
-                // By itself it must not keep the others' bytes.
+                // Copy the body, so that the piece does not keep the whole decompressed chunk in memory.
                 piece.extent.body = Bytes::copy_from_slice(&piece.extent.body);
                 Cow::Owned(piece)
             }
@@ -100,7 +101,7 @@ impl Chunk {
         }
     }
 
-    /// All pieces.
+    /// Returns all pieces of the chunk, unpacked.
     pub fn pieces(&self) -> Cow<'_, [Piece]> {
         match self {
             Chunk::Loose(pieces) => Cow::Borrowed(pieces),
@@ -109,18 +110,18 @@ impl Chunk {
         }
     }
 
-    /// All pieces, to be changed.
+    /// Unpacks the chunk and returns its pieces for modification.
     pub fn loosen(&mut self) -> &mut Vec<Piece> {
         if let Cow::Owned(pieces) = self.pieces() {
             *self = Chunk::new(pieces);
         }
         match self {
             Chunk::Loose(pieces) => Arc::make_mut(pieces),
-            Chunk::Packed(_) | Chunk::Shrunk(_) => unreachable!("it was just loosened"),
+            Chunk::Packed(_) | Chunk::Shrunk(_) => unreachable!("the chunk was just unpacked"),
         }
     }
 
-    /// Packs it if that takes less room.
+    /// Compresses the chunk if its pieces are small or it lies far into the file.
     pub fn pack(&mut self) {
         let Chunk::Loose(pieces) = self else { return };
         let (start, length) =
@@ -144,26 +145,26 @@ impl Chunk {
     }
 }
 
-/// The piece that holds a position of the file, which lies in one of them.
+/// Returns the piece that contains a file position, which must lie in one of `pieces`.
 pub(super) fn find(pieces: &[Piece], position: u64) -> &Piece {
     &pieces[pieces.partition_point(|piece| piece.start <= position) - 1]
 }
 
 thread_local! {
-    /// Of all disks of this thread's worlds: nobody can tell whether two disks share a chunk.
+    /// The pool for all disks on this thread. Sharing a chunk between disks has no observable effect.
     static POOL: RefCell<Pool> = RefCell::default();
 }
 
-/// The packed chunks that somebody holds, by the hash of their bytes.
+/// The packed chunks that are in use, keyed by the hash of their bytes.
 #[derive(Default)]
 struct Pool {
     known: BTreeMap<u64, Weak<Packed>>,
-    /// When there are so many, those that nobody holds any more are forgotten.
+    /// The size of `known` at which the entries of dropped chunks are removed.
     full: usize,
 }
 
 impl Pool {
-    /// Compresses bytes, unless another replica's were just the same: to compare takes a fraction of the time.
+    /// Compresses a chunk, or reuses an identical chunk of another replica. Comparing is much faster than compressing.
     fn pack(&mut self, start: u64, bytes: &[u8], marks: Box<[Mark]>) -> Arc<Packed> {
         let key = xxh3_64(bytes);
         let is_same = |known: &Arc<Packed>| {
@@ -188,10 +189,10 @@ impl Pool {
 
 impl Packed {
     fn bytes(&self) -> Bytes {
-        COMPRESSION.decompress(&self.compressed).expect("it was compressed when it was packed").into()
+        COMPRESSION.decompress(&self.compressed).expect("a packed chunk holds valid compressed data").into()
     }
 
-    /// A piece by its number, as part of all bytes.
+    /// Returns the piece with index `number`, as a slice of the chunk's decompressed `bytes`.
     fn piece(&self, number: usize, bytes: &Bytes) -> Piece {
         let mark = &self.marks[number];
         let end = self.marks.get(number + 1).map_or(bytes.len(), |next| next.start as usize);

@@ -1,8 +1,9 @@
-//! Chunks of large pieces in a long file: each body is compressed by itself, so that one can be read without the others.
+//! Chunks of large pieces in a long file. Each body is compressed separately, so that it can be read without the
+//! others.
 //!
-//! Memory that a process touches for the first time is slow, above all in a virtual machine: to compress what a workload has sent
-//! takes less time than to keep it. Replicas share their bodies, and fill the same chunk one soon after the other. So the first one
-//! compresses, and the others recognize the bodies by their addresses.
+//! The first access to fresh memory is slow, especially in a virtual machine, so compressing a workload's data is
+//! faster than keeping it uncompressed. Replicas share batch bodies and fill the same chunk at nearly the same time.
+//! The first replica compresses the chunk, and the others recognize its bodies by their memory addresses.
 
 use super::file::Piece;
 use bytes::Bytes;
@@ -12,7 +13,7 @@ use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// So many chunks wait for other replicas at most.
+/// The maximum number of recently compressed chunks that are kept for other replicas to reuse.
 const WAITING: usize = 64;
 
 /// Pieces with compressed bodies.
@@ -22,22 +23,22 @@ pub(super) struct Shrunk {
     end: u64,
 }
 
-/// A chunk as it was, and as it is. Since its bodies are held here, no others can have their addresses.
+/// A chunk before and after compression. Holding the original bodies keeps their addresses from being reused.
 struct Recent {
     loose: Arc<Vec<Piece>>,
     shrunk: Arc<Shrunk>,
 }
 
 thread_local! {
-    /// Of all disks of this thread's worlds: nobody can tell whether two disks share a chunk.
+    /// The recent chunks of all disks on this thread. Sharing a chunk between disks has no observable effect.
     static RECENT: RefCell<VecDeque<Recent>> = RefCell::default();
 }
 
 impl Shrunk {
-    /// Of these pieces, which follow each other.
+    /// Compresses consecutive pieces, or reuses the chunk that another replica made from the same pieces.
     pub fn of(loose: Arc<Vec<Piece>>) -> Arc<Shrunk> {
         RECENT.with_borrow_mut(|recent| {
-            // Bodies that nobody else holds are asked for by nobody.
+            // Drop the entries whose bodies no other replica holds, because they cannot be requested again.
             recent.retain(|known| {
                 Arc::strong_count(&known.loose) > 1 || !known.loose[0].extent.body.is_unique()
             });
@@ -64,36 +65,38 @@ impl Shrunk {
         Shrunk { pieces, end: loose[loose.len() - 1].end() }
     }
 
-    /// Where it begins in the file.
+    /// Returns the file position at which the chunk starts.
     pub fn start(&self) -> u64 {
         self.pieces[0].start
     }
 
-    /// Where it ends.
+    /// Returns the file position at which the chunk ends.
     pub fn end(&self) -> u64 {
         self.end
     }
 
-    /// The piece that holds a position of the file, which lies in this chunk.
+    /// Returns the piece that contains a file position, which must lie in this chunk.
     pub fn find(&self, position: u64) -> Piece {
         restored(super::packed::find(&self.pieces, position))
     }
 
-    /// All pieces, as they were.
+    /// Returns all pieces of the chunk, decompressed.
     pub fn pieces(&self) -> Vec<Piece> {
         self.pieces.iter().map(restored).collect()
     }
 }
 
 fn restored(piece: &Piece) -> Piece {
-    with_body(piece, |body| Decoder::new().decompress_vec(body).expect("it was compressed here").into())
+    with_body(piece, |body| {
+        Decoder::new().decompress_vec(body).expect("a shrunk piece holds valid compressed data").into()
+    })
 }
 
 fn with_body(piece: &Piece, change: impl FnOnce(&[u8]) -> Bytes) -> Piece {
     Piece { extent: Extent { body: change(&piece.extent.body), ..piece.extent }, ..*piece }
 }
 
-/// Whether they are the very same bodies, under equal headers and in the same places.
+/// Returns whether two lists of pieces share the same bodies in memory, with equal headers and positions.
 fn are_same(some: &[Piece], others: &[Piece]) -> bool {
     let is_same = |(one, other): (&Piece, &Piece)| {
         std::ptr::eq::<[u8]>(&*one.extent.body, &*other.extent.body)
@@ -110,7 +113,7 @@ mod tests {
     use super::super::packed::CHUNK;
     use super::*;
 
-    /// Batches of about 10 KB, no two alike.
+    /// Returns `count` different batches of about 10 KB each.
     fn batches(count: usize) -> Vec<Extent> {
         let body =
             |number: usize| (0..10_000 + number).map(|at| (at / 100 + number) as u8).collect::<Bytes>();
@@ -128,13 +131,17 @@ mod tests {
     }
 
     #[test]
-    fn a_long_file_lets_go_of_its_bodies_and_reads_as_it_was_written() {
+    fn a_long_file_releases_its_bodies_and_reads_back_unchanged() {
         let batches = batches(10 * CHUNK);
         let mut file = File::default();
         batches.iter().for_each(|batch| file.append(batch.clone()));
         RECENT.take();
         let are_gone = |chunk: usize| batches[chunk * CHUNK].body.is_unique();
-        assert_eq!([0, 4, 8, 9].map(are_gone), [false, true, true, false], "not the first, nor the last");
+        assert_eq!(
+            [0, 4, 8, 9].map(are_gone),
+            [false, true, true, false],
+            "the first and last chunks are not compressed"
+        );
 
         let mut bytes = Vec::new();
         for batch in &batches {
@@ -147,7 +154,7 @@ mod tests {
         let copy = file.clone();
         assert!(file.rot(800_000));
         file.truncate(1_000_003, 1);
-        assert_eq!(copy.read(0, usize::MAX), bytes, "a copy is not touched");
+        assert_eq!(copy.read(0, usize::MAX), bytes, "a clone is not affected");
         bytes[800_000] ^= 1;
         assert_eq!(file.read(0, usize::MAX), bytes[..1_000_003]);
     }

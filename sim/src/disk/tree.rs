@@ -1,8 +1,8 @@
-//! The names on a disk: directories, their entries, and which of them a power failure would leave.
+//! The directory tree of a disk: directories, their entries, and which entries would survive a power failure.
 //!
-//! Each directory has its *live* entries, its *durable* ones, and the operations that lead from the one to the other,
-//! in order. A rename within a directory is one operation: after a power failure it has happened or it has not.
-//! (Between directories it is two, as nothing here ever does.) Flushing makes the live entries the durable ones.
+//! Each directory has *live* entries, *durable* entries, and the ordered pending operations that turn the durable
+//! entries into the live ones. A rename within a directory is one operation, so it is atomic across a power failure. A
+//! rename between directories is two operations, but no node does that. A flush makes the live entries durable.
 
 use super::entries::{Entries, Entry};
 use kafka::disk::DiskError;
@@ -21,9 +21,9 @@ enum Operation {
 struct Directory {
     live: Arc<Entries>,
     durable: Arc<Entries>,
-    /// Each with its number in the journal, and its time.
+    /// The operations that are not durable yet, each with its journal number and time.
     pending: Vec<(u64, Time, Operation)>,
-    /// Whether a name has vanished for good, so that the operations do not lead from the one to the other.
+    /// Whether a fault removed a file, so that replaying `pending` on `durable` may not produce `live`.
     has_lost: bool,
 }
 
@@ -33,7 +33,7 @@ pub struct Tree {
     directories: Vec<Arc<Directory>>,
     /// Directories with pending operations.
     changed: BTreeSet<u32>,
-    /// Operations counted so far, truncations of files among them.
+    /// The number of journal operations so far, including file truncations.
     operations: u64,
 }
 
@@ -60,7 +60,7 @@ impl Operation {
     }
 }
 
-/// A path without its last name, and that name.
+/// Splits a path into its parent and its last component.
 fn split(path: &str) -> Option<(&str, &str)> {
     let path = &path[..=path.as_bytes().iter().rposition(|byte| *byte != b'/')?];
     let slash = path.as_bytes().iter().rposition(|byte| *byte == b'/')?;
@@ -68,11 +68,11 @@ fn split(path: &str) -> Option<(&str, &str)> {
 }
 
 impl Tree {
-    /// What a path stands for.
+    /// Returns the entry that a path refers to.
     pub fn resolve(&self, path: &str) -> Option<Entry> {
         let (mut entry, mut rest) = (Entry::Directory(0), path);
         while !rest.is_empty() {
-            // Names are short: `str::split` would take longer to begin than this takes to end.
+            // Names are short, so this loop is faster than setting up `str::split`.
             let length = rest.bytes().position(|byte| byte == b'/').unwrap_or(rest.len());
             if length > 0 {
                 let Entry::Directory(number) = entry else { return None };
@@ -90,7 +90,7 @@ impl Tree {
         }
     }
 
-    /// Numbers an operation that the journal holds.
+    /// Assigns the next journal number to an operation.
     pub fn count_operation(&mut self) -> u64 {
         self.operations += 1;
         self.operations
@@ -104,7 +104,7 @@ impl Tree {
         self.changed.insert(directory);
     }
 
-    /// Gives an entry a name that is free. The parent must exist.
+    /// Adds an entry under an unused name. The parent directory must exist.
     pub fn link(&mut self, path: &str, entry: Entry, now: Time) -> Result<(), DiskError> {
         let (parent, name) = split(path).ok_or(DiskError::NotFound)?;
         let parent = self.directory(parent)?;
@@ -112,7 +112,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Creates a directory under a name that is free.
+    /// Creates a directory under an unused name.
     pub fn create_directory(&mut self, path: &str, now: Time) -> Result<(), DiskError> {
         let number = self.directories.len() as u32;
         self.link(path, Entry::Directory(number), now)?;
@@ -120,7 +120,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Takes a name away; returns what it stood for.
+    /// Removes a name and returns the entry that it referred to.
     pub fn unlink(&mut self, path: &str, now: Time) -> Result<Entry, DiskError> {
         let entry = self.resolve(path).ok_or(DiskError::NotFound)?;
         let (parent, name) = split(path).ok_or(DiskError::NotFound)?;
@@ -129,7 +129,7 @@ impl Tree {
         Ok(entry)
     }
 
-    /// Gives an entry another name, in place of a file of that name.
+    /// Renames an entry, replacing any file with the new name.
     pub fn rename(&mut self, from: &str, to: &str, now: Time) -> Result<(), DiskError> {
         let (old_parent, old_name) = split(from).ok_or(DiskError::NotFound)?;
         let (new_parent, new_name) = split(to).ok_or(DiskError::NotFound)?;
@@ -146,7 +146,7 @@ impl Tree {
         Ok(())
     }
 
-    /// The names in a directory, sorted.
+    /// Returns the names in a directory, sorted.
     pub fn list(&self, path: &str) -> Result<Vec<String>, DiskError> {
         let number = self.directory(path)?;
         let entries = self.directories[number as usize].live.iter();
@@ -162,7 +162,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Whether any operation is pending.
+    /// Returns whether any operation is not durable yet.
     pub fn has_pending(&self) -> bool {
         !self.changed.is_empty()
     }
@@ -174,7 +174,7 @@ impl Tree {
         }
     }
 
-    /// Makes durable what comes before this number in the journal.
+    /// Makes the operations with a journal number below `operation` durable.
     pub fn flush_before(&mut self, operation: u64) {
         for number in self.changed.clone() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);
@@ -201,7 +201,7 @@ impl Tree {
         }
     }
 
-    /// A name vanishes for good, from the live and from the durable entries. False if there was none.
+    /// Removes a file from both the live and the durable entries. Returns false if there is no such file.
     pub fn lose(&mut self, path: &str) -> bool {
         let Some(Entry::File(_)) = self.resolve(path) else { return false };
         let Some((parent, name)) = split(path) else { return false };
@@ -218,14 +218,14 @@ impl Tree {
         true
     }
 
-    /// The numbers of all pending operations, and their times.
+    /// Returns the journal number and time of every pending operation.
     pub fn pending(&self) -> impl Iterator<Item = (u64, Time)> {
         let directories = self.changed.iter().map(|number| &self.directories[*number as usize]);
         directories.flat_map(|directory| directory.pending.iter().map(|(number, at, _)| (*number, *at)))
     }
 
-    /// The power is gone: in every directory with pending operations, `survives` says of each, given its place among
-    /// them, how many there are, and its number in the journal, whether it reached the disk.
+    /// Simulates a power failure. `survives` decides whether each pending operation reached the disk. Its arguments are
+    /// the operation's index in its directory, that directory's number of pending operations, and the journal number.
     pub fn lose_power(&mut self, mut survives: impl FnMut(usize, usize, u64) -> bool) {
         while let Some(number) = self.changed.pop_first() {
             let directory = Arc::make_mut(&mut self.directories[number as usize]);
@@ -240,7 +240,7 @@ impl Tree {
         }
     }
 
-    /// For each of so many slots, whether its file has a name, live or durable or on the way.
+    /// Returns for each of `slots` file slots whether the file has a live, durable or pending name.
     pub fn named_files(&self, slots: usize) -> Vec<bool> {
         let mut files = vec![false; slots];
         let mut seen = vec![false; self.directories.len()];
@@ -265,7 +265,7 @@ impl Tree {
         files
     }
 
-    /// The live files below a directory, with their paths, sorted by path.
+    /// Returns the path and slot of every live file, sorted by path.
     pub fn files(&self) -> Vec<(String, u32)> {
         let mut found = Vec::new();
         self.collect("", 0, &mut found);
@@ -273,7 +273,7 @@ impl Tree {
         found
     }
 
-    /// The slots of the live files below a directory.
+    /// Returns the slots of the live files below a directory.
     pub fn files_below(&self, path: &str) -> Vec<u32> {
         let mut found = Vec::new();
         if let Ok(number) = self.directory(path) {

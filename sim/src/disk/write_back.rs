@@ -1,39 +1,39 @@
-//! When the operating system writes back by itself what a process has written and not flushed.
+//! Models when the operating system writes back data that a process has written but not flushed.
 //!
-//! As Linux does: every 5 s (`vm.dirty_writeback_centisecs`) somebody looks, and what has been dirty for 30 s
-//! (`vm.dirty_expire_centisecs`) is written back, a file as a whole, with what came to it later. So no power failure takes more
-//! than the last 35 s, and of a log that is written to all the time it takes between nothing and 35 s.
+//! As in Linux, a check runs every 5 s (`vm.dirty_writeback_centisecs`) and writes back each file that has been dirty
+//! for 30 s (`vm.dirty_expire_centisecs`), including later writes to it. A power failure therefore loses at most the
+//! last 35 s. A log that is written continuously loses between 0 and 35 s.
 //!
-//! Nothing happens at these moments. A file remembers since when it is dirty; whoever is about to change it, or pulls the
-//! plug, asks whether it has been written back meanwhile ([`WriteBack::is_over`]). What was changed after that moment does not
-//! exist then: it would have asked before.
+//! The checks are not simulated as events. A file records when it became dirty. Before a change or a power failure, the
+//! disk computes whether the file has been written back since ([`WriteBack::is_over`]). The file cannot contain changes
+//! from after that write-back, because each change makes the same test first.
 //!
-//! Left out: memory pressure (`vm.dirty_ratio`), disks that fail meanwhile, and the journal's own interval, which is shorter on ext4: names and lengths are
-//! taken to be as late as bytes.
+//! Left out: memory pressure (`vm.dirty_ratio`), disks that fail in the meantime, and the journal's own commit
+//! interval, which is shorter on ext4. Names and lengths are written back as late as data.
 
 pub use crate::world::spec::EXPIRES_AFTER;
 
 use kafka::time::{Micros, Time};
 
-/// How often somebody looks.
+/// The interval at which the operating system checks for data to write back.
 pub const LOOKS_EVERY: Micros = Micros::from_millis(5_000);
 
-/// A machine's clock, and what its operating system does by it.
+/// A machine's current time and its write-back schedule.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct WriteBack {
-    /// Now.
+    /// The current virtual time.
     pub now: Time,
-    /// How long something is dirty before it is written back; `None` is for ever.
+    /// How long data stays dirty before it is written back. `None` disables write-back.
     pub after: Option<Micros>,
-    /// One of the moments at which somebody looks.
+    /// The time of any one write-back check, which sets the phase of all checks.
     pub a_look: Time,
 }
 
 impl WriteBack {
-    /// Whether what is dirty since then has been written back.
+    /// Returns whether data that became dirty at `since` has been written back.
     #[inline]
     pub fn is_over(&self, since: Time) -> bool {
-        // The first look at which it is old enough.
+        // The write-back happens at the first check at which the data is old enough.
         let written = |old: Time| (old - Micros(1)).next_in_step(self.a_look, LOOKS_EVERY);
         let old = self.after.map(|after| since + after);
         old.is_some_and(|old| old <= self.now && written(old) <= self.now)
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_written_back_at_the_first_look_at_which_it_is_old_enough() {
+    fn data_is_written_back_at_the_first_check_after_it_expires() {
         let second = |seconds: u64| Time(seconds * 1_000_000);
         let first = |since: Time, a_look: Time| {
             let is_over = |now: &u64| {

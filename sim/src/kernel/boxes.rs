@@ -1,9 +1,10 @@
-//! Boxes of messages that have arrived, for those that are sent next: a box that was just read is still in the processor's cache.
+//! A pool that reuses the boxes of delivered messages for new messages. A box that was just read is still in the CPU
+//! cache.
 
-/// So many are kept: about as many as a step sends.
+/// The maximum number of spare boxes: about as many messages as one step sends.
 const KEPT: usize = 8;
 
-/// Boxes that hold nothing of interest.
+/// A pool of spare boxes. Their contents are placeholders.
 pub(crate) struct Boxes<T>(Vec<Box<T>>);
 
 impl<T> Default for Boxes<T> {
@@ -12,7 +13,7 @@ impl<T> Default for Boxes<T> {
     }
 }
 
-// They are no state: a fork begins without any.
+// Spare boxes are not simulation state, so a fork starts with an empty pool.
 impl<T> Clone for Boxes<T> {
     fn clone(&self) -> Self {
         Boxes::default()
@@ -20,7 +21,7 @@ impl<T> Clone for Boxes<T> {
 }
 
 impl<T> Boxes<T> {
-    /// Puts a message into one.
+    /// Boxes a message, reusing a spare box if there is one.
     #[inline]
     pub fn pack(&mut self, message: T) -> Box<T> {
         match self.0.pop() {
@@ -32,7 +33,7 @@ impl<T> Boxes<T> {
         }
     }
 
-    /// Takes a message out, and keeps its box with `nothing` in it.
+    /// Takes the message out of a box, and returns the box to the pool with the placeholder `nothing` in it.
     #[inline]
     pub fn unpack(&mut self, mut full: Box<T>, nothing: T) -> T {
         let message = std::mem::replace(&mut *full, nothing);

@@ -1,7 +1,7 @@
-//! Commands given ahead of time: what a workload is made of.
+//! Commands that are scheduled in advance, such as the sends of a workload.
 //!
-//! A workload may be tens of thousands of commands, and a fork of the world must not copy them. So they stand beside
-//! the event queue, sorted, behind an `Arc`: a world moves its own cursor through a list that all forks share.
+//! A workload can have tens of thousands of commands, which a fork of the world must not copy. They are therefore kept
+//! outside the event queue, in a sorted list that all forks share through an `Arc`. Each world has its own cursor.
 
 use crate::kernel::queue::Key;
 use kafka::command::Command;
@@ -12,9 +12,9 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub struct Calendar {
     entries: Arc<Vec<Entry>>,
-    /// How many of them are past.
+    /// The cursor: the number of entries that have been taken.
     done: usize,
-    /// The key of the first that is not.
+    /// The key of the entry at the cursor, if there is one.
     next: Option<Key>,
 }
 
@@ -26,7 +26,7 @@ struct Entry {
 }
 
 impl Calendar {
-    /// Adds a command. Adding in order of time costs least.
+    /// Adds a command. Adding commands in time order is cheapest.
     pub fn add(&mut self, key: Key, node: NodeId, command: Command) {
         let entries = Arc::make_mut(&mut self.entries);
         if self.done == entries.len() {
@@ -49,7 +49,7 @@ impl Calendar {
         self.next.unwrap_or(Key::NEVER)
     }
 
-    /// Takes the next command: moved out if no fork can see it, else copied.
+    /// Takes the next command. The command is cloned if a fork shares the list, and moved otherwise.
     pub fn pop(&mut self) -> Option<(NodeId, Command)> {
         self.next?;
         let taken = match Arc::get_mut(&mut self.entries) {
@@ -64,7 +64,7 @@ impl Calendar {
         };
         self.done += 1;
         self.next = self.entries.get(self.done).map(|entry| entry.key);
-        Some((taken.0, taken.1.expect("a command ahead of the cursor is still there")))
+        Some((taken.0, taken.1.expect("entries at or after the cursor still have their command")))
     }
 }
 

@@ -1,20 +1,20 @@
-//! How often each part of a world has changed. Whoever looks at some parts only need not look again until one of them has.
+//! Change counters for the parts of a world. An observer can skip its check until a part that it reads has changed.
 
 use crate::world::facts::Observed;
 use kafka::command::Delivery;
 
-/// Counts of events that have changed something.
+/// The number of events that changed each part of the world.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct Changes {
-    /// Who is what: a process's life or office, a replica's role, epoch or ISR, any znode.
+    /// Changes to a process's status or role, to a replica's role, epoch or ISR, or to any znode.
     pub roles: u64,
-    /// Anything of a replica.
+    /// Changes to any state of a replica.
     logs: u64,
-    /// What applications were told of their sends.
+    /// Send results (acknowledged or failed) that were reported to applications.
     answers: u64,
 }
 
-/// What somebody looks at beside roles.
+/// The parts of the world that an observer reads in addition to roles.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct LooksAt {
     pub logs: bool,
@@ -31,7 +31,7 @@ impl LooksAt {
 }
 
 impl Changes {
-    /// After an event. `has_turned`: whether a replica may have another role, epoch or ISR.
+    /// Counts the changes of one event. `has_turned` is true if a replica's role, epoch or ISR may have changed.
     #[inline]
     pub fn count(&mut self, observed: &Observed<'_>, has_turned: bool) {
         self.roles += u64::from(has_turned || !observed.lives.is_empty());
@@ -41,7 +41,7 @@ impl Changes {
         }
     }
 
-    /// A number that grows whenever one of these parts changes.
+    /// Returns a number that increases whenever one of the parts in `looks_at` changes.
     #[inline]
     pub fn of(&self, looks_at: LooksAt) -> u64 {
         self.roles + self.logs * u64::from(looks_at.logs) + self.answers * u64::from(looks_at.answers)

@@ -1,11 +1,12 @@
-//! A machine's wall clock: true time plus an error that steps and drifts. Its monotonic clock is virtual time itself.
+//! A machine's wall clock: virtual time plus an error that can jump and drift. The monotonic clock is virtual time
+//! itself.
 
 use kafka::time::{Time, Timestamp};
 
-/// A wall clock.
+/// The wall clock of one machine.
 #[derive(Clone, Debug)]
 pub struct WallClock {
-    /// Its reading, in microseconds since 1970, at `since`.
+    /// The clock's reading at the time `since`, in microseconds since 1970.
     base: i64,
     since: Time,
     parts_per_million: i64,
@@ -14,31 +15,31 @@ pub struct WallClock {
 const MILLION: i64 = 1_000_000;
 
 impl WallClock {
-    /// A clock that is right.
+    /// Creates an accurate clock that reads `epoch_millis` at virtual time zero.
     pub fn new(epoch_millis: i64) -> WallClock {
         WallClock { base: epoch_millis.saturating_mul(1000), since: Time::ZERO, parts_per_million: 0 }
     }
 
-    /// What it shows.
+    /// Returns the clock's reading at the virtual time `now`.
     #[inline]
     pub fn read(&self, now: Time) -> Timestamp {
         Timestamp(self.micros(now).div_euclid(1000))
     }
 
-    /// It jumps.
+    /// Makes the clock jump by `millis`, forwards or backwards.
     pub fn step(&mut self, now: Time, millis: i64) {
         self.base = self.micros(now).saturating_add(millis.saturating_mul(1000));
         self.since = now;
     }
 
-    /// From now on it runs this much too fast. It cannot run backwards.
+    /// Makes the clock run fast by `parts_per_million` (slow if negative) from `now` on. It never runs backwards.
     pub fn skew(&mut self, now: Time, parts_per_million: i64) {
         self.base = self.micros(now);
         self.since = now;
         self.parts_per_million = parts_per_million.clamp(-MILLION, MILLION * MILLION);
     }
 
-    /// How much too fast it runs, in parts per million.
+    /// Returns the clock's drift in parts per million. A positive value means that it runs fast.
     pub fn skewed_by(&self) -> i64 {
         self.parts_per_million
     }
@@ -60,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_steps_and_drifts_from_where_it_is() {
+    fn steps_and_drift_start_from_the_current_reading() {
         let mut clock = WallClock::new(1_000_000);
         assert_eq!(clock.read(Time(2_500)), Timestamp(1_000_002));
         clock.step(Time(10_000), -4);
@@ -68,8 +69,8 @@ mod tests {
         clock.skew(Time(10_000), 500_000);
         assert_eq!(clock.read(Time(12_000)), Timestamp(1_000_009));
         clock.skew(Time(12_000), -1_000_000);
-        assert_eq!(clock.read(Time(99_000)), Timestamp(1_000_009), "it stands still");
+        assert_eq!(clock.read(Time(99_000)), Timestamp(1_000_009), "the clock is stopped");
         clock.skew(Time(99_000), -9_000_000);
-        assert_eq!(clock.read(Time(199_000)), Timestamp(1_000_009), "and never runs backwards");
+        assert_eq!(clock.read(Time(199_000)), Timestamp(1_000_009), "the clock never runs backwards");
     }
 }

@@ -1,4 +1,4 @@
-//! What a step wanted done: carried out in order, and what the recorder is told of it.
+//! Applies the effects of a step in order, and reports them to the recorder.
 
 use super::probe::Chore;
 use super::{Kernel, Pending};
@@ -20,10 +20,11 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Effect, ExitReason, ReplyTo};
 use kafka::time::{Micros, Time};
 
-/// How long a node's attempt to connect waits for an answer, unless the node gives up by itself.
+/// Returns how long a node's connection attempt waits for a response, unless the node cancels it earlier.
 ///
-/// Which of `bootstrap.servers` a client tries first is a draw that no scenario can steer. If a client before 2.7 lost two minutes by
-/// it, as Kafka's does, a scenario whose client begins while a broker is away would end by its seed, and not by its steps.
+/// A client picks its first `bootstrap.servers` entry at random, and a scenario cannot control that choice. In Kafka
+/// before 2.7, picking an unreachable broker costs two minutes. Bootstrapping uses the short timeout instead, because
+/// the result of a scenario that starts a client while a broker is down would otherwise depend on the seed.
 fn connect_timeout(slot: &NodeSlot) -> Micros {
     let is_bootstrapping = match &*slot.process {
         Process::Producer(producer) => producer.is_bootstrapping(),
@@ -37,9 +38,9 @@ fn connect_timeout(slot: &NodeSlot) -> Micros {
 }
 
 impl World {
-    /// Carries out one effect of event `id`; what it sends leaves at `leaves`.
+    /// Applies one effect of the event `id`. Any message that it sends leaves at the time `leaves`.
     #[inline]
-    pub(super) fn carry_out(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
+    pub(super) fn apply_effect(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         match effect {
             Effect::Send { .. } => self.send(node, id, leaves, effect),
@@ -47,7 +48,7 @@ impl World {
             Effect::Connect { to, channel } => {
                 assert!(
                     usize::from(to.0) < self.nodes.slots.len(),
-                    "{node} connects to {to}, which is nowhere"
+                    "{node} connects to {to}, which does not exist"
                 );
                 let connection = network.connect(scheduler, node, to, channel, leaves);
                 let gives_up = leaves + connect_timeout(self.nodes.slot(node));
@@ -55,7 +56,7 @@ impl World {
             }
             Effect::Disconnect { to, channel } => {
                 if let Some(connection) = network.disconnect(scheduler, node, to, channel, leaves) {
-                    self.own_inbox(node, id, leaves, Work::Lost(connection));
+                    self.push_to_inbox(node, id, leaves, Work::Lost(connection));
                 }
             }
             Effect::HangUp { connection } => network.hang_up(scheduler, node, connection, leaves),
@@ -81,7 +82,7 @@ impl World {
     #[inline]
     fn send(&mut self, node: NodeId, id: EventId, leaves: Time, effect: Effect) {
         let Effect::Send { to, channel, call, version, expects_answer, request } = effect else {
-            unreachable!("the caller looked");
+            unreachable!("the caller passes only Effect::Send");
         };
         let request = self.kernel.scratch.requests.pack(request);
         if let Request::Produce(produce) = &*request
@@ -93,7 +94,7 @@ impl World {
         let Some((connection, alive)) = network.call(node, to, channel, expects_answer.then_some(call))
         else {
             if expects_answer {
-                self.own_inbox(node, id, leaves, Work::NotSent(call));
+                self.push_to_inbox(node, id, leaves, Work::NotSent(call));
             }
             return;
         };
@@ -103,7 +104,7 @@ impl World {
             Verdict::Lose
         };
         if self.is_watched() {
-            for event in fates(verdict) {
+            for event in send_events(verdict) {
                 let fact = Fact::Request { to, channel, version, request: &request, event };
                 self.record(id, node, fact);
             }
@@ -117,11 +118,16 @@ impl World {
         let network = &mut self.kernel.network;
         let Replied::Sent(serving) = network.reply(node, to) else { return };
         if serving.expects_answer {
-            assert!(response.api().is_some(), "{node} answers nothing to {to:?}, which wants an answer");
-            let (opener, channel) = network.as_accepted(to.connection).expect("it was just served");
+            assert!(
+                response.api().is_some(),
+                "{node} sends an empty response to {to:?}, which expects a response"
+            );
+            let (opener, channel) = network
+                .as_accepted(to.connection)
+                .expect("the connection is open, because its request was just served");
             let verdict = network.rules.judge(response.api(), channel, Side::Response, opener, node);
             if self.is_watched() {
-                for event in fates(verdict) {
+                for event in send_events(verdict) {
                     let fact = Fact::Response { to: opener, response: &response, event };
                     self.record(id, node, fact);
                 }
@@ -132,7 +138,7 @@ impl World {
             network.transmit(scheduler, to.connection, Direction::Backward, packet, leaves, verdict);
         }
         if let Some((cause, work)) = self.kernel.network.next_waiting(to.connection) {
-            self.own_inbox(node, cause, leaves, work);
+            self.push_to_inbox(node, cause, leaves, work);
         }
     }
 
@@ -158,12 +164,12 @@ impl World {
         self.kernel.scratch.deliveries.push((node, delivery));
     }
 
-    /// Something that a step itself brought about waits for the same node.
-    fn own_inbox(&mut self, node: NodeId, cause: EventId, at: Time, work: Work) {
+    /// Adds work that a node's own step produced to that node's inbox.
+    fn push_to_inbox(&mut self, node: NodeId, cause: EventId, at: Time, work: Work) {
         self.kernel.machines[usize::from(node.0)].inbox.push_back(Item { at, cause, work });
     }
 
-    /// A process ends: its memory goes, its connections break. A machine that lost power says nothing to its peers.
+    /// Ends a process: discards its memory and breaks its connections. After a power loss its peers are not notified.
     pub(crate) fn end_process(
         &mut self,
         node: NodeId,
@@ -187,7 +193,7 @@ impl World {
         self.life_event(id, node, how, exit);
     }
 
-    /// Tells checkers and recorder what became of a process or its machine.
+    /// Reports a lifecycle event of a process or its machine to the checkers and the recorder.
     pub(crate) fn life_event(&mut self, id: EventId, node: NodeId, how: LifeEvent, exit: Option<ExitReason>) {
         self.kernel.scratch.lives.push((node, how));
         if self.is_watched() {
@@ -195,7 +201,8 @@ impl World {
         }
     }
 
-    /// Tells recorder and metrics a fact about the event that is acted on now. Not in line: mostly nobody records.
+    /// Reports a fact about the current event to the recorder and the metrics. Not inlined, because most runs do not
+    /// record.
     #[cold]
     #[inline(never)]
     pub(crate) fn record(&mut self, id: EventId, node: NodeId, fact: Fact<'_>) {
@@ -212,7 +219,7 @@ impl World {
         self.kernel.turns_to(Chore::Kernel);
     }
 
-    /// Tells the recorder what became of a packet, if it is a message.
+    /// Reports the outcome of a packet to the recorder, if the packet is a request or a response.
     pub(crate) fn record_packet(
         &mut self,
         id: ConnectionId,
@@ -226,7 +233,7 @@ impl World {
         let Some(connection) = self.kernel.network.connections.get(id) else { return };
         let ((from, to), channel) = (connection.ends(direction), connection.channel);
         if let Some(fact) = packet_fact(packet, to, channel, event) {
-            // No event: nobody acts on it. It stands with the one that sent it.
+            // No process handles the packet, so it has no event of its own. Attach it to the event that sent it.
             let sent_by = self.kernel.scheduler.cause;
             let last = EventId(self.kernel.events.saturating_sub(1));
             if let Some(moments) = &mut self.moments {
@@ -240,7 +247,7 @@ impl World {
     }
 }
 
-/// The fact about a packet that is a message.
+/// Returns the fact to record for a request or response packet, or `None` for any other packet.
 pub(crate) fn packet_fact(
     packet: &Packet,
     to: NodeId,
@@ -256,8 +263,8 @@ pub(crate) fn packet_fact(
     }
 }
 
-/// What the recorder is told when a message is sent.
-fn fates(verdict: Verdict) -> impl Iterator<Item = MessageEvent> {
+/// Returns the events to record when a message is sent: `Sent`, then `Held` or `Lost` if the verdict says so.
+fn send_events(verdict: Verdict) -> impl Iterator<Item = MessageEvent> {
     let second = match verdict {
         Verdict::Send | Verdict::Late(_) => None,
         Verdict::Hold(_) => Some(MessageEvent::Held),

@@ -1,8 +1,9 @@
-//! How messages, commands and events are written down for the hash: little-endian, every field that matters, in a fixed
-//! order. A record batch counts by its header and CRC. One file, so that a new field is added in one place.
+//! Encodes messages, commands and events for the run hash: every relevant field, little-endian, in a fixed order. A
+//! record batch is represented by its header and CRC. All encodings are in this module, so that a new field is added in
+//! one place.
 //!
-//! Lists carry their length and options a mark, so that no two messages run into the same bytes. Small fields share a
-//! word. The numbers of variants are given here and not by the compiler.
+//! Lists are prefixed with their length and options with a tag, so that no two messages have the same encoding. Small
+//! fields share a word. Variant numbers are assigned here, not by the compiler.
 
 mod commands;
 mod groups;
@@ -25,39 +26,39 @@ use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::Channel;
 use kafka::time::Time;
 
-/// What kind of event: the first byte of each.
+/// The kind of an event, which is hashed in the event's header.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum EventKind {
     /// A process started.
     Start = 1,
-    /// A wake that was due, with the number of turns it stands for.
+    /// A process's deadline passed. The detail is the number of busy-loop iterations that the event represents.
     Wake = 2,
-    /// A command.
+    /// A process received a command.
     Command = 3,
-    /// A request.
+    /// A process received a request.
     Request = 4,
-    /// A response.
+    /// A process received a response.
     Response = 5,
-    /// A call without an answer.
+    /// A call failed without a response.
     NoAnswer = 6,
     /// A channel was connected.
     Connected = 7,
     /// A channel could not be connected.
     ConnectFailed = 8,
-    /// A channel is gone.
+    /// A channel was disconnected.
     ChannelLost = 9,
-    /// A watch event.
+    /// A process received a ZooKeeper watch event.
     Pushed = 10,
-    /// A connection of a peer is gone.
+    /// A connection that a peer had opened was closed.
     PeerGone = 11,
-    /// A machine answered a SYN.
+    /// A machine handled a TCP control packet, such as a SYN, without its process.
     Handshake = 12,
-    /// A fault; which one follows.
+    /// A fault was injected. The kind of fault is hashed next.
     Fault = 13,
 }
 
-/// The head of an event: kind, node, time and a number that depends on the kind.
+/// Hashes an event's header: its kind, node and time, and a `detail` whose meaning depends on the kind.
 #[inline]
 pub fn event(hash: &mut RunningHash, kind: EventKind, node: NodeId, at: Time, detail: u32) {
     if hash.is_mute() {
@@ -66,7 +67,7 @@ pub fn event(hash: &mut RunningHash, kind: EventKind, node: NodeId, at: Time, de
     hash.put_all([at.0, kind as u64 | u64::from(node.0) << 8 | u64::from(detail) << 32]);
 }
 
-/// A channel between two nodes, seen from one.
+/// Hashes a channel and the peer at its other end.
 #[inline]
 pub fn channel(hash: &mut RunningHash, peer: NodeId, channel: Channel) {
     let (kind, number) = match channel {
@@ -85,7 +86,7 @@ pub fn channel(hash: &mut RunningHash, peer: NodeId, channel: Channel) {
     hash.put(kind | u64::from(number) << 8 | u64::from(peer.0) << 16);
 }
 
-/// A request.
+/// Hashes a request.
 pub fn request(hash: &mut RunningHash, request: &Request) {
     if hash.is_mute() {
         return;
@@ -98,7 +99,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
                 Acks::All => 2,
             };
             let in_transaction = u8::from(produce.transactional_id.is_some()) << 2;
-            of_api(hash, ApiKey::Produce, acks | in_transaction, produce.partitions.len());
+            api_header(hash, ApiKey::Produce, acks | in_transaction, produce.partitions.len());
             hash.put(produce.timeout.0);
             produce.transactional_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
             for (partition, records) in &produce.partitions {
@@ -112,14 +113,14 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::Fetch(fetch) => {
             let committed = u8::from(fetch.isolation == IsolationLevel::ReadCommitted) << 2;
             let flags = u8::from(fetch.rack.is_some()) | u8::from(fetch.session.is_some()) << 1 | committed;
-            of_api(hash, ApiKey::Fetch, flags, fetch.partitions.len());
+            api_header(hash, ApiKey::Fetch, flags, fetch.partitions.len());
             let bounds = u64::from(fetch.min_bytes) | u64::from(fetch.max_bytes) << 32;
             hash.put_all([fetch.max_wait.0, bounds, fetch.replica.0 as u64]);
             fetch.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
             fetch.replica_epoch.iter().for_each(|epoch| hash.put(epoch.0 as u64));
-            // Of voters that can change.
+            // The directory id is non-zero only in a quorum with dynamic voters.
             if let Some(directory) = fetch.directory.filter(|directory| directory.0 != 0) {
-                wide(hash, directory.0);
+                put_u128(hash, directory.0);
             }
             if let Some(session) = fetch.session {
                 hash.put_two(session.session, session.epoch);
@@ -138,7 +139,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         }
         Request::ListOffsets(list) => {
             let committed = u8::from(list.isolation == IsolationLevel::ReadCommitted);
-            of_api(hash, ApiKey::ListOffsets, committed, list.partitions.len());
+            api_header(hash, ApiKey::ListOffsets, committed, list.partitions.len());
             hash.put(list.replica.0 as u64);
             for (partition, query, current) in &list.partitions {
                 topic_partition(hash, *partition);
@@ -152,18 +153,18 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         }
         Request::Metadata(metadata) => {
             let topics = metadata.topics.as_deref();
-            of_api(hash, ApiKey::Metadata, u8::from(topics.is_some()), topics.map_or(0, <[_]>::len));
+            api_header(hash, ApiKey::Metadata, u8::from(topics.is_some()), topics.map_or(0, <[_]>::len));
             topics.into_iter().flatten().for_each(|name| topic(hash, *name));
         }
         Request::LeaderAndIsr(control) => {
-            of_api(hash, ApiKey::LeaderAndIsr, 0, control.partitions.len());
+            api_header(hash, ApiKey::LeaderAndIsr, 0, control.partitions.len());
             hash.put_two(control.controller.0, control.controller_epoch.0);
             option(hash, control.broker_epoch.map(|epoch| epoch.0));
             control.partitions.iter().for_each(|partition| leadership(hash, partition));
             addresses(hash, &control.live_leaders);
         }
         Request::StopReplica(control) => {
-            of_api(hash, ApiKey::StopReplica, 0, control.partitions.len());
+            api_header(hash, ApiKey::StopReplica, 0, control.partitions.len());
             hash.put_two(control.controller.0, control.controller_epoch.0);
             option(hash, control.broker_epoch.map(|epoch| epoch.0));
             for partition in &control.partitions {
@@ -172,7 +173,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::UpdateMetadata(control) => {
-            of_api(hash, ApiKey::UpdateMetadata, 0, control.partitions.len());
+            api_header(hash, ApiKey::UpdateMetadata, 0, control.partitions.len());
             hash.put_two(control.controller.0, control.controller_epoch.0);
             option(hash, control.broker_epoch.map(|epoch| epoch.0));
             control.partitions.iter().for_each(|partition| leadership(hash, partition));
@@ -183,7 +184,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::ControlledShutdown(shutdown) => {
-            of_api(hash, ApiKey::ControlledShutdown, 0, 0);
+            api_header(hash, ApiKey::ControlledShutdown, 0, 0);
             hash.put(shutdown.broker.0 as u64);
             option(hash, shutdown.broker_epoch.map(|epoch| epoch.0));
         }
@@ -201,10 +202,10 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::WriteTxnMarkers(request) => transactions::markers(hash, request),
         Request::TxnOffsetCommit(request) => transactions::commit_offsets(hash, request),
         Request::DescribeProducers(request) => transactions::describe(hash, request),
-        Request::ListTransactions(_) => of_api(hash, ApiKey::ListTransactions, 0, 0),
+        Request::ListTransactions(_) => api_header(hash, ApiKey::ListTransactions, 0, 0),
         Request::DescribeTransactions(request) => transactions::describe_id(hash, &request.transactional_id),
         Request::OffsetsForLeaderEpoch(asked) => {
-            of_api(hash, ApiKey::OffsetsForLeaderEpoch, 0, asked.partitions.len());
+            api_header(hash, ApiKey::OffsetsForLeaderEpoch, 0, asked.partitions.len());
             hash.put(asked.replica.0 as u64);
             for question in &asked.partitions {
                 topic_partition(hash, question.partition);
@@ -212,7 +213,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             }
         }
         Request::DeleteRecords(delete) => {
-            of_api(hash, ApiKey::DeleteRecords, 0, delete.partitions.len());
+            api_header(hash, ApiKey::DeleteRecords, 0, delete.partitions.len());
             hash.put(delete.timeout.0);
             for (partition, before) in &delete.partitions {
                 topic_partition(hash, *partition);
@@ -225,27 +226,27 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::AllocateProducerIds(request) => quorum::producer_ids(hash, request),
         Request::AssignReplicasToDirs(request) => quorum::directories(hash, request),
         Request::CreateTopics(request) => {
-            of_api(hash, ApiKey::CreateTopics, 0, request.settings.len());
+            api_header(hash, ApiKey::CreateTopics, 0, request.settings.len());
             commands::new_topic(hash, request.topic, &request.placement, &request.settings);
         }
         Request::DeleteTopics(request) => {
-            of_api(hash, ApiKey::DeleteTopics, 0, 0);
+            api_header(hash, ApiKey::DeleteTopics, 0, 0);
             topic(hash, request.topic);
         }
         Request::CreatePartitions(request) => quorum::create_partitions(hash, request),
         Request::IncrementalAlterConfigs(request) => quorum::alter_configs(hash, request),
         Request::ElectLeaders(request) => quorum::elect_leaders(hash, request),
-        Request::AddRaftVoter(request) => quorum::new_voter(hash, request),
-        Request::RemoveRaftVoter(request) => quorum::no_voter(hash, request),
-        Request::UpdateFeatures(request) => quorum::new_level(hash, request),
+        Request::AddRaftVoter(request) => quorum::add_voter(hash, request),
+        Request::RemoveRaftVoter(request) => quorum::remove_voter(hash, request),
+        Request::UpdateFeatures(request) => quorum::update_features(hash, request),
         Request::AlterPartitionReassignments(request) => quorum::reassignments(hash, request),
-        Request::ListPartitionReassignments(_) => of_api(hash, ApiKey::ListPartitionReassignments, 0, 0),
+        Request::ListPartitionReassignments(_) => api_header(hash, ApiKey::ListPartitionReassignments, 0, 0),
         Request::Vote(request) => quorum::vote(hash, request),
         Request::BeginQuorumEpoch(request) => quorum::begin(hash, request),
         Request::EndQuorumEpoch(request) => quorum::end(hash, request),
         Request::FetchSnapshot(request) => quorum::fetch_snapshot(hash, request),
         Request::AlterPartition(alter) => {
-            of_api(hash, ApiKey::AlterPartition, 0, alter.partitions.len());
+            api_header(hash, ApiKey::AlterPartition, 0, alter.partitions.len());
             hash.put(alter.broker.0 as u64);
             hash.put(alter.broker_epoch.0 as u64);
             for change in &alter.partitions {
@@ -261,7 +262,7 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
     }
 }
 
-/// A response.
+/// Hashes a response.
 pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
@@ -269,7 +270,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
     match response {
         Response::None => head(hash, 255, 0, 0),
         Response::Produce(produce) => {
-            of_api(hash, ApiKey::Produce, 0, produce.partitions.len());
+            api_header(hash, ApiKey::Produce, 0, produce.partitions.len());
             for outcome in &produce.partitions {
                 topic_partition(hash, outcome.partition);
                 result(hash, &outcome.result, |hash, offset| hash.put(offset.0 as u64));
@@ -282,7 +283,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         }
         Response::Fetch(fetch) => {
             let in_session = fetch.session != FetchMetadata::NO_SESSION || fetch.error.is_some();
-            of_api(hash, ApiKey::Fetch, u8::from(in_session), fetch.partitions.len());
+            api_header(hash, ApiKey::Fetch, u8::from(in_session), fetch.partitions.len());
             if in_session {
                 hash.put_two(fetch.session, error(fetch.error));
             }
@@ -303,25 +304,25 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                 if let Some(id) = fetched.snapshot {
                     hash.put_all([id.epoch.0 as u64, id.offset.0 as u64]);
                 }
-                // For who reads committed records alone.
+                // The last stable offset and the aborted transactions are set only for `read_committed` consumers.
                 if let Some(stable) = fetched.last_stable_offset {
                     hash.put_all([stable.0 as u64, fetched.aborted.len() as u64]);
                     let aborted = fetched.aborted.iter();
                     aborted.for_each(|one| hash.put_all([one.producer_id as u64, one.first_offset.0 as u64]));
                 }
-                // Of the metadata log alone.
+                // The current leader is set only for the metadata log and for rejected consumer fetches (KIP-951).
                 if let Some(current) = fetched.current_leader {
                     hash.put_two(current.leader.map_or(NONE, |broker| broker.0), current.epoch.0);
                 }
                 fetched.records.iter().for_each(|batch| record_batch(hash, batch));
             }
-            // Rare: a consumer that is far behind.
+            // Partial batches are rare: they occur only for a consumer that lags far behind.
             if fetch.cut_off > 0 {
                 hash.put(fetch.cut_off);
             }
         }
         Response::ListOffsets(list) => {
-            of_api(hash, ApiKey::ListOffsets, 0, list.partitions.len());
+            api_header(hash, ApiKey::ListOffsets, 0, list.partitions.len());
             for (partition, listed) in &list.partitions {
                 topic_partition(hash, *partition);
                 result(hash, listed, |hash, listed| {
@@ -332,7 +333,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
             }
         }
         Response::Metadata(metadata) => {
-            of_api(hash, ApiKey::Metadata, 0, metadata.topics.len());
+            api_header(hash, ApiKey::Metadata, 0, metadata.topics.len());
             addresses(hash, &metadata.brokers);
             for (broker, rack) in &metadata.racks {
                 hash.put_named(rack.as_bytes(), broker.0);
@@ -354,46 +355,46 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                 });
             }
         }
-        Response::LeaderAndIsr(answer) => partition_errors(hash, 4, answer.error, &answer.partitions),
-        Response::StopReplica(answer) => partition_errors(hash, 5, answer.error, &answer.partitions),
-        Response::UpdateMetadata(answer) => {
-            of_api(hash, ApiKey::UpdateMetadata, 0, 0);
-            hash.put_two(error(answer.error), 0);
+        Response::LeaderAndIsr(response) => partition_errors(hash, 4, response.error, &response.partitions),
+        Response::StopReplica(response) => partition_errors(hash, 5, response.error, &response.partitions),
+        Response::UpdateMetadata(response) => {
+            api_header(hash, ApiKey::UpdateMetadata, 0, 0);
+            hash.put_two(error(response.error), 0);
         }
-        Response::ControlledShutdown(answer) => {
-            of_api(hash, ApiKey::ControlledShutdown, 0, answer.remaining.len());
-            hash.put_two(error(answer.error), 0);
-            answer.remaining.iter().for_each(|partition| topic_partition(hash, *partition));
+        Response::ControlledShutdown(response) => {
+            api_header(hash, ApiKey::ControlledShutdown, 0, response.remaining.len());
+            hash.put_two(error(response.error), 0);
+            response.remaining.iter().for_each(|partition| topic_partition(hash, *partition));
         }
-        Response::OffsetCommit(answer) => groups::offset_commit_answer(hash, answer),
-        Response::OffsetFetch(answer) => groups::offset_fetch_answer(hash, answer),
-        Response::FindCoordinator(answer) => groups::find_coordinator_answer(hash, answer),
-        Response::JoinGroup(answer) => groups::join_group_answer(hash, answer),
-        Response::Heartbeat(answer) => groups::heartbeat_answer(hash, answer),
-        Response::LeaveGroup(answer) => groups::leave_group_answer(hash, answer),
-        Response::SyncGroup(answer) => groups::sync_group_answer(hash, answer),
-        Response::InitProducerId(answer) => {
-            of_api(hash, ApiKey::InitProducerId, 0, 0);
-            result(hash, &answer.producer, |hash, (id, epoch)| hash.put_all([*id as u64, *epoch as u64]));
+        Response::OffsetCommit(response) => groups::offset_commit_response(hash, response),
+        Response::OffsetFetch(response) => groups::offset_fetch_response(hash, response),
+        Response::FindCoordinator(response) => groups::find_coordinator_response(hash, response),
+        Response::JoinGroup(response) => groups::join_group_response(hash, response),
+        Response::Heartbeat(response) => groups::heartbeat_response(hash, response),
+        Response::LeaveGroup(response) => groups::leave_group_response(hash, response),
+        Response::SyncGroup(response) => groups::sync_group_response(hash, response),
+        Response::InitProducerId(response) => {
+            api_header(hash, ApiKey::InitProducerId, 0, 0);
+            result(hash, &response.producer, |hash, (id, epoch)| hash.put_all([*id as u64, *epoch as u64]));
         }
-        Response::AddPartitionsToTxn(answer) => {
-            transactions::errors(hash, ApiKey::AddPartitionsToTxn, &answer.partitions);
+        Response::AddPartitionsToTxn(response) => {
+            transactions::errors(hash, ApiKey::AddPartitionsToTxn, &response.partitions);
         }
-        Response::AddOffsetsToTxn(answer) => {
-            of_api(hash, ApiKey::AddOffsetsToTxn, 0, 0);
-            hash.put_two(error(answer.error), 0);
+        Response::AddOffsetsToTxn(response) => {
+            api_header(hash, ApiKey::AddOffsetsToTxn, 0, 0);
+            hash.put_two(error(response.error), 0);
         }
-        Response::EndTxn(answer) => transactions::end_answer(hash, answer),
-        Response::WriteTxnMarkers(answer) => transactions::markers_answer(hash, answer),
-        Response::TxnOffsetCommit(answer) => {
-            transactions::errors(hash, ApiKey::TxnOffsetCommit, &answer.partitions);
+        Response::EndTxn(response) => transactions::end_response(hash, response),
+        Response::WriteTxnMarkers(response) => transactions::markers_response(hash, response),
+        Response::TxnOffsetCommit(response) => {
+            transactions::errors(hash, ApiKey::TxnOffsetCommit, &response.partitions);
         }
-        Response::DescribeProducers(answer) => transactions::described(hash, answer),
-        Response::ListTransactions(answer) => transactions::listed(hash, answer),
-        Response::DescribeTransactions(answer) => transactions::described_id(hash, answer),
-        Response::OffsetsForLeaderEpoch(answer) => {
-            of_api(hash, ApiKey::OffsetsForLeaderEpoch, 0, answer.partitions.len());
-            for (partition, end) in &answer.partitions {
+        Response::DescribeProducers(response) => transactions::described(hash, response),
+        Response::ListTransactions(response) => transactions::listed(hash, response),
+        Response::DescribeTransactions(response) => transactions::described_id(hash, response),
+        Response::OffsetsForLeaderEpoch(response) => {
+            api_header(hash, ApiKey::OffsetsForLeaderEpoch, 0, response.partitions.len());
+            for (partition, end) in &response.partitions {
                 topic_partition(hash, *partition);
                 result(hash, end, |hash, end| {
                     hash.put_two(epoch(end.leader_epoch), 0);
@@ -401,46 +402,50 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
                 });
             }
         }
-        Response::DeleteRecords(answer) => {
-            of_api(hash, ApiKey::DeleteRecords, 0, answer.partitions.len());
-            for (partition, low_watermark) in &answer.partitions {
+        Response::DeleteRecords(response) => {
+            api_header(hash, ApiKey::DeleteRecords, 0, response.partitions.len());
+            for (partition, low_watermark) in &response.partitions {
                 topic_partition(hash, *partition);
                 result(hash, low_watermark, |hash, offset| hash.put(offset.0 as u64));
             }
         }
-        Response::ControllerRegistration(answer) => quorum::controller_answer(hash, answer.error),
-        Response::BrokerRegistration(answer) => quorum::registered(hash, answer),
-        Response::BrokerHeartbeat(answer) => quorum::heartbeat_answer(hash, answer),
-        Response::AllocateProducerIds(answer) => quorum::block_of_ids(hash, answer),
-        Response::AssignReplicasToDirs(answer) => quorum::directories_answer(hash, answer),
-        Response::CreateTopics(answer) => quorum::outcome(hash, ApiKey::CreateTopics, &answer.outcome),
-        Response::DeleteTopics(answer) => quorum::outcome(hash, ApiKey::DeleteTopics, &answer.outcome),
-        Response::CreatePartitions(answer) => {
-            quorum::outcome(hash, ApiKey::CreatePartitions, &answer.outcome)
+        Response::ControllerRegistration(response) => quorum::controller_response(hash, response.error),
+        Response::BrokerRegistration(response) => quorum::registration_response(hash, response),
+        Response::BrokerHeartbeat(response) => quorum::heartbeat_response(hash, response),
+        Response::AllocateProducerIds(response) => quorum::producer_ids_response(hash, response),
+        Response::AssignReplicasToDirs(response) => quorum::directories_response(hash, response),
+        Response::CreateTopics(response) => quorum::outcome(hash, ApiKey::CreateTopics, &response.outcome),
+        Response::DeleteTopics(response) => quorum::outcome(hash, ApiKey::DeleteTopics, &response.outcome),
+        Response::CreatePartitions(response) => {
+            quorum::outcome(hash, ApiKey::CreatePartitions, &response.outcome)
         }
-        Response::IncrementalAlterConfigs(answer) => {
-            quorum::outcome(hash, ApiKey::IncrementalAlterConfigs, &answer.outcome)
+        Response::IncrementalAlterConfigs(response) => {
+            quorum::outcome(hash, ApiKey::IncrementalAlterConfigs, &response.outcome)
         }
-        Response::AddRaftVoter(answer) => quorum::outcome(hash, ApiKey::AddRaftVoter, &answer.outcome),
-        Response::RemoveRaftVoter(answer) => quorum::outcome(hash, ApiKey::RemoveRaftVoter, &answer.outcome),
-        Response::UpdateFeatures(answer) => quorum::outcome(hash, ApiKey::UpdateFeatures, &answer.outcome),
-        Response::ElectLeaders(answer) => quorum::outcome(hash, ApiKey::ElectLeaders, &answer.outcome),
-        Response::ListPartitionReassignments(answer) => quorum::moving(hash, answer),
-        Response::AlterPartitionReassignments(answer) => {
-            quorum::outcome(hash, ApiKey::AlterPartitionReassignments, &answer.outcome)
+        Response::AddRaftVoter(response) => quorum::outcome(hash, ApiKey::AddRaftVoter, &response.outcome),
+        Response::RemoveRaftVoter(response) => {
+            quorum::outcome(hash, ApiKey::RemoveRaftVoter, &response.outcome)
         }
-        Response::Vote(answer) => quorum::vote_answer(hash, answer),
-        Response::FetchSnapshot(answer) => quorum::snapshot_piece(hash, answer),
-        Response::BeginQuorumEpoch(answer) => {
-            quorum::heard(hash, true, answer.error, answer.leader, answer.epoch);
+        Response::UpdateFeatures(response) => {
+            quorum::outcome(hash, ApiKey::UpdateFeatures, &response.outcome)
         }
-        Response::EndQuorumEpoch(answer) => {
-            quorum::heard(hash, false, answer.error, answer.leader, answer.epoch);
+        Response::ElectLeaders(response) => quorum::outcome(hash, ApiKey::ElectLeaders, &response.outcome),
+        Response::ListPartitionReassignments(response) => quorum::list_reassignments_response(hash, response),
+        Response::AlterPartitionReassignments(response) => {
+            quorum::outcome(hash, ApiKey::AlterPartitionReassignments, &response.outcome)
         }
-        Response::AlterPartition(answer) => {
-            of_api(hash, ApiKey::AlterPartition, 0, answer.partitions.len());
-            hash.put_two(error(answer.error), 0);
-            for (partition, altered) in &answer.partitions {
+        Response::Vote(response) => quorum::vote_response(hash, response),
+        Response::FetchSnapshot(response) => quorum::fetch_snapshot_response(hash, response),
+        Response::BeginQuorumEpoch(response) => {
+            quorum::quorum_epoch_response(hash, true, response.error, response.leader, response.epoch);
+        }
+        Response::EndQuorumEpoch(response) => {
+            quorum::quorum_epoch_response(hash, false, response.error, response.leader, response.epoch);
+        }
+        Response::AlterPartition(response) => {
+            api_header(hash, ApiKey::AlterPartition, 0, response.partitions.len());
+            hash.put_two(error(response.error), 0);
+            for (partition, altered) in &response.partitions {
                 topic_partition(hash, *partition);
                 result(hash, altered, |hash, altered| {
                     hash.put_two(altered.leader.0, altered.leader_epoch.0);
@@ -455,7 +460,7 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
     }
 }
 
-/// A watch event.
+/// Hashes a ZooKeeper watch event.
 pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
     let kind = match event.kind {
         WatchKind::Created => 1,
@@ -467,7 +472,7 @@ pub fn watch_event(hash: &mut RunningHash, event: &WatchEvent) {
     hash.put_bytes(event.path.as_bytes());
 }
 
-/// "None" where a number of four bytes stands for an option; no id or epoch is that small.
+/// Encodes `None` in a four-byte field. No id or epoch has this value.
 const NONE: i32 = i32::MIN;
 
 /// Hashes a message that has no hand-written encoding by its `Debug` text, which has the API's name and every field and
@@ -478,9 +483,9 @@ fn by_debug_text(hash: &mut RunningHash, message: &dyn std::fmt::Debug) {
     hash.put_bytes(format!("{message:?}").as_bytes());
 }
 
-/// The head of a message: Kafka's number of the API.
+/// Hashes a message's header: Kafka's API key, flags and a list length.
 #[inline]
-fn of_api(hash: &mut RunningHash, api: ApiKey, flag: u8, length: usize) {
+fn api_header(hash: &mut RunningHash, api: ApiKey, flag: u8, length: usize) {
     head(hash, api.key() as u8, flag, length);
 }
 
@@ -506,14 +511,14 @@ fn option(hash: &mut RunningHash, value: Option<i64>) {
     }
 }
 
-/// A node, and an id of 128 bits that belongs to it.
+/// Hashes a node id together with a 128-bit id, such as the node's directory id or incarnation id.
 fn with_id(hash: &mut RunningHash, node: BrokerId, id: u128) {
-    // In one: where a block ends counts.
+    // Keep this a single call: the hash depends on where blocks end, and `put_all` never splits its words.
     hash.put_all([node.0 as u64, id as u64, (id >> 64) as u64]);
 }
 
-/// An id of 128 bits.
-fn wide(hash: &mut RunningHash, id: u128) {
+/// Hashes a 128-bit id.
+fn put_u128(hash: &mut RunningHash, id: u128) {
     hash.put_all([id as u64, (id >> 64) as u64]);
 }
 

@@ -1,16 +1,16 @@
-//! Randomness that is keyed by what it is about, never drawn in sequence.
+//! Keyed randomness: each random value is addressed by what it is for, and is never drawn from a shared sequence.
 //!
-//! ChaCha8 under the trial's seed is a table with an address for every draw there could be: 2^64 streams of 2^64
-//! blocks. A stream stands for a link, or for a node, its life and a purpose; the place in the stream is the send
-//! time, or the ordinal of the draw. So one message more or less moves no other draw, and a world that was forked draws
-//! what the original draws.
+//! ChaCha8, keyed with the trial's seed, is used as a random-access table of 2^64 streams of 2^64 blocks. A stream
+//! belongs to a link, or to a node, its incarnation and a purpose. The position in the stream is the send time or the
+//! number of the draw. An extra message therefore changes no other draw, and a forked world draws the same values as
+//! the original.
 //!
-//! A latency is asked for with every message. Its word is addressed by (link, stretch of 8 ms) and then mixed with
-//! the microsecond: the 16 neighbouring words of a block are kept in a small cache. The cache is no state: a clone begins with an
-//! empty one.
+//! Every message needs a latency. Its random word is addressed by the link and an 8 ms interval, and then mixed with
+//! the microsecond. A small cache keeps blocks of 16 neighbouring words. The cache is not simulation state: a clone
+//! starts with an empty cache.
 //!
-//! Blocks are computed here, one at a time. `rand_chacha`, with which a test compares them, computes four wherever it is sent, and
-//! most links are too quiet to use the other three.
+//! Blocks are computed here one at a time, and a test compares them with `rand_chacha`. That crate computes four blocks
+//! after every seek, and most links carry too little traffic to use the other three.
 
 use kafka::ids::NodeId;
 use kafka::node::Purpose;
@@ -19,7 +19,7 @@ use kafka::time::Time;
 use rand_chacha::ChaCha8Rng;
 use rand_core::SeedableRng;
 
-/// What a draw is about, beside a node's own purposes.
+/// What a random value is used for. Draws by a node are further divided by their `Purpose`.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub enum Domain {
@@ -29,9 +29,9 @@ pub enum Domain {
     Tie = 2,
     /// A node's own draws.
     Node = 3,
-    /// What a power failure leaves of unflushed writes.
+    /// Which unflushed writes survive a power failure.
     PowerLoss = 4,
-    /// Where a process is in one of its periods when the story begins.
+    /// The phase of a process's periodic task when the story starts.
     Phase = 5,
 }
 
@@ -41,7 +41,7 @@ pub struct Entropy {
     cache: Vec<Line>,
 }
 
-/// A block of a stream. No stream is 0.
+/// A cache line: one block of a stream. No stream has the number 0, so the default line is empty.
 #[derive(Copy, Clone, Default)]
 struct Line {
     stream: u64,
@@ -49,11 +49,11 @@ struct Line {
     words: [u32; WORDS],
 }
 
-/// Words in a block.
+/// The number of 32-bit words in a ChaCha8 block.
 const WORDS: usize = 16;
-/// Places for lines: some hundreds of links share them without much quarrel.
+/// The cache has 2^8 lines, which a few hundred links can share with few collisions.
 const LINE_INDEX_BITS: u32 = 8;
-/// A word covers 8192 µs of send time.
+/// One random word covers 2^13 = 8192 µs of send time.
 const WORD_BITS: u32 = 13;
 
 impl Clone for Entropy {
@@ -62,7 +62,7 @@ impl Clone for Entropy {
     }
 }
 
-/// One block of ChaCha8.
+/// Computes one ChaCha8 block.
 fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
     #[inline(always)]
     fn quarter_round(x: &mut [u32; WORDS], a: usize, b: usize, c: usize, d: usize) {
@@ -98,14 +98,14 @@ fn chacha8(key: &[u32; 8], stream: u64, block: u64) -> [u32; WORDS] {
 }
 
 impl Entropy {
-    /// The table of this seed.
+    /// Creates the table of random words for a seed.
     pub fn new(seed: u64) -> Entropy {
         let bytes = ChaCha8Rng::seed_from_u64(seed).get_seed();
         let key = std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[index]));
         Entropy { key, cache: Vec::new() }
     }
 
-    /// The draw about a link (or a node: `from` equal to `to`) at a moment.
+    /// Returns the random value for a link at a given time. For a single node, pass it as both `from` and `to`.
     #[inline]
     pub fn at(&mut self, domain: Domain, from: NodeId, to: NodeId, at: Time) -> u64 {
         let stream = (domain as u64) << 56 | u64::from(from.0) << 16 | u64::from(to.0);
@@ -123,17 +123,17 @@ impl Entropy {
         mix(u64::from(word) << 32 | (at.0 & ((1 << WORD_BITS) - 1)))
     }
 
-    /// The `ordinal`-th draw of a node in one of its lives for a purpose.
+    /// Returns a node's `ordinal`-th random value for a purpose, in the incarnation `life`.
     pub fn of_node(&self, node: NodeId, life: u32, purpose: Purpose, ordinal: u32) -> u64 {
         self.ordinal(Domain::Node, purpose as u8, node, life, ordinal)
     }
 
-    /// The `ordinal`-th draw about one power failure: the one that ended `life`.
+    /// Returns the `ordinal`-th random value for the power failure that ended the incarnation `life`.
     pub fn of_power_loss(&self, node: NodeId, life: u32, ordinal: u32) -> u64 {
         self.ordinal(Domain::PowerLoss, 0, node, life, ordinal)
     }
 
-    /// The draw about one periodic task of a node.
+    /// Returns the random value that sets the phase of a node's periodic task.
     pub fn of_phase(&self, node: NodeId, task: Periodic) -> u64 {
         self.ordinal(Domain::Phase, task as u8, node, 0, 0)
     }
@@ -147,12 +147,12 @@ impl Entropy {
     }
 }
 
-/// A draw as a number from 0 up to and including `bound`, without division.
+/// Scales a random value to the range `0..=bound`, without division.
 pub fn up_to(draw: u64, bound: u64) -> u64 {
     ((u128::from(draw) * (u128::from(bound) + 1)) >> 64) as u64
 }
 
-/// Spreads the bits of a word: every bit of the input moves half of the output (MurmurHash3's finalizer).
+/// Mixes the bits of a word with MurmurHash3's finalizer: each input bit flips about half of the output bits.
 pub fn mix(word: u64) -> u64 {
     let word = (word ^ word >> 33).wrapping_mul(0xFF51_AFD7_ED55_8CCD);
     let word = (word ^ word >> 33).wrapping_mul(0xC4CE_B9FE_1A85_EC53);
@@ -186,7 +186,7 @@ mod tests {
             (0..2000).map(|n| (NodeId(n % 9), NodeId(n % 7), Time(u64::from(n) * 37_123))).collect();
         let forward: Vec<u64> =
             addresses.iter().map(|(from, to, at)| one.at(Domain::Latency, *from, *to, *at)).collect();
-        // In another order, with others between, and from a fork.
+        // Draw the same addresses in reverse order, with other draws in between, and from a fork.
         let mut fork = one.clone();
         for ((from, to, at), expected) in addresses.iter().zip(&forward).rev() {
             other.at(Domain::Latency, *to, A, Time(at.0 + 1));

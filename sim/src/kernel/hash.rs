@@ -1,12 +1,12 @@
-//! The proof of determinism: one 64-bit number over everything that happened.
+//! The run hash: a 64-bit hash of every event in a run, used to check determinism.
 //!
-//! Every event is written down as bytes, little-endian, field by field, and the bytes run through xxh3: two kilobytes
-//! or so at a time, each block under the hash of what came before. The encoding is explicit ([`super::encoding`]): no
-//! `derive(Hash)`, whose bytes no one promises. The hash can be asked for at any moment and asking changes nothing.
+//! Every event is encoded field by field, little-endian. The bytes are hashed with xxh3 in blocks of about 2 KB, each
+//! seeded with the hash of the earlier blocks. The encoding is explicit ([`super::encoding`]), because the output of
+//! `derive(Hash)` is not stable. Reading the hash at any time does not change it.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A running hash.
+/// The incrementally computed hash of a run.
 #[derive(Clone)]
 pub struct RunningHash {
     state: u64,
@@ -17,7 +17,7 @@ pub struct RunningHash {
 
 const BLOCK: usize = 2048;
 
-/// Two numbers of four bytes each in one word.
+/// Packs two 32-bit numbers into one 64-bit word.
 #[inline]
 pub fn two(low: i32, high: i32) -> u64 {
     u64::from(low as u32) | u64::from(high as u32) << 32
@@ -30,12 +30,12 @@ impl Default for RunningHash {
 }
 
 impl RunningHash {
-    /// Takes nothing in any more: to measure what hashing costs.
+    /// Turns off the encoding of events, so that a benchmark can measure the cost of hashing.
     pub fn mute(&mut self) {
         self.mute = true;
     }
 
-    /// Whether nothing is taken in, so that nothing need be written down.
+    /// Returns whether hashing is turned off, in which case callers can skip encoding.
     #[inline]
     pub fn is_mute(&self) -> bool {
         self.mute
@@ -47,36 +47,36 @@ impl RunningHash {
         self.put_all([word]);
     }
 
-    /// Appends words that belong together: one look at the buffer for all.
+    /// Appends several words to the same block, with a single capacity check.
     #[inline]
     pub fn put_all<const N: usize>(&mut self, words: [u64; N]) {
         if self.filled + 8 * N > BLOCK {
-            self.turn_over();
+            self.finish_block();
         }
         let place = &mut self.buffer[self.filled..self.filled + 8 * N];
-        // Arrays, so that each word is one store and not a call.
+        // Fixed-size chunks let each word compile to one store instead of a call.
         for (bytes, word) in place.as_chunks_mut().0.iter_mut().zip(words) {
             *bytes = word.to_le_bytes();
         }
         self.filled += 8 * N;
     }
 
-    /// Appends two numbers of four bytes each: what fits one word.
+    /// Appends two 32-bit numbers as one word.
     #[inline]
     pub fn put_two(&mut self, low: i32, high: i32) {
         self.put(two(low, high));
     }
 
-    /// Appends a text or a byte string, with its length.
+    /// Appends a byte string, prefixed with its length.
     #[inline]
     pub fn put_bytes(&mut self, bytes: &[u8]) {
         self.put_named(bytes, 0);
     }
 
-    /// Appends a byte string with its length and, in the same word, a number.
+    /// Appends a byte string, prefixed with one word that holds its length and `number`.
     #[inline]
     pub fn put_named(&mut self, bytes: &[u8], number: i32) {
-        assert!((bytes.len() as u64) < 1 << 32, "a byte string has a length of 32 bits");
+        assert!((bytes.len() as u64) < 1 << 32, "the length of a hashed byte string must fit in 32 bits");
         self.put(bytes.len() as u64 | u64::from(number as u32) << 32);
         match self.buffer.get_mut(self.filled..self.filled + bytes.len()) {
             Some(place) => {
@@ -91,7 +91,7 @@ impl RunningHash {
     fn put_long(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
             if self.filled == BLOCK {
-                self.turn_over();
+                self.finish_block();
             }
             let fits = bytes.len().min(BLOCK - self.filled);
             self.buffer[self.filled..self.filled + fits].copy_from_slice(&bytes[..fits]);
@@ -100,13 +100,13 @@ impl RunningHash {
         }
     }
 
-    /// The hash of everything so far.
+    /// Returns the hash of everything appended so far.
     #[inline]
     pub fn value(&self) -> u64 {
         xxh3_64_with_seed(&self.buffer[..self.filled], self.state)
     }
 
-    fn turn_over(&mut self) {
+    fn finish_block(&mut self) {
         self.state = self.value();
         self.filled = 0;
     }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_byte_counts_and_asking_changes_nothing() {
+    fn every_word_affects_the_hash_and_reading_it_does_not() {
         let run = |ask: bool, changed: Option<usize>| {
             let mut hash = RunningHash::default();
             for index in 0..1000 {
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_keep_neighbours_apart() {
+    fn length_prefixes_separate_adjacent_strings() {
         let of = |texts: [&str; 2]| {
             let mut hash = RunningHash::default();
             texts.iter().for_each(|text| hash.put_bytes(text.as_bytes()));

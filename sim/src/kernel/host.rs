@@ -1,29 +1,29 @@
-//! madsim hosts a trial: a runtime of its own, with the trial's seed, stands around the run.
+//! Runs each trial inside its own madsim runtime, seeded with the trial's seed.
 //!
-//! The kernel needs nothing of it; its guard rails are what we want: inside, real clocks stand still, entropy is
-//! seeded, and an operating system thread cannot be started. Built without `--cfg madsim` the same kernel runs bare,
-//! with the same hashes.
+//! The kernel does not need madsim, which serves only as a guard against nondeterminism: inside it, real clocks are
+//! frozen, system randomness is seeded, and operating system threads cannot be started. Without `--cfg madsim` the
+//! kernel runs directly and produces the same hashes.
 
-/// Runs a trial in its host.
+/// Runs a trial inside a madsim runtime.
 #[cfg(madsim)]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let runtime = madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
     runtime.block_on(async move { run() })
 }
 
-/// Runs a trial: there is no host.
+/// Runs a trial directly, because this build does not use madsim.
 #[cfg(not(madsim))]
 pub fn host<T>(seed: u64, run: impl FnOnce() -> T) -> T {
     let _ = seed;
     run()
 }
 
-/// Which host this build has.
+/// Returns the name of the runtime that trials use in this build: `madsim` or `bare`.
 pub fn host_name() -> &'static str {
     if cfg!(madsim) { "madsim" } else { "bare" }
 }
 
-/// The host's clock follows the kernel's: called when a stretch of virtual time is over, not at every event.
+/// Advances madsim's clock to the kernel's virtual time. Called at the end of an interval, not after every event.
 #[cfg(madsim)]
 pub(crate) fn follow(now: kafka::time::Time) {
     if let Some(clock) = madsim::time::TimeHandle::try_current() {
@@ -32,7 +32,7 @@ pub(crate) fn follow(now: kafka::time::Time) {
     }
 }
 
-/// There is no host whose clock could follow.
+/// Does nothing: without madsim there is no runtime clock to advance.
 #[cfg(not(madsim))]
 pub(crate) fn follow(now: kafka::time::Time) {
     let _ = now;

@@ -1,11 +1,11 @@
-//! A machine: disk, wall clock, CPU, and the inbox of the one process on it.
+//! A simulated machine: its disk, wall clock and CPU, and the inbox of its single process.
 
 use crate::disk::SimDisk;
 use crate::kernel::clock::WallClock;
 use crate::kernel::entropy::Entropy;
 use crate::kernel::work::Item;
 use crate::world::facts::EventId;
-use crate::world::nodes::{Office, Process};
+use crate::world::nodes::{Process, ProcessRole};
 use crate::world::spec::WorldSpec;
 use kafka::ids::NodeId;
 use kafka::node::{self, Purpose};
@@ -13,56 +13,56 @@ use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// A machine.
+/// A simulated machine that runs one process.
 #[derive(Clone)]
 pub struct Machine {
-    /// Its process before it has started: what a restart begins with.
+    /// The process in its initial state. Every restart starts from a copy of it.
     pub pristine: Arc<Process>,
-    /// Its disk.
+    /// The machine's disk.
     pub disk: SimDisk,
-    /// Its wall clock.
+    /// The machine's wall clock.
     pub clock: WallClock,
-    /// Whether it has power.
+    /// Whether the machine has power.
     pub powered: bool,
-    /// Every step costs so many times as much.
+    /// The factor by which the CPU cost of every step is multiplied.
     pub slow: u32,
-    /// Until when its CPU is taken.
+    /// The time until which the CPU is busy.
     pub busy_until: Time,
-    /// What waits for the process, in order of arrival.
+    /// The work that waits for the process, in order of arrival.
     pub inbox: VecDeque<Item>,
-    /// When the process next wants to be woken, as it said last.
+    /// The wake-up time that the process requested after its last step.
     pub deadline: Option<Time>,
-    /// When that is due: not before the end of the step that asked for it.
+    /// The time at which the wake-up is due: the deadline, but not before the end of the step that set it.
     pub due: Option<Time>,
     /// The event that set the deadline.
     pub deadline_cause: EventId,
-    /// Set while it wakes without end and changes nothing.
+    /// Set while the process is in a busy loop: it wakes up repeatedly and changes nothing.
     pub spin: Option<Spin>,
-    /// How many numbers this life has drawn, by purpose.
+    /// The number of random values that this incarnation has drawn, by purpose.
     pub draws: [u32; PURPOSES],
-    /// CPU time taken so far.
+    /// The CPU time used so far.
     pub cpu: Micros,
-    /// What its process was to the others after its last step.
-    pub(crate) office: Office,
+    /// The role of the process after its last step.
+    pub(crate) process_role: ProcessRole,
 }
 
-/// A busy loop: turns that change nothing, not taken one by one.
+/// A busy loop. Its iterations change nothing, so the kernel skips them instead of running each one.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Spin {
-    /// The end of the last turn that was taken.
+    /// The end time of the last iteration that was actually run.
     pub since: Time,
-    /// What a turn costs.
+    /// The CPU time of one iteration.
     pub cost: Micros,
 }
 
-/// Room for purposes of draws.
+/// The maximum number of `Purpose` variants.
 const PURPOSES: usize = 16;
 
-/// A busy loop is looked at again after this time even if nothing happens elsewhere.
+/// A process in a busy loop is stepped again after this time, even if no other event occurs.
 pub const LONGEST_SPIN: Micros = Micros(1000);
 
 impl Machine {
-    /// A machine whose process has not started.
+    /// Creates a machine whose process has not started.
     pub fn new(process: Arc<Process>, spec: &WorldSpec) -> Machine {
         Machine {
             pristine: process,
@@ -78,11 +78,11 @@ impl Machine {
             spin: None,
             draws: [0; PURPOSES],
             cpu: Micros::ZERO,
-            office: Office::default(),
+            process_role: ProcessRole::default(),
         }
     }
 
-    /// Nothing of the process is left in the machine.
+    /// Clears the state that belongs to the process: its inbox, deadline, busy loop and draw counters.
     pub fn clear(&mut self) {
         self.inbox.clear();
         self.deadline = None;
@@ -91,7 +91,7 @@ impl Machine {
         self.draws = [0; PURPOSES];
     }
 
-    /// When the process next wants the CPU.
+    /// Returns the time at which the process next needs the CPU.
     #[inline]
     pub fn wants_cpu(&self) -> Option<Time> {
         if !self.inbox.is_empty() {
@@ -100,8 +100,8 @@ impl Machine {
         self.due.map(|due| due.max(self.busy_until))
     }
 
-    /// Takes down the deadline that the process has after a step that ended at `busy_until`. A wake that is due queues
-    /// with the inbox by the time it became due: neither starves the other.
+    /// Records the process's deadline after a step that ended at `busy_until`. A due wake-up is ordered with the inbox
+    /// entries by the time at which it became due, so neither starves the other.
     #[inline]
     pub fn set_deadline(&mut self, deadline: Option<Time>, woken: bool, cause: EventId) {
         if woken || deadline != self.deadline {
@@ -111,7 +111,7 @@ impl Machine {
         }
     }
 
-    /// Whether the wake that is due comes before what waits in the inbox.
+    /// Returns whether the due wake-up comes before the first inbox entry.
     pub fn wake_is_first(&self) -> bool {
         match (self.inbox.front(), self.due) {
             (Some(item), Some(due)) => due < item.at,
@@ -120,7 +120,7 @@ impl Machine {
         }
     }
 
-    /// Something comes from outside at `now`: a busy loop ends with the turn it is in.
+    /// Handles external input at `now`: a busy loop ends after its current iteration.
     pub fn interrupt(&mut self, now: Time) {
         if let Some(spin) = self.spin {
             self.busy_until = self.busy_until.min(spin.end_of_turn(now));
@@ -129,26 +129,26 @@ impl Machine {
 }
 
 impl Spin {
-    /// The end of the turn that runs at `now`; a turn that ends at `now` has ended.
+    /// Returns the end time of the iteration that is running at `now`, or `now` if an iteration ends exactly then.
     pub fn end_of_turn(self, now: Time) -> Time {
         self.since + Micros(now.since(self.since).0.div_ceil(self.cost.0) * self.cost.0)
     }
 
-    /// How many turns it took until `now`.
+    /// Returns the number of iterations completed by `now`.
     pub fn turns(self, now: Time) -> u64 {
         now.since(self.since).0 / self.cost.0
     }
 }
 
-/// Randomness lent to one life of one node.
+/// The source of randomness for one incarnation of one node.
 pub struct NodeEntropy<'a> {
-    /// The trial's.
+    /// The trial's table of random words.
     pub entropy: &'a Entropy,
-    /// Which node.
+    /// The node that draws.
     pub node: NodeId,
-    /// Which life.
+    /// The node's incarnation number.
     pub life: u32,
-    /// How often it has drawn.
+    /// The number of values drawn so far, by purpose.
     pub draws: &'a mut [u32; PURPOSES],
 }
 
@@ -166,7 +166,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_busy_loop_ends_with_the_turn_it_is_in() {
+    fn a_busy_loop_ends_after_its_current_iteration() {
         let spin = Spin { since: Time(100), cost: Micros(30) };
         for (now, end, turns) in [(100, 100, 0), (101, 130, 0), (130, 130, 1), (131, 160, 1), (400, 400, 10)]
         {

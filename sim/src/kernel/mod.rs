@@ -1,13 +1,14 @@
-//! The kernel: one queue, one clock, one thread; it owns the nodes and steps them by direct call.
+//! The simulation kernel: one event queue, one clock, one thread. It owns the nodes and calls their `step` directly.
 //!
-//! 1. Take what is first in the total order ([`queue`]): a packet, a command, a node's turn. Virtual time is now its time.
-//! 2. If it is for a process that is free, that process is stepped at once; else it waits in the inbox, and the node's
-//!    turn comes when it is free ([`step`]). An *event* is one thing acted on, however long it waited.
-//! 3. The step's effects are carried out in order ([`effects`]). What it sends leaves when its CPU time is over.
-//! 4. Checkers look at what the step changed, the recorder is told, the event is hashed ([`hash`], [`encoding`]).
+//! 1. Take the first entry in the total order ([`queue`]): a packet, a command or a node's turn on the CPU. Advance
+//!    virtual time to it.
+//! 2. If the target process is idle, step it at once. Otherwise put the entry in its inbox until the process is idle
+//!    ([`step`]). An *event* is one entry that is handled, however long it waited.
+//! 3. Apply the step's effects in order ([`effects`]). Messages leave when the step's CPU time has elapsed.
+//! 4. Run the checkers on the step's changes, report to the recorder, and hash the event ([`hash`], [`encoding`]).
 //!
-//! Randomness is keyed ([`entropy`]), so an event more or less moves no draw. A world is `Clone`: in a fork everything
-//! large is shared, and both go on to the same hash if they are given the same.
+//! Randomness is keyed ([`entropy`]), so an extra event changes no other draw. A world is `Clone`: a fork shares all
+//! large data with the original, and both reach the same hash if they get the same input.
 
 mod boxes;
 pub mod calendar;
@@ -44,26 +45,26 @@ use probe::{Chore, Probe};
 use queue::{Key, Queue, Turns};
 use std::sync::Arc;
 
-/// Everything of a world but the memory of its processes, its checkers and its recorder.
+/// The state of a world, except for the memory of its processes, its checkers and its recorder.
 #[derive(Clone)]
 pub(crate) struct Kernel {
     pub scheduler: Scheduler,
     pub network: Network,
     pub machines: Vec<Machine>,
     pub hash: RunningHash,
-    /// What a step costs a node that is not slowed down.
+    /// The CPU time of one step on a node that is not slowed down.
     pub step_cost: Micros,
-    /// Whether checkers are asked.
+    /// Whether the checkers run.
     pub check: bool,
-    /// How many events have been acted on.
+    /// The number of events handled so far.
     pub events: u64,
-    /// What caused the event that is acted on now.
+    /// The event that caused the current event.
     pub cause: EventId,
-    /// How many records consumers were given.
+    /// The number of records delivered to consumers.
     pub delivered_records: u64,
-    /// How often its parts have changed.
+    /// Change counters for the parts of the world.
     pub changes: Changes,
-    /// Where it says what it does, if anybody wants to know.
+    /// The profiler to which the kernel reports its current activity, if profiling is on.
     pub probe: Option<Arc<Probe>>,
     pub scratch: Scratch,
 }
@@ -77,7 +78,7 @@ impl Kernel {
     }
 }
 
-/// What lasts for one event, kept for its memory.
+/// Buffers for the current event. They are kept between events to reuse their allocations.
 #[derive(Clone, Default)]
 pub(crate) struct Scratch {
     pub effects: Vec<Effect>,
@@ -89,54 +90,54 @@ pub(crate) struct Scratch {
     pub deliveries: Vec<(NodeId, Delivery)>,
     pub lives: Vec<(NodeId, LifeEvent)>,
     pub spun: Option<(NodeId, u64)>,
-    /// A process that has ended, as it was.
+    /// The process that ended in this event, in its final state.
     pub ended: Option<(NodeId, Arc<Process>)>,
-    /// A controller of a quorum that has taken a step.
+    /// The KRaft controller that took a step in this event.
     pub controller: Option<NodeId>,
 }
 
-/// What is on its way.
+/// An entry of the event queue.
 #[derive(Clone, Debug)]
 pub enum Pending {
-    /// A packet, towards the far end of its lane.
+    /// A packet in flight.
     Packet {
-        /// The connection.
+        /// The connection that carries the packet.
         connection: ConnectionId,
-        /// Which way.
+        /// The direction in which the packet travels.
         direction: Direction,
-        /// The packet.
+        /// The packet's contents.
         packet: Packet,
     },
-    /// A connection attempt has waited long enough.
+    /// The timeout of a connection attempt.
     ConnectTimeOut(ConnectionId),
     /// A node starts for the first time.
     Start(NodeId),
-    /// A command.
+    /// A command for a node.
     Command(NodeId, Box<Command>),
 }
 
-/// The order of things to come.
+/// Orders all future events.
 #[derive(Clone)]
 pub struct Scheduler {
-    /// What is on its way, each with the event that caused it.
+    /// The pending entries, each with the event that caused it.
     pub queue: Queue<(EventId, Pending)>,
-    /// When nodes want the CPU.
+    /// The time at which each node next needs the CPU.
     pub turns: Turns,
-    /// Commands given ahead of time.
+    /// The commands that were scheduled in advance.
     pub calendar: Calendar,
     /// The trial's randomness.
     pub entropy: Entropy,
-    /// Seed 0: no jitter.
+    /// True for seed 0, which has no network jitter.
     pub calm: bool,
-    /// The event that causes what is scheduled now.
+    /// The event that is recorded as the cause of newly scheduled entries.
     pub cause: EventId,
-    /// Whether ties are drawn.
+    /// Whether simultaneous events are ordered at random.
     draw_ties: bool,
     sequence: u64,
 }
 
 impl Scheduler {
-    /// Nothing is to come yet.
+    /// Creates an empty scheduler.
     pub fn new(nodes: usize, seed: u64) -> Scheduler {
         Scheduler {
             queue: Queue::default(),
@@ -150,18 +151,18 @@ impl Scheduler {
         }
     }
 
-    /// From now on simultaneous events come in an order drawn from the seed.
+    /// Orders simultaneous events at random from now on, based on the seed.
     pub fn draw_ties(&mut self) {
         self.draw_ties = true;
     }
 
-    /// From now on everything is drawn from another seed.
+    /// Uses a different seed for all further random values.
     pub fn reseed(&mut self, seed: u64) {
         self.entropy = Entropy::new(seed);
         self.calm = seed == 0;
     }
 
-    /// The tie of an event about `about` between two nodes, caused at a moment.
+    /// Returns the tie-breaker for an event between two nodes that is caused at `at`. `about` is mixed into it.
     #[inline]
     pub fn tie(&mut self, from: NodeId, to: NodeId, at: Time, about: u64) -> u16 {
         if !self.draw_ties {
@@ -170,14 +171,14 @@ impl Scheduler {
         mix(self.entropy.at(Domain::Tie, from, to, at) ^ about) as u16
     }
 
-    /// The next place in the order at this time.
+    /// Returns a new key for the given time and tie-breaker, with the next sequence number.
     #[inline]
     pub fn key(&mut self, at: Time, tie: u16) -> Key {
         self.sequence += 1;
         Key::new(at, tie, self.sequence)
     }
 
-    /// Adds what is to come.
+    /// Adds an entry to the event queue.
     #[inline]
     pub fn schedule(&mut self, at: Time, tie: u16, cause: EventId, pending: Pending) {
         let key = self.key(at, tie);

@@ -1,13 +1,14 @@
-//! What a run is doing at this moment, for somebody on another thread who looks now and then: `trial run --timings`.
+//! A sampling profiler for `trial run --timings`: another thread periodically reads what a run is doing.
 //!
-//! A run cannot time itself, since real clocks stand still inside its host. So it only says what it turns to, which is one store.
+//! A run cannot time itself, because real clocks are frozen inside madsim. It only publishes its current activity,
+//! which costs one atomic store.
 
 use crate::world::nodes::Process;
 use kafka::messages::ApiKey;
 use kafka::node::Input;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
-/// What the simulator does between the steps of nodes.
+/// A profiling category for the simulator's own work between the steps of nodes.
 #[derive(Copy, Clone)]
 pub(crate) enum Chore {
     World,
@@ -28,14 +29,14 @@ const CHORES: [&str; 6] = [
 ];
 const NODES: [&str; 7] =
     ["ZooKeeper", "brokers", "controllers", "producers", "consumers", "the operator", "other nodes"];
-/// Inputs that are no messages. A request and an answer of each API follow them.
+/// The labels of inputs that are not messages. Their counters are followed by a request and a response counter per API.
 const PLAIN: [&str; 5] = ["starts", "timers", "commands", "watches", "connections"];
 const INPUTS: usize = PLAIN.len() + 2 * ApiKey::ALL.len();
 
-/// Where a run says what it does, and where the looks at it are counted.
+/// Holds the current activity of a run, and the sample and event counts of every activity.
 pub struct Probe {
     now: AtomicUsize,
-    /// The chores, then each input of each kind of node.
+    /// The counters for the simulator's own work, followed by those for each input of each kind of node.
     counts: Vec<Counts>,
 }
 
@@ -45,16 +46,16 @@ struct Counts {
     looks: AtomicU64,
 }
 
-/// One thing that runs have spent time on.
+/// One activity that runs spent time on.
 #[derive(Clone, Debug)]
 pub struct Activity {
     /// A kind of node, or Trial itself.
     pub who: &'static str,
-    /// What it did, or what it was given.
+    /// The work that was done, or the kind of input that was handled.
     pub what: String,
-    /// How many events these were; none of what Trial does itself.
+    /// The number of events in this activity. Zero for Trial's own work.
     pub events: u64,
-    /// How often a look found a run at it.
+    /// The number of samples that found a run in this activity.
     pub looks: u64,
 }
 
@@ -90,7 +91,7 @@ impl Probe {
             Input::Channel { .. } | Input::PeerGone { .. } | Input::Answer { answer: Err(_), .. } => 4,
             Input::Request { request, .. } => request_of(request.api()),
             Input::Answer { answer: Ok(response), .. } => {
-                request_of(response.api().expect("an answer is of an API")) + 1
+                request_of(response.api().expect("a delivered response belongs to an API")) + 1
             }
         };
         let place = CHORES.len() + node * INPUTS + input;
@@ -98,12 +99,12 @@ impl Probe {
         self.now.store(place, Relaxed);
     }
 
-    /// Counts what the run is doing now.
+    /// Takes one sample of the run's current activity.
     pub fn look(&self) {
         self.counts[self.now.load(Relaxed)].looks.fetch_add(1, Relaxed);
     }
 
-    /// All that has happened, or was seen.
+    /// Returns every activity that has at least one event or sample.
     pub fn activities(&self) -> Vec<Activity> {
         let messages = ApiKey::ALL
             .iter()

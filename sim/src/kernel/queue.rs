@@ -1,38 +1,38 @@
-//! What will happen, in total order: (virtual time, tie, sequence).
+//! Future events in total order: by virtual time, then tie-breaker, then sequence number.
 //!
-//! Two structures share that order. The [`Queue`] holds what is on its way: a heap of small entries, with the
-//! payloads in a slab beside it. [`Turns`] holds for each node the one moment at which it next wants the CPU (an inbox to
-//! work off, a deadline that passes): a tournament tree with one leaf per node, so that moving a deadline leaves nothing stale behind.
+//! Two structures share that order. The [`Queue`] holds pending entries such as packets: a heap of small keys, with the
+//! payloads in a separate slab. [`Turns`] holds the time at which each node next needs the CPU, for its inbox or a
+//! deadline. It is a tournament tree with one leaf per node, so moving a deadline leaves no stale entry.
 //!
-//! `tie` is 0 unless both orders of simultaneous events are to get their turn; then it is drawn, and `sequence` decides
-//! among equals. It never reorders one channel: the network gives a packet at least the tie of the one before.
+//! `tie` is 0 unless simultaneous events are ordered at random. `sequence` orders keys with the same time and tie. The
+//! tie never reorders a channel, because the network gives each packet at least the tie of the previous packet.
 
 use kafka::time::Time;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-/// A place in the total order.
+/// A position in the total order of events.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Key {
-    /// When.
+    /// The virtual time of the event.
     pub at: Time,
-    /// Tie in the upper 16 bits, sequence number below.
+    /// The tie-breaker in the upper 16 bits, and the sequence number in the lower 48.
     order: u64,
 }
 
 const SEQUENCE_BITS: u32 = 48;
 
 impl Key {
-    /// After everything else.
+    /// The key that sorts after every other key.
     pub const NEVER: Key = Key { at: Time::NEVER, order: u64::MAX };
 
-    /// Time and order in one number: two of them are compared without a branch, whose outcome nobody could foresee.
+    /// Returns time and order as one number, so that comparing two keys needs no unpredictable branch.
     #[inline]
     fn whole(self) -> u128 {
         u128::from(self.at.0) << 64 | u128::from(self.order)
     }
 
-    /// The `sequence`-th key made in this trial.
+    /// Creates a key. `sequence` counts the keys created in this trial.
     #[inline]
     pub fn new(at: Time, tie: u16, sequence: u64) -> Key {
         assert!(sequence < 1 << SEQUENCE_BITS, "out of sequence numbers");
@@ -72,7 +72,7 @@ pub struct Queue<T> {
     free: Vec<u32>,
 }
 
-/// A key with its place in the slab. The earliest is the greatest, and no two have the same key.
+/// A key and the slab index of its payload. The earliest key compares greatest, and keys are unique.
 #[derive(Copy, Clone, PartialEq, Eq)]
 struct Entry {
     key: Key,
@@ -105,7 +105,7 @@ impl<T> Default for Queue<T> {
 }
 
 impl<T> Queue<T> {
-    /// Adds what is to happen at `key`.
+    /// Adds a payload at the position `key`.
     #[inline]
     pub fn push(&mut self, key: Key, payload: T) {
         let slot = match self.free.pop() {
@@ -121,13 +121,13 @@ impl<T> Queue<T> {
         self.heap.push(Entry { key, slot });
     }
 
-    /// The key of what happens next, or [`Key::NEVER`].
+    /// Returns the earliest key, or [`Key::NEVER`] if the queue is empty.
     #[inline]
     pub fn next(&self) -> Key {
         self.heap.peek().map_or(Key::NEVER, |entry| entry.key)
     }
 
-    /// Takes what happens next.
+    /// Removes and returns the payload with the earliest key.
     #[inline]
     pub fn pop(&mut self) -> Option<T> {
         let Entry { slot, .. } = self.heap.pop()?;
@@ -135,33 +135,34 @@ impl<T> Queue<T> {
         Some(self.slab[slot as usize].take().expect("an entry of the heap has a payload"))
     }
 
-    /// All that is on its way, in no order.
+    /// Returns all payloads, in no particular order.
     pub fn payloads(&self) -> impl Iterator<Item = &T> {
         self.slab.iter().flatten()
     }
 
-    /// How much is on its way.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.heap.len()
     }
 
-    /// Whether nothing is.
+    /// Returns whether the queue is empty.
     pub fn is_empty(&self) -> bool {
         self.heap.is_empty()
     }
 }
 
-/// For each node the moment it next wants the CPU: at most one, by construction.
+/// The time at which each node next needs the CPU (its turn). A node has at most one turn.
 #[derive(Clone, Default)]
 pub struct Turns {
     keys: Vec<Key>,
-    /// A tournament: leaf `width + node`, and in each inner place the winner of its two children; 1 is the root.
+    /// A tournament tree with its root at index 1 and leaves at `width + node`. An inner entry holds the node with the
+    /// earlier key of its two children.
     winners: Vec<u16>,
     width: usize,
 }
 
 impl Turns {
-    /// For this many nodes, none of which wants anything.
+    /// Creates the tree for `nodes` nodes, none of which has a turn.
     pub fn new(nodes: usize) -> Turns {
         let width = nodes.next_power_of_two().max(1);
         let mut turns = Turns { keys: vec![Key::NEVER; width], winners: vec![0; 2 * width], width };
@@ -174,12 +175,12 @@ impl Turns {
         turns
     }
 
-    /// When this node's turn is.
+    /// Returns the key of a node's next turn.
     pub fn get(&self, node: usize) -> Key {
         self.keys[node]
     }
 
-    /// Moves this node's turn.
+    /// Sets the key of a node's next turn.
     pub fn set(&mut self, node: usize, key: Key) {
         self.keys[node] = key;
         let mut place = (self.width + node) / 2;
@@ -191,7 +192,7 @@ impl Turns {
         }
     }
 
-    /// Whose turn is next, and when; [`Key::NEVER`] if nobody's is.
+    /// Returns the node with the earliest turn and its key. The key is [`Key::NEVER`] if no node has a turn.
     pub fn next(&self) -> (usize, Key) {
         let node = usize::from(if self.width == 1 { 0 } else { self.winners[1] });
         (node, self.keys[node])

@@ -1,4 +1,4 @@
-//! One event: taken from the order, given to a process, and looked at afterwards.
+//! Handles one event: takes it from the scheduler, passes it to a process, and runs the checkers.
 
 use super::encoding::{self, EventKind};
 use super::host;
@@ -22,7 +22,8 @@ use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
 impl World {
-    /// Pops one event and acts on it. `None` if there is none at or before `until`; virtual time is then `until`.
+    /// Handles the next event. If there is none at or before `until`, advances virtual time to `until` and returns
+    /// `None`.
     pub fn step(&mut self, until: Time) -> Option<EventId> {
         let event = self.step_unfollowed(until);
         if event.is_none() {
@@ -31,7 +32,8 @@ impl World {
         event
     }
 
-    /// The same for who stops often, and tells the host what time it is when that is over.
+    /// Like `step`, but does not advance madsim's clock. For callers that stop often and advance it themselves at the
+    /// end.
     pub(crate) fn step_unfollowed(&mut self, until: Time) -> Option<EventId> {
         self.kernel.turns_to(Chore::Kernel);
         loop {
@@ -62,14 +64,14 @@ impl World {
         }
     }
 
-    /// When something happens next, unless somebody interferes.
+    /// Returns the time of the next scheduled event, if there is one.
     pub fn next_at(&self) -> Option<Time> {
         let scheduler = &self.kernel.scheduler;
         let first = scheduler.turns.next().1.min(scheduler.queue.next()).min(scheduler.calendar.next());
         (first.at != Time::NEVER).then_some(first.at)
     }
 
-    /// It is a node's turn: it is free, and its inbox holds something or its deadline has passed.
+    /// Runs a node's turn: the node is idle, and it has an inbox entry or its deadline has passed.
     fn take_turn(&mut self, node: NodeId) -> Option<EventId> {
         let machine = &mut self.kernel.machines[usize::from(node.0)];
         if machine.wake_is_first() {
@@ -80,7 +82,7 @@ impl World {
             return Some(id);
         }
         let Some(item) = machine.inbox.pop_front() else {
-            unreachable!("{node} has a turn and nothing to do");
+            unreachable!("{node} has a turn, but no inbox entry and no due deadline");
         };
         let acted = self.act(node, item);
         if acted.is_none() {
@@ -89,10 +91,10 @@ impl World {
         acted
     }
 
-    /// Something that was on its way arrives.
+    /// Takes the first entry of the event queue and handles it.
     fn take_pending(&mut self) -> Option<EventId> {
         let scheduler = &mut self.kernel.scheduler;
-        let (cause, pending) = scheduler.queue.pop().expect("something is on its way");
+        let (cause, pending) = scheduler.queue.pop().expect("the event queue is not empty");
         scheduler.cause = cause;
         match pending {
             Pending::Packet { connection, direction, packet } => {
@@ -107,7 +109,13 @@ impl World {
                 if !self.kernel.network.time_out(&mut self.kernel.scheduler, id, now) {
                     return None;
                 }
-                let opener = self.kernel.network.connections.get(id).expect("it just timed out").opener;
+                let opener = self
+                    .kernel
+                    .network
+                    .connections
+                    .get(id)
+                    .expect("the connection that just timed out exists")
+                    .opener;
                 self.give(opener, cause, Work::ConnectFailed(id))
             }
         }
@@ -148,7 +156,7 @@ impl World {
         }
     }
 
-    /// Gives a process something from outside: at once if it is free, else into its inbox.
+    /// Passes work to a process: at once if the process is idle, and through its inbox otherwise.
     #[inline]
     pub(crate) fn give(&mut self, node: NodeId, cause: EventId, work: Work) -> Option<EventId> {
         let now = self.nodes.now;
@@ -173,7 +181,7 @@ impl World {
         }
     }
 
-    /// Moves a node's turn to when it now wants the CPU.
+    /// Moves a node's turn to the time at which it next needs the CPU.
     #[inline]
     pub(crate) fn reschedule(&mut self, node: NodeId) {
         let index = usize::from(node.0);
@@ -182,7 +190,7 @@ impl World {
             Status::Up => self.kernel.machines[index].wants_cpu(),
             Status::Down | Status::Paused => None,
         };
-        // A turn that was due while nobody looked (a resumed process) is due now.
+        // A turn that became due while the process was paused is due immediately.
         let at = wanted.map_or(Time::NEVER, |at| at.max(self.nodes.now));
         if scheduler.turns.get(index).at == at {
             return;
@@ -196,7 +204,7 @@ impl World {
         scheduler.turns.set(index, key);
     }
 
-    /// A process takes something from its inbox. `None` if it is about a connection that has no meaning for it any more.
+    /// Lets a process handle an inbox entry. Returns `None` if that needs no step, for example for a closed connection.
     fn act(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         let Item { at, cause, work } = item;
         let network = &mut self.kernel.network;
@@ -212,20 +220,24 @@ impl World {
                     let fact = Fact::Request { to: node, channel, version, request: &request, event };
                     self.record(id, from, fact);
                 }
-                // Messages are large: they go from their box to the process, and nowhere between.
+                // Messages are large, so move the request from its box straight to the process.
                 let request = self.kernel.scratch.requests.unpack(request, ListTransactionsRequest.into());
                 self.run(node, id, Input::Request { reply_to, from, version, request });
                 return Some(id);
             }
             Work::Response { connection, call, response } => {
-                if !network.tell_response(connection, call) {
+                if !network.complete_call(connection, call) {
                     return None;
                 }
                 let id = self.begin(EventKind::Response, node, cause, connection.0);
                 self.kernel.hash.put(call.0);
                 encoding::response(&mut self.kernel.hash, &response);
                 if self.is_watched() {
-                    let (from, _) = self.kernel.network.as_opened(connection).expect("it is open");
+                    let (from, _) = self
+                        .kernel
+                        .network
+                        .as_opened(connection)
+                        .expect("the connection of a delivered response is open");
                     let event = MessageEvent::Arrived;
                     let fact = Fact::Response { to: node, response: &response, event };
                     self.record(id, from, fact);
@@ -260,10 +272,10 @@ impl World {
                 return None;
             }
             Work::ConnectFailed(connection) => {
-                let (to, channel) = network.tell_failed(connection)?;
+                let (to, channel) = network.notify_connect_failed(connection)?;
                 self.channel_event(EventKind::ConnectFailed, node, cause, to, channel, ChannelEvent::Failed)
             }
-            Work::Lost(connection) => match network.tell_loss(connection) {
+            Work::Lost(connection) => match network.next_loss_notification(connection) {
                 Loss::Nothing => return None,
                 Loss::Channel(to, channel) => {
                     let event = ChannelEvent::Disconnected;
@@ -272,23 +284,23 @@ impl World {
                 Loss::Call(call) => {
                     let machine = &mut self.kernel.machines[usize::from(node.0)];
                     machine.inbox.push_front(Item { at, cause, work: Work::Lost(connection) });
-                    self.no_answer(node, cause, call)
+                    self.fail_call(node, cause, call)
                 }
             },
-            Work::NotSent(call) => self.no_answer(node, cause, call),
+            Work::NotSent(call) => self.fail_call(node, cause, call),
             Work::PeerGone(connection) => {
                 network.as_accepted(connection)?;
                 network.acceptor_gone(connection);
                 let id = self.begin(EventKind::PeerGone, node, cause, connection.0);
                 (id, Input::PeerGone { connection })
             }
-            Work::Start => unreachable!("a start goes through no inbox"),
+            Work::Start => unreachable!("a process start is never put in an inbox"),
         };
         self.run(node, id, input);
         Some(id)
     }
 
-    fn no_answer(&mut self, node: NodeId, cause: EventId, call: kafka::ids::CallId) -> (EventId, Input) {
+    fn fail_call(&mut self, node: NodeId, cause: EventId, call: kafka::ids::CallId) -> (EventId, Input) {
         let id = self.begin(EventKind::NoAnswer, node, cause, 0);
         self.kernel.hash.put(call.0);
         (id, Input::Answer { call, answer: Err(Disconnected) })
@@ -311,7 +323,8 @@ impl World {
         (id, Input::Channel { to, channel, event })
     }
 
-    /// A connection stands. A client can use it only when the peer's process has answered ApiVersions: at once, unless it is paused.
+    /// Handles an established connection. A client can use it only after the peer has responded to ApiVersions, which
+    /// is immediate unless the peer is paused.
     fn connected(
         &mut self,
         node: NodeId,
@@ -319,7 +332,7 @@ impl World {
         connection: ConnectionId,
     ) -> Option<(EventId, Input)> {
         let network = &mut self.kernel.network;
-        let new = network.tell_connected(connection);
+        let new = network.notify_connected(connection);
         let (to, channel) = new.or_else(|| network.as_opened(connection))?;
         let is_client = matches!(*self.nodes.slot(node).process, Process::Producer(_) | Process::Consumer(_));
         let event = if new.is_some() && is_client && self.nodes.slot(to).status == Status::Paused {
@@ -332,12 +345,12 @@ impl World {
         Some(self.channel_event(EventKind::Connected, node, cause, to, channel, event))
     }
 
-    /// A process starts with new memory.
+    /// Starts a process from its initial state.
     pub(crate) fn start_process(&mut self, node: NodeId, cause: EventId) -> EventId {
         let index = usize::from(node.0);
         let machine = &mut self.kernel.machines[index];
         let slot = &mut self.nodes.slots[index];
-        assert!(slot.status == Status::Down, "{} runs already", slot.name);
+        assert!(slot.status == Status::Down, "{} is already running", slot.name);
         machine.clear();
         machine.busy_until = self.nodes.now;
         slot.status = Status::Up;
@@ -350,13 +363,13 @@ impl World {
         id
     }
 
-    /// Counts an event and writes down its head.
+    /// Starts a new event: assigns its id and hashes its header.
     #[inline]
     pub(crate) fn begin(&mut self, kind: EventKind, node: NodeId, cause: EventId, detail: u32) -> EventId {
         let kernel = &mut self.kernel;
         let id = EventId(kernel.events);
         kernel.events += 1;
-        // Kept until the next event begins: conditions of a scenario look at them.
+        // Deliveries are kept until the next event starts, because scenario conditions read them.
         kernel.scratch.deliveries.clear();
         kernel.scheduler.cause = id;
         kernel.cause = cause;
@@ -369,7 +382,7 @@ impl World {
         id
     }
 
-    /// A process takes one step, to the end, and its effects are carried out.
+    /// Runs one step of a process to completion and applies its effects.
     fn run(&mut self, node: NodeId, id: EventId, input: Input) {
         let index = usize::from(node.0);
         let now = self.nodes.now;
@@ -402,7 +415,7 @@ impl World {
             process.step(input, &mut env);
         }
         let disk_cost = machine.disk.take_cost();
-        // Nothing happens in no time.
+        // Every step takes at least one microsecond.
         let cost = Micros((step_cost.0 * u64::from(machine.slow) + disk_cost.0).max(1));
         let spin = machine.spin.take();
         let skipped = spin.map_or(Micros::ZERO, |spin| now.since(spin.since));
@@ -410,8 +423,9 @@ impl World {
         machine.cpu = machine.cpu + skipped + cost;
         machine.busy_until = now + cost;
         machine.set_deadline(process.deadline(), woken, id);
-        let office = process.office();
-        changes.roles += u64::from(std::mem::replace(&mut machine.office, office) != office);
+        let process_role = process.process_role();
+        changes.roles +=
+            u64::from(std::mem::replace(&mut machine.process_role, process_role) != process_role);
         // Notes are not counted: a run must be the same whether or not they are recorded.
         let has_no_effect = effects.iter().all(|effect| matches!(effect, Effect::Note(_)));
         let changed_nothing = has_no_effect && scratch.marked.is_empty() && disk_cost == Micros::ZERO;
@@ -423,16 +437,16 @@ impl World {
             self.spin(node, cost);
         }
         if !self.kernel.scratch.marked.is_empty() {
-            scratch_marks(&mut self.kernel.scratch, node);
+            collect_changed_replicas(&mut self.kernel.scratch, node);
         }
-        if self.nodes.learn_from(node) {
+        if self.nodes.read_committed_metadata(node) {
             self.kernel.scratch.controller = Some(node);
             self.metrics.look(&self.nodes, node);
         }
         self.kernel.turns_to(Chore::Kernel);
         let leaves = now + cost;
         for effect in effects.drain(..) {
-            self.carry_out(node, id, leaves, effect);
+            self.apply_effect(node, id, leaves, effect);
             if self.nodes.slots[index].status == Status::Down {
                 break;
             }
@@ -443,12 +457,12 @@ impl World {
         self.finish(id);
     }
 
-    /// A busy loop that changes nothing: its turns up to the next event elsewhere are taken together.
+    /// Skips the iterations of a busy loop that changes nothing, up to the next event elsewhere.
     fn spin(&mut self, node: NodeId, cost: Micros) {
         let index = usize::from(node.0);
         let Kernel { scheduler, machines, .. } = &mut self.kernel;
         scheduler.turns.set(index, Key::NEVER);
-        // Another busy loop is no event to wait for: whatever one does to the other ends its turns.
+        // Ignore nodes that are also in a busy loop. Any input from one to the other interrupts the loop anyway.
         let busy = machines.iter().enumerate().filter(|(_, machine)| machine.spin.is_none());
         let turns = busy.map(|(other, _)| scheduler.turns.get(other)).min().unwrap_or(Key::NEVER);
         let elsewhere = turns.min(scheduler.queue.next()).min(scheduler.calendar.next()).at;
@@ -458,7 +472,7 @@ impl World {
         machine.spin = Some(spin);
     }
 
-    /// Checkers look at what the event changed.
+    /// Ends an event: runs the checkers on its changes and updates the recordings.
     pub(crate) fn finish(&mut self, event: EventId) {
         let kernel = &mut self.kernel;
         kernel.turns_to(Chore::Checks);
@@ -492,14 +506,14 @@ impl World {
         scratch.ended = None;
         if self.recorder.asks_for_waits(self.nodes.now) {
             self.kernel.turns_to(Chore::Story);
-            self.tell_waits(event);
+            self.record_long_waits(event);
         }
         self.kernel.turns_to(Chore::Scenario);
     }
 
-    /// Clients that wait for long: nobody else would say why nothing happens.
+    /// Records the clients that have been waiting for a long time, so that the story explains why nothing happens.
     #[cold]
-    fn tell_waits(&mut self, event: EventId) {
+    fn record_long_waits(&mut self, event: EventId) {
         for (node, wait) in self.recorder.long_waits(&self.nodes, &self.kernel.network) {
             self.record(event, node, Fact::Waits(&wait));
         }
@@ -507,12 +521,12 @@ impl World {
 }
 
 #[inline]
-fn scratch_marks(scratch: &mut super::Scratch, node: NodeId) {
+fn collect_changed_replicas(scratch: &mut super::Scratch, node: NodeId) {
     scratch.marks.extend(scratch.marked.drain(..).map(|partition| (node, partition)));
 }
 
 impl Process {
-    /// One step of whatever it is.
+    /// Runs one step of the process, whatever its kind.
     #[inline]
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         match self {
@@ -526,7 +540,7 @@ impl Process {
         }
     }
 
-    /// When it wants to be woken.
+    /// Returns the time at which the process wants to be woken.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Time> {
         match self {

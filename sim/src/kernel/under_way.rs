@@ -1,6 +1,7 @@
-//! Requests that have left and have not come to their node: in the queue, held or cut off, or waiting for their turn.
+//! Lists the requests that were sent but not yet handled: in flight, held by a rule or a cut link, or waiting at the
+//! receiver.
 //!
-//! A request to a process that has ended since is not one of them: when its machine is back, the connection is not.
+//! Requests to a process that has since ended are excluded, because their connection does not survive a restart.
 
 use super::Pending;
 use super::work::Work;
@@ -11,7 +12,7 @@ use kafka::messages::Request;
 use std::collections::BTreeSet;
 
 impl World {
-    /// Shows every request that is still under way.
+    /// Calls `see` for every request that was sent but not yet handled.
     pub(crate) fn under_way(&self, see: &mut dyn FnMut(&Request)) {
         let mut packet = |packet: &Packet| {
             if let Packet::Request { request, .. } = packet {
@@ -19,7 +20,7 @@ impl World {
             }
         };
         let connections = &self.kernel.network.connections;
-        // Packets wait until a machine has power again, but no new process reads a connection of the old one.
+        // Packets wait until a machine has power again, but a new process never reads its predecessor's connections.
         let is_read = |connection: &&Connection| connection.acceptor_end != AcceptorEnd::Gone;
         let read: BTreeSet<u32> =
             connections.all().filter(is_read).map(|connection| connection.id.0).collect();

@@ -1,7 +1,7 @@
-//! What waits for a process: the entries of its inbox.
+//! The entries of a process's inbox.
 //!
-//! An entry becomes an [`Input`](kafka::node::Input) only when the process takes it. Until then the connection it is
-//! about may change: a process that has closed a channel meanwhile is not told that it is gone.
+//! An entry becomes an [`Input`](kafka::node::Input) only when the process takes it. Its connection can change until
+//! then: for example, a process that has closed a channel in the meantime is not notified that the channel was lost.
 
 use crate::world::facts::EventId;
 use kafka::command::Command;
@@ -11,60 +11,60 @@ use kafka::messages::{Request, Response};
 use kafka::node::ReplyTo;
 use kafka::time::Time;
 
-/// Something for a process.
+/// An item of work for a process.
 #[derive(Clone, Debug)]
 pub enum Work {
-    /// It starts.
+    /// The process starts.
     Start,
-    /// A command.
+    /// A command from an application or an operator.
     Command(Box<Command>),
     /// A request that arrived.
     Request {
-        /// How it answers.
+        /// The handle with which the process sends its response.
         reply_to: ReplyTo,
         /// The API version.
         version: i16,
-        /// The message.
+        /// The request body.
         request: Box<Request>,
     },
     /// A response that arrived.
     Response {
-        /// On which connection.
+        /// The connection on which the response arrived.
         connection: ConnectionId,
-        /// The call it answers.
+        /// The call that the response belongs to.
         call: CallId,
-        /// The message.
+        /// The response body.
         response: Box<Response>,
     },
     /// A watch event that arrived.
     Pushed {
-        /// On which connection.
+        /// The connection on which the event arrived.
         connection: ConnectionId,
-        /// What fired.
+        /// The watch that fired.
         event: WatchEvent,
     },
-    /// A channel it is opening stands.
+    /// A channel that the process was opening is connected.
     Connected(ConnectionId),
-    /// A client has connected while this process was paused, and waits for its ApiVersions.
+    /// A client connected while this process was paused, and is waiting for the ApiVersions response.
     Greet(ConnectionId),
-    /// A channel it is opening cannot be opened.
+    /// A channel that the process was opening failed to connect.
     ConnectFailed(ConnectionId),
-    /// A channel it opened is gone, or it closed it with calls outstanding: each call is answered, then the channel
-    /// told. Stays at the head of the inbox until all is told.
+    /// A channel of the process was lost, or the process closed it with calls outstanding. Each call fails, then the
+    /// disconnect is reported. The entry stays at the head of the inbox until all of these are delivered.
     Lost(ConnectionId),
-    /// A connection that a peer had opened is gone.
+    /// A connection that a peer had opened was closed.
     PeerGone(ConnectionId),
-    /// It sent on a channel that is not connected.
+    /// The process sent a request on a channel that is not connected.
     NotSent(CallId),
 }
 
 /// An inbox entry.
 #[derive(Clone, Debug)]
 pub struct Item {
-    /// When it arrived.
+    /// The time at which the work arrived.
     pub at: Time,
-    /// What caused it.
+    /// The event that caused the work.
     pub cause: EventId,
-    /// What it is.
+    /// The work to do.
     pub work: Work,
 }

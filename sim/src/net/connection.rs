@@ -1,12 +1,12 @@
-//! One TCP connection: two ends that learn of each other's fate on their own, and a lane in each direction.
+//! One TCP connection. Each end learns of a close independently, and each direction has its own lane of packets.
 //!
 //! ```text
-//!   opener end      Opening --SYN-ACK handed over--> Open --closed, broken and told, died--> Closed
-//!   acceptor end    NotYet  --SYN accepted--> Open --FIN worked off, hung up, died--> Gone
+//!   opener end      Opening --SYN-ACK delivered--> Open --closed, loss reported, process ended--> Closed
+//!   acceptor end    NotYet  --SYN accepted--> Open --FIN handled, closed, process ended--> Gone
 //! ```
 //!
-//! The opener's end changes when its *process* is told, not when a packet reaches its machine: between the two, the
-//! process goes on sending and believing. `broken` is what the machine knows already.
+//! The opener's end changes when its *process* is notified, not when a packet reaches its machine. In between, the
+//! process keeps sending as if the connection were open. `broken` is what the machine already knows.
 
 use crate::net::Packet;
 use crate::world::facts::{EventId, MessageRuleId};
@@ -15,7 +15,7 @@ use kafka::node::Channel;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 
-/// Which way along a connection.
+/// A direction on a connection.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Direction {
     /// From the opener to the acceptor: requests.
@@ -24,98 +24,98 @@ pub enum Direction {
     Backward = 1,
 }
 
-/// What the opener's process believes.
+/// The state of a connection as seen by the process that opened it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum OpenerEnd {
-    /// It asked for a connection.
+    /// The process has requested the connection.
     Opening,
-    /// It was told that it stands.
+    /// The process was notified that the connection is established.
     Open,
-    /// It closed it, was told that it is gone, or died itself.
+    /// The process closed the connection, was notified of its loss, or ended.
     Closed,
 }
 
-/// What the acceptor's process knows.
+/// The state of a connection as seen by the process that accepts it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum AcceptorEnd {
-    /// Nothing yet.
+    /// The connection has not been accepted yet.
     NotYet,
-    /// It serves it.
+    /// The process serves requests on the connection.
     Open,
-    /// It is gone.
+    /// The acceptor's end is closed.
     Gone,
 }
 
-/// A connection.
+/// A TCP connection between two nodes.
 #[derive(Clone)]
 pub struct Connection {
-    /// Its id.
+    /// The id of the connection.
     pub id: ConnectionId,
-    /// Who opened it.
+    /// The node that opened the connection.
     pub opener: NodeId,
-    /// To whom.
+    /// The node that the opener connects to.
     pub acceptor: NodeId,
-    /// As which channel.
+    /// The opener's channel that this connection carries.
     pub channel: Channel,
-    /// The opener's end.
+    /// The state of the opener's end.
     pub opener_end: OpenerEnd,
-    /// The opener's machine has had its SYN-ACK.
+    /// Whether the opener's machine has received the SYN-ACK.
     pub established: bool,
-    /// The opener's machine knows that it is over: refused, timed out, FIN or RST.
+    /// Whether the opener's machine knows that the connection has ended: refused, timed out, FIN or RST.
     pub broken: bool,
-    /// Calls without an answer, in the order sent.
+    /// The calls that have no response yet, in the order sent.
     pub outstanding: VecDeque<CallId>,
-    /// The acceptor's end.
+    /// The state of the acceptor's end.
     pub acceptor_end: AcceptorEnd,
-    /// The request that the acceptor works on; what follows waits (Kafka mutes the connection).
+    /// The request that the acceptor is handling. Later requests wait, because Kafka mutes the connection.
     pub serving: Option<Serving>,
-    /// Arrived, not handed over yet.
+    /// The packets that have arrived but have not been passed to the acceptor's process.
     pub waiting: VecDeque<(EventId, Packet)>,
-    /// How many requests were handed over.
+    /// The number of requests passed to the acceptor's process.
     pub requests: u32,
-    /// Both directions.
+    /// The two lanes, indexed by [`Direction`].
     pub lanes: [Lane; 2],
 }
 
-/// A request in work.
+/// The request that an acceptor is handling.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Serving {
-    /// Its number on this connection.
+    /// The request's sequence number on its connection.
     pub ordinal: u32,
-    /// Its call.
+    /// The sender's id for the call.
     pub call: CallId,
-    /// Whether it wants an answer.
+    /// Whether the sender expects a response.
     pub expects_answer: bool,
 }
 
-/// One direction.
+/// One direction of a connection.
 #[derive(Clone, Default)]
 pub struct Lane {
-    /// The newest arrival scheduled: nothing later may arrive before it.
+    /// The latest scheduled arrival time. Packets sent later must not arrive before it.
     pub last_arrival: Time,
-    /// Its tie.
+    /// The tie-breaker of the latest scheduled arrival.
     pub last_tie: u16,
-    /// FIN or RST has been sent: nothing follows.
+    /// Whether FIN or RST has been sent, after which no packet follows.
     pub finished: bool,
-    /// What cannot go now, in order: the first is held by a rule, or the link is cut, or the machine is off.
+    /// The blocked packets, in order. A rule holds the first one, the link is cut, or the receiving machine is off.
     pub backlog: VecDeque<Parked>,
 }
 
-/// A packet that waits.
+/// A blocked packet in a lane's backlog.
 #[derive(Clone)]
 pub struct Parked {
-    /// The packet.
+    /// The packet's contents.
     pub packet: Packet,
-    /// The rule that holds it, if one does.
+    /// The message rule that holds the packet, if any.
     pub held_by: Option<MessageRuleId>,
-    /// By how much a rule made it late.
+    /// The delay that a message rule added.
     pub late: Micros,
-    /// The event that sent it.
+    /// The event that sent the packet.
     pub cause: EventId,
 }
 
 impl Connection {
-    /// A connection that is being opened.
+    /// Creates a connection in the `Opening` state.
     pub fn new(id: ConnectionId, opener: NodeId, acceptor: NodeId, channel: Channel) -> Connection {
         Connection {
             id,
@@ -134,7 +134,7 @@ impl Connection {
         }
     }
 
-    /// Sender and receiver of a direction.
+    /// Returns the sender and the receiver of a direction.
     pub fn ends(&self, direction: Direction) -> (NodeId, NodeId) {
         match direction {
             Direction::Forward => (self.opener, self.acceptor),
@@ -142,12 +142,12 @@ impl Connection {
         }
     }
 
-    /// One direction.
+    /// Returns the lane of a direction.
     pub fn lane(&mut self, direction: Direction) -> &mut Lane {
         &mut self.lanes[direction as usize]
     }
 
-    /// Whether neither end has any use for it.
+    /// Returns whether both ends are finished with the connection, so that it can be removed.
     pub fn is_over(&self) -> bool {
         self.opener_end == OpenerEnd::Closed
             && self.outstanding.is_empty()
@@ -155,70 +155,70 @@ impl Connection {
     }
 }
 
-/// All connections, by id. An id is a place and a count of its uses, so that look-up is an index and no id comes twice.
+/// All connections by id. An id combines a slot index and the slot's use count, so lookup is direct and ids are unique.
 #[derive(Clone, Default)]
 pub struct Connections {
-    places: Vec<Place>,
+    slots: Vec<Slot>,
     free: Vec<u16>,
 }
 
 #[derive(Clone, Default)]
-struct Place {
+struct Slot {
     uses: u16,
     connection: Option<Connection>,
 }
 
-const PLACE_BITS: u32 = 16;
+const SLOT_BITS: u32 = 16;
 
 impl Connections {
     /// Adds a connection.
     pub fn open(&mut self, opener: NodeId, acceptor: NodeId, channel: Channel) -> ConnectionId {
-        let place = self.free.pop().unwrap_or_else(|| {
-            self.places.push(Place::default());
-            u16::try_from(self.places.len() - 1).expect("fewer than 65536 connections at once")
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slots.push(Slot::default());
+            u16::try_from(self.slots.len() - 1).expect("fewer than 65536 connections at once")
         });
-        let entry = &mut self.places[usize::from(place)];
-        let id = ConnectionId(u32::from(entry.uses) << PLACE_BITS | u32::from(place));
+        let entry = &mut self.slots[usize::from(slot)];
+        let id = ConnectionId(u32::from(entry.uses) << SLOT_BITS | u32::from(slot));
         entry.connection = Some(Connection::new(id, opener, acceptor, channel));
         id
     }
 
-    /// A connection, unless it is over.
+    /// Returns a connection, or `None` if it has been removed.
     #[inline]
     pub fn get(&mut self, id: ConnectionId) -> Option<&mut Connection> {
-        let place = (id.0 & ((1 << PLACE_BITS) - 1)) as usize;
-        let connection = self.places.get_mut(place)?.connection.as_mut()?;
+        let slot = (id.0 & ((1 << SLOT_BITS) - 1)) as usize;
+        let connection = self.slots.get_mut(slot)?.connection.as_mut()?;
         (connection.id == id).then_some(connection)
     }
 
-    /// Forgets a connection if it is over.
+    /// Removes a connection if both ends are finished with it.
     pub fn reap(&mut self, id: ConnectionId) {
         if self.get(id).is_some_and(|connection| connection.is_over()) {
-            let place = (id.0 & ((1 << PLACE_BITS) - 1)) as u16;
-            let entry = &mut self.places[usize::from(place)];
+            let slot = (id.0 & ((1 << SLOT_BITS) - 1)) as u16;
+            let entry = &mut self.slots[usize::from(slot)];
             entry.connection = None;
-            // A place whose count is used up is never used again.
+            // A slot whose use count would overflow is never reused.
             if let Some(uses) = entry.uses.checked_add(1) {
                 entry.uses = uses;
-                self.free.push(place);
+                self.free.push(slot);
             }
         }
     }
 
-    /// The ids of all that `wanted` picks, in a fixed order.
+    /// Returns the ids of the connections that match `wanted`, in a deterministic order.
     pub fn ids(&self, wanted: impl Fn(&Connection) -> bool) -> Vec<ConnectionId> {
-        let connections = self.places.iter().filter_map(|place| place.connection.as_ref());
+        let connections = self.slots.iter().filter_map(|slot| slot.connection.as_ref());
         connections.filter(|connection| wanted(connection)).map(|connection| connection.id).collect()
     }
 
-    /// All there are.
+    /// Returns all connections.
     pub fn all(&self) -> impl Iterator<Item = &Connection> {
-        self.places.iter().filter_map(|place| place.connection.as_ref())
+        self.slots.iter().filter_map(|slot| slot.connection.as_ref())
     }
 
-    /// How many there are.
+    /// Returns the number of connections.
     pub fn count(&self) -> usize {
-        self.places.iter().filter(|place| place.connection.is_some()).count()
+        self.slots.iter().filter(|slot| slot.connection.is_some()).count()
     }
 }
 
@@ -227,17 +227,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_never_comes_twice() {
+    fn connection_ids_are_never_reused() {
         let mut connections = Connections::default();
         let first = connections.open(NodeId(1), NodeId(2), Channel::Data);
         connections.reap(first);
-        assert!(connections.get(first).is_some(), "it is not over");
+        assert!(connections.get(first).is_some(), "a connection in use is not removed");
         connections.get(first).unwrap().opener_end = OpenerEnd::Closed;
         connections.reap(first);
         assert!(connections.get(first).is_none());
         let second = connections.open(NodeId(1), NodeId(2), Channel::Data);
         assert_ne!(first, second);
         assert!(connections.get(first).is_none() && connections.get(second).is_some());
-        assert_eq!((connections.count(), connections.places.len()), (1, 1), "the place is used again");
+        assert_eq!((connections.count(), connections.slots.len()), (1, 1), "the slot is reused");
     }
 }

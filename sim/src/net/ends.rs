@@ -1,4 +1,4 @@
-//! The two ends of a connection: what processes ask of them, and what becomes of a packet that arrives.
+//! The two ends of a connection: the operations that processes perform on them, and the handling of arriving packets.
 
 use super::connection::{AcceptorEnd, Connection, Direction, OpenerEnd, Serving};
 use super::rules::Verdict;
@@ -10,45 +10,46 @@ use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::node::{Channel, ReplyTo};
 use kafka::time::Time;
 
-/// What became of a packet that reached a machine.
+/// The outcome of a packet that reached a machine.
 #[derive(Debug)]
 pub enum Arrival {
-    /// It is for the process: this is what it gets.
+    /// The packet is for this node's process, which receives this work.
     For(NodeId, Work),
-    /// The machine dealt with it.
+    /// The machine handled the packet without its process.
     Taken,
-    /// It waits for its turn, or for the machine's power.
+    /// The packet waits for an earlier request to complete, or for the machine to have power.
     Waits,
-    /// Its end is gone.
+    /// The packet is dropped, because the receiving end of its connection is closed.
     Nowhere(Packet),
 }
 
 /// The state of the machine that a packet reaches.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Machine {
-    /// Whether it has power.
+    /// Whether the machine has power.
     pub powered: bool,
-    /// Whether a process listens.
+    /// Whether a process is listening for connections.
     pub listens: bool,
 }
 
-/// What the opener of a connection that is gone is to be told next.
+/// The next notification for the opener of a lost connection.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Loss {
-    /// This call will not be answered. More is to be told.
+    /// This call will get no response. More notifications may follow.
     Call(CallId),
-    /// The channel is gone: the last thing to be told.
+    /// The channel is disconnected. This is the last notification.
     Channel(NodeId, Channel),
-    /// Nothing: it knows.
+    /// There is nothing left to report.
     Nothing,
 }
 
-/// What a reply did.
+/// The outcome of replying to a request.
 #[derive(Debug)]
 pub enum Replied {
-    /// The connection is gone, or no answer was wanted; nothing was sent.
+    /// The acceptor's end of the connection is closed, so nothing is sent.
     Nothing,
-    /// It is on its way, or waits, or was lost, as the verdict says.
+    /// This request is complete. If it expects a response, the response is sent, held or lost as the message rules
+    /// decide.
     Sent(Serving),
 }
 
@@ -63,22 +64,22 @@ impl Network {
         at: Time,
     ) -> ConnectionId {
         let open = self.find(opener, to, channel);
-        assert!(open.is_none(), "{opener} opens {channel:?} to {to}, which is open or opening");
+        assert!(open.is_none(), "{opener} opens {channel:?} to {to}, which is already open or opening");
         let id = self.connections.open(opener, to, channel);
         self.channels[usize::from(opener.0)].push((to, channel, id));
         self.transmit(scheduler, id, Direction::Forward, Packet::Syn, at, Verdict::Send);
         id
     }
 
-    /// The connection behind a channel, if it is open or opening.
+    /// Returns the connection of a channel that is open or opening.
     #[inline]
     pub(crate) fn find(&self, opener: NodeId, to: NodeId, channel: Channel) -> Option<ConnectionId> {
         let channels = &self.channels[usize::from(opener.0)];
         channels.iter().find(|(peer, name, _)| *peer == to && *name == channel).map(|(_, _, id)| *id)
     }
 
-    /// Notes a call of the opener's. Where it goes: `None` if the channel is not connected, else the connection, and
-    /// whether its machine still believes in it.
+    /// Registers an outgoing call. Returns its connection and whether the opener's machine still considers that
+    /// connection alive, or `None` if the channel is not connected.
     #[inline]
     pub(crate) fn call(
         &mut self,
@@ -99,7 +100,7 @@ impl Network {
         Some((id, !connection.broken))
     }
 
-    /// The opener closes its channel. True if calls are left that must be answered: [`Work::Lost`] is due.
+    /// Closes the opener's channel. Returns the connection if it has outstanding calls, which need a [`Work::Lost`].
     pub(crate) fn disconnect(
         &mut self,
         scheduler: &mut Scheduler,
@@ -120,39 +121,47 @@ impl Network {
         unanswered.then_some(id)
     }
 
-    /// The request that `reply_to` answers, which is thereby done. What waited behind it: [`Network::next_waiting`].
+    /// Completes the request that `reply_to` identifies. [`Network::next_waiting`] returns the request queued after it.
     pub(crate) fn reply(&mut self, node: NodeId, reply_to: ReplyTo) -> Replied {
         let Some(connection) = self.connections.get(reply_to.connection) else { return Replied::Nothing };
-        assert!(connection.acceptor == node, "{node} answers on a connection of {}", connection.acceptor);
+        assert!(
+            connection.acceptor == node,
+            "{node} responds on a connection that {} accepted",
+            connection.acceptor
+        );
         if connection.acceptor_end != AcceptorEnd::Open {
             return Replied::Nothing;
         }
         match connection.serving.take() {
             Some(serving) if serving.ordinal == reply_to.ordinal => Replied::Sent(serving),
-            serving => panic!("{node} answers {reply_to:?}, but works on {serving:?}"),
+            serving => panic!("{node} responds to {reply_to:?}, but is handling {serving:?}"),
         }
     }
 
-    /// What the acceptor is to be handed next of what waits on a connection.
+    /// Takes the next packet that waits on a connection, as work for the acceptor.
     #[inline]
     pub(crate) fn next_waiting(&mut self, id: ConnectionId) -> Option<(EventId, Work)> {
         let connection = self.connections.get(id)?;
-        assert!(connection.serving.is_none(), "one request at a time");
+        assert!(connection.serving.is_none(), "a connection serves one request at a time");
         let (cause, packet) = connection.waiting.pop_front()?;
-        Some((cause, hand_over(connection, packet)))
+        Some((cause, packet_to_work(connection, packet)))
     }
 
     /// The acceptor closes a connection.
     pub(crate) fn hang_up(&mut self, scheduler: &mut Scheduler, node: NodeId, id: ConnectionId, at: Time) {
         let Some(connection) = self.connections.get(id) else { return };
-        assert!(connection.acceptor == node, "{node} hangs up a connection of {}", connection.acceptor);
+        assert!(
+            connection.acceptor == node,
+            "{node} closes a connection that {} accepted",
+            connection.acceptor
+        );
         if connection.acceptor_end == AcceptorEnd::Open {
             self.transmit(scheduler, id, Direction::Backward, Packet::Close, at, Verdict::Send);
             self.acceptor_gone(id);
         }
     }
 
-    /// The acceptor's end is gone: what waited there is lost.
+    /// Closes the acceptor's end and discards the packets that wait there.
     pub(crate) fn acceptor_gone(&mut self, id: ConnectionId) {
         if let Some(connection) = self.connections.get(id) {
             connection.acceptor_end = AcceptorEnd::Gone;
@@ -162,11 +171,11 @@ impl Network {
         }
     }
 
-    /// The process of a node is gone. `silently`: its machine says nothing to its peers.
+    /// Closes all connections of a process that has ended. If `silently` is true, its peers are not notified.
     pub(crate) fn process_gone(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time, silently: bool) {
         self.channels[usize::from(node.0)].clear();
         for id in self.connections.ids(|connection| connection.opener == node) {
-            let connection = self.connections.get(id).expect("it was just listed");
+            let connection = self.connections.get(id).expect("the connection was just listed");
             let closes = connection.opener_end != OpenerEnd::Closed && !connection.broken;
             connection.opener_end = OpenerEnd::Closed;
             connection.outstanding.clear();
@@ -186,7 +195,7 @@ impl Network {
         }
     }
 
-    /// Breaks every connection between two nodes. Returns what their openers must be told.
+    /// Resets every connection between two nodes. Returns the notifications for their openers.
     pub(crate) fn reset(
         &mut self,
         scheduler: &mut Scheduler,
@@ -198,23 +207,23 @@ impl Network {
             let ends = (connection.opener, connection.acceptor);
             (ends == (one, other) || ends == (other, one)) && !connection.broken
         };
-        let mut told = Vec::new();
+        let mut notifications = Vec::new();
         for id in self.connections.ids(between) {
-            // Requests on their way still arrive; only behind them does the acceptor learn of the end.
+            // Requests in flight still arrive. The acceptor sees the close after them.
             self.transmit(scheduler, id, Direction::Forward, Packet::Close, at, Verdict::Send);
-            let connection = self.connections.get(id).expect("it was just listed");
+            let connection = self.connections.get(id).expect("the connection was just listed");
             connection.broken = true;
             connection.lane(Direction::Backward).finished = true;
             connection.lane(Direction::Backward).backlog.clear();
             if connection.opener_end != OpenerEnd::Closed {
                 let work = if connection.established { Work::Lost(id) } else { Work::ConnectFailed(id) };
-                told.push((connection.opener, work));
+                notifications.push((connection.opener, work));
             }
         }
-        told
+        notifications
     }
 
-    /// Whether any connection between two nodes stands, or is being opened.
+    /// Returns whether any connection between two nodes is open or opening.
     pub(crate) fn are_connected(&self, one: NodeId, other: NodeId) -> bool {
         let between = |connection: &Connection| {
             let ends = (connection.opener, connection.acceptor);
@@ -223,20 +232,20 @@ impl Network {
         !self.connections.ids(between).is_empty()
     }
 
-    /// A message is lost, and its connection breaks with it: TCP sends a lost packet again, and what it cannot bring over it
-    /// gives up with the connection. What was sent before arrives; behind it both ends learn that it is over.
+    /// Loses a message by breaking its connection: TCP retransmits lost packets, so data is lost only with the
+    /// connection. Packets sent earlier still arrive, and then both ends see the close.
     pub(super) fn lose(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
         let Some(connection) = self.connections.get(id).filter(|connection| !connection.broken) else {
-            return; // It is lost with a connection that is over already.
+            return; // The connection is already broken.
         };
-        // Its opener does not wait for what a rule holds.
+        // Drop the responses that a rule holds, so that they do not delay the close for the opener.
         connection.lane(Direction::Backward).backlog.retain(|parked| parked.held_by.is_none());
         for direction in [Direction::Forward, Direction::Backward] {
             self.transmit(scheduler, id, direction, Packet::Close, at, Verdict::Send);
         }
     }
 
-    /// A connection attempt has waited long enough. True if its opener must be told.
+    /// Times out a connection attempt that is still pending. Returns whether the opener must be notified.
     pub(crate) fn time_out(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) -> bool {
         let Some(connection) = self.connections.get(id) else { return false };
         if connection.opener_end != OpenerEnd::Opening || connection.established || connection.broken {
@@ -247,7 +256,7 @@ impl Network {
         true
     }
 
-    /// A packet reaches the machine at the end of its lane.
+    /// Handles a packet that reaches the receiving machine.
     #[inline]
     pub(crate) fn arrive(
         &mut self,
@@ -279,7 +288,7 @@ impl Network {
         listens: bool,
         at: Time,
     ) -> Arrival {
-        let connection = self.connections.get(id).expect("its caller looked");
+        let connection = self.connections.get(id).expect("the caller checked that the connection exists");
         if matches!(packet, Packet::Close) {
             self.links.close(connection.acceptor, connection.opener, id, at);
         }
@@ -299,7 +308,7 @@ impl Network {
                     connection.waiting.push_back((scheduler.cause, packet));
                     return Arrival::Waits;
                 }
-                Arrival::For(connection.acceptor, hand_over(connection, packet))
+                Arrival::For(connection.acceptor, packet_to_work(connection, packet))
             }
             (_, Packet::Close) => Arrival::Taken,
             (_, packet) => {
@@ -316,7 +325,7 @@ impl Network {
         packet: Packet,
         at: Time,
     ) -> Arrival {
-        let connection = self.connections.get(id).expect("its caller looked");
+        let connection = self.connections.get(id).expect("the caller checked that the connection exists");
         let opener = connection.opener;
         if connection.broken || connection.opener_end == OpenerEnd::Closed {
             if !matches!(packet, Packet::Close | Packet::Refused) {
@@ -342,12 +351,13 @@ impl Network {
                 Arrival::For(opener, Work::Response { connection: id, call, response })
             }
             Packet::Push(event) => Arrival::For(opener, Work::Pushed { connection: id, event }),
-            Packet::Syn | Packet::Request { .. } => unreachable!("the opener sends these"),
+            Packet::Syn | Packet::Request { .. } => unreachable!("only the opener sends SYN and requests"),
         }
     }
 
-    /// The opener's process is told that its channel stands. `None` if it has closed it meanwhile.
-    pub(crate) fn tell_connected(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
+    /// Marks a channel as connected for the opener's process. Returns `None` if the channel is not in the `Opening`
+    /// state.
+    pub(crate) fn notify_connected(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         if connection.opener_end != OpenerEnd::Opening {
             return None;
@@ -356,28 +366,28 @@ impl Network {
         Some((connection.acceptor, connection.channel))
     }
 
-    /// A process that was paused answers the ApiVersions of a connection that its system accepted meanwhile.
+    /// Sends the ApiVersions response on a connection that the machine accepted while its process was paused.
     pub(crate) fn greet(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
         if self.as_accepted(id).is_some() && self.as_opened(id).is_some() {
             self.transmit(scheduler, id, Direction::Backward, Packet::SynAck, at, Verdict::Send);
         }
     }
 
-    /// The opener's process is told that it could not connect. `None` if it has given up meanwhile.
-    pub(crate) fn tell_failed(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
+    /// Marks a connection attempt as failed for the opener's process. Returns `None` if the process has cancelled it.
+    pub(crate) fn notify_connect_failed(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         if connection.opener_end != OpenerEnd::Opening {
             return None;
         }
         connection.opener_end = OpenerEnd::Closed;
-        let (opener, told) = (connection.opener, (connection.acceptor, connection.channel));
+        let (opener, peer) = (connection.opener, (connection.acceptor, connection.channel));
         self.forget_channel(opener, id);
         self.connections.reap(id);
-        Some(told)
+        Some(peer)
     }
 
-    /// The opener's process is told the next thing about a connection that is gone.
-    pub(crate) fn tell_loss(&mut self, id: ConnectionId) -> Loss {
+    /// Returns the next notification about a lost connection for the opener's process.
+    pub(crate) fn next_loss_notification(&mut self, id: ConnectionId) -> Loss {
         let Some(connection) = self.connections.get(id) else { return Loss::Nothing };
         if let Some(call) = connection.outstanding.pop_front() {
             self.connections.reap(id);
@@ -393,9 +403,9 @@ impl Network {
         Loss::Channel(to, channel)
     }
 
-    /// The opener's process is handed a response. False if the call has been answered otherwise.
+    /// Completes a call when its response is delivered. Returns false if the call has already failed.
     #[inline]
-    pub(crate) fn tell_response(&mut self, id: ConnectionId, call: CallId) -> bool {
+    pub(crate) fn complete_call(&mut self, id: ConnectionId, call: CallId) -> bool {
         let Some(connection) = self.connections.get(id) else { return false };
         if connection.opener_end != OpenerEnd::Open {
             return false;
@@ -407,13 +417,13 @@ impl Network {
         is_next
     }
 
-    /// The other end and the channel of a connection whose opener still has it open.
+    /// Returns the acceptor and the channel of a connection that is open at the opener's end.
     pub(crate) fn as_opened(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
         (connection.opener_end == OpenerEnd::Open).then_some((connection.acceptor, connection.channel))
     }
 
-    /// The opener and the channel of a connection whose acceptor still has it open.
+    /// Returns the opener and the channel of a connection that is open at the acceptor's end.
     #[inline]
     pub(crate) fn as_accepted(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
@@ -425,8 +435,8 @@ impl Network {
     }
 }
 
-/// Turns a packet that the acceptor may have now into what its process is given.
-fn hand_over(connection: &mut Connection, packet: Packet) -> Work {
+/// Converts the next packet of a connection into work for the acceptor's process.
+fn packet_to_work(connection: &mut Connection, packet: Packet) -> Work {
     match packet {
         Packet::Request { call, version, expects_answer, request } => {
             let ordinal = connection.requests;

@@ -1,47 +1,47 @@
-//! Links: what lies between two machines, per direction: latency, jitter, bandwidth, and whether anything gets through.
+//! The links between machines. Each direction has a latency, jitter and bandwidth, and can be cut.
 //!
-//! A message leaves when the link is free and its bytes are through ([`Links::leave`]); bytes of all connections
-//! between two machines share the link. It arrives a latency later. A process that speaks to its own machine uses the
+//! A message leaves once the link is free and its bytes are transmitted ([`Links::leave`]), and arrives one latency
+//! later. All connections between two machines share the link's bandwidth. Messages to the sender's own machine use the
 //! loopback, which has its own latency and cannot be cut.
 //!
-//! When the receiver of a long message closes its connection, what has not left yet is dropped ([`Links::close`]): the
-//! sender's machine learns of it by a RST. What has left by then has filled the link for nothing.
+//! If the receiver of a long message closes the connection, the sender gets an RST and drops the unsent bytes
+//! ([`Links::close`]). The bytes sent until then have used bandwidth without effect.
 //!
-//! A cut stops what is *sent* from then on, in its direction; what was on its way arrives.
+//! A cut blocks the packets that are *sent* afterwards in its direction. Packets already in flight still arrive.
 //!
-//! Left out: packet loss and the pace of retransmission (what waited behind a cut is sent on at once when it heals),
-//! routes that share a bottleneck; what other connections had sent behind a message that is dropped comes no earlier for
-//! it.
+//! Left out: packet loss, retransmission timing (packets blocked by a cut are sent as soon as it heals), and routes
+//! that share a bottleneck. Dropping a message does not speed up the messages of other connections that were queued
+//! after it.
 
 use crate::world::spec::NetworkSpec;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// From a machine to itself.
+/// The latency from a machine to itself.
 pub const LOOPBACK_LATENCY: Micros = Micros(30);
 
-/// All links of a world. Their shapes change with faults only, so forks share them.
+/// All links of a world. Only faults change their parameters, so forks share them.
 #[derive(Clone)]
 pub struct Links {
     nodes: usize,
     shapes: Arc<Vec<Shape>>,
-    /// What each link has to send; empty while no link is bounded.
+    /// The send queue of each link. Empty while no link has a bandwidth limit.
     queues: Vec<Queue>,
-    /// Links on which somebody waits for the first thing to be sent, by the number of his watch.
+    /// The links that are watched for their first packet, as (watch number, sender, receiver).
     watched: Vec<(u32, NodeId, NodeId)>,
 }
 
-/// What a bounded link has to send.
+/// The send queue of a link with a bandwidth limit.
 #[derive(Copy, Clone, Default)]
 struct Queue {
-    /// When it has sent all it was given.
+    /// The time at which all queued bytes have been sent.
     free_at: Time,
-    /// The connection whose messages come last, and when the first of them began to leave.
+    /// The connection whose messages are last in the queue, and the time at which the first of them starts to leave.
     last: Option<(ConnectionId, Time)>,
 }
 
-/// One direction of one link.
+/// The parameters of one direction of a link.
 #[derive(Copy, Clone)]
 struct Shape {
     latency: Micros,
@@ -58,7 +58,7 @@ enum Cut {
 }
 
 impl Links {
-    /// The links of a network, between this many machines.
+    /// Creates the links between `nodes` machines.
     pub fn new(nodes: usize, spec: &NetworkSpec) -> Links {
         let between = Shape {
             latency: spec.latency,
@@ -71,18 +71,18 @@ impl Links {
         let shape = |index: usize| if index / nodes == index % nodes { loopback } else { between };
         let shapes = Arc::new((0..nodes * nodes).map(shape).collect());
         let mut links = Links { nodes, shapes, queues: Vec::new(), watched: Vec::new() };
-        links.make_room();
+        links.allocate_queues();
         links
     }
 
-    /// Latency and jitter of a direction.
+    /// Returns the latency and jitter from `from` to `to`.
     #[inline]
     pub fn latency(&self, from: NodeId, to: NodeId) -> (Micros, Micros) {
         let shape = &self.shapes[self.index(from, to)];
         (shape.latency, shape.jitter)
     }
 
-    /// When a message of `bytes` that is sent at `at` has left, after what the link was given before.
+    /// Queues a message that is sent at `at`, and returns the time at which its last byte has left.
     #[inline]
     pub fn leave(
         &mut self,
@@ -105,7 +105,7 @@ impl Links {
         queue.free_at
     }
 
-    /// The receiver has closed a connection, and the sender knows at `at`: what it has not sent yet it never will.
+    /// Drops the unsent bytes of a connection that the receiver has closed. The sender learns of the close at `at`.
     pub fn close(&mut self, from: NodeId, to: NodeId, connection: ConnectionId, at: Time) {
         if self.queues.is_empty() {
             return;
@@ -117,17 +117,17 @@ impl Links {
         }
     }
 
-    /// Watches these links until something is sent on one of them, through or not.
+    /// Watches these links until a packet is sent on one of them, whether or not it is delivered.
     pub fn watch(&mut self, number: u32, links: &[(NodeId, NodeId)]) {
         self.watched.extend(links.iter().map(|(from, to)| (number, *from, *to)));
     }
 
-    /// Whether nothing has been sent on the links of a watch.
+    /// Returns whether no packet has been sent on the links of a watch.
     pub fn is_silent(&self, number: u32) -> bool {
         self.watched.iter().any(|(watch, ..)| *watch == number)
     }
 
-    /// Something is sent.
+    /// Notes that a packet is sent from `from` to `to`, which ends the watches on that link.
     #[inline]
     pub fn sends(&mut self, from: NodeId, to: NodeId) {
         if !self.watched.is_empty() {
@@ -142,7 +142,7 @@ impl Links {
         self.watched.retain(|(watch, ..)| !ended.contains(watch));
     }
 
-    /// Whether a direction has this shape; what is left out may be anything.
+    /// Returns whether a direction has the given parameters. A parameter that is `None` matches any value.
     pub fn is_shaped(
         &self,
         from: NodeId,
@@ -157,26 +157,26 @@ impl Links {
             && (bytes_per_second.is_none() || bytes_per_second == shape.bytes_per_second)
     }
 
-    /// Whether nothing gets from `from` to `to`.
+    /// Returns whether the link from `from` to `to` is cut.
     #[inline]
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.shapes[self.index(from, to)].cut.is_some()
             || self.shapes[self.index(to, from)].cut == Some(Cut::BothWays)
     }
 
-    /// Whether anything is cut.
+    /// Returns whether any link is cut.
     pub fn any_cut(&self) -> bool {
         self.shapes.iter().any(|shape| shape.cut.is_some())
     }
 
-    /// Cuts a direction, or both.
+    /// Cuts one direction of a link, or both.
     pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
         if from != to {
             self.shape_mut(from, to).cut = Some(if both { Cut::BothWays } else { Cut::OneWay });
         }
     }
 
-    /// Undoes the cut of this direction, and with it the other if they were cut together.
+    /// Heals one direction of a link, and also the opposite direction if both were cut together.
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
         self.shape_mut(from, to).cut = None;
         let back = self.shape_mut(to, from);
@@ -185,7 +185,7 @@ impl Links {
         }
     }
 
-    /// Changes what is given.
+    /// Sets the parameters of one direction of a link. A parameter that is `None` is left unchanged.
     pub fn shape(
         &mut self,
         from: NodeId,
@@ -198,10 +198,10 @@ impl Links {
         shape.latency = latency.unwrap_or(shape.latency);
         shape.jitter = jitter.unwrap_or(shape.jitter);
         shape.bytes_per_second = bytes_per_second.or(shape.bytes_per_second);
-        self.make_room();
+        self.allocate_queues();
     }
 
-    fn make_room(&mut self) {
+    fn allocate_queues(&mut self) {
         if self.queues.is_empty() && self.shapes.iter().any(|shape| shape.bytes_per_second.is_some()) {
             self.queues = vec![Queue::default(); self.shapes.len()];
         }
@@ -217,7 +217,7 @@ impl Links {
     }
 }
 
-/// How long `bytes` take to leave, rounded up to whole microseconds. A bandwidth of nothing lets nothing through.
+/// Returns the time needed to transmit `bytes`, rounded up to microseconds. With zero bandwidth it is `u64::MAX`.
 pub fn transmission(bytes: u64, bytes_per_second: u64) -> Micros {
     if bytes_per_second == 0 {
         return Micros(u64::MAX);
@@ -245,13 +245,17 @@ mod tests {
         let mut links = Links::new(2, &spec);
         assert_eq!(links.leave((A, B), ONE, Time(100), || 500), Time(600));
         assert_eq!(links.leave((A, B), ONE, Time(200), || 500), Time(1100));
-        assert_eq!(links.leave((B, A), ONE, Time(200), || 500), Time(700), "the other direction is its own");
+        assert_eq!(
+            links.leave((B, A), ONE, Time(200), || 500),
+            Time(700),
+            "each direction has its own queue"
+        );
         assert_eq!(links.leave((A, B), ONE, Time(5000), || 1), Time(5001), "an idle link sends at once");
         assert_eq!(links.leave((A, A), ONE, Time(5), || 1 << 30), Time(5), "the loopback is unbounded");
     }
 
     #[test]
-    fn what_nobody_waits_for_leaves_the_link() {
+    fn closing_a_connection_drops_its_unsent_bytes() {
         let spec = NetworkSpec { bytes_per_second: Some(1_000_000), ..NetworkSpec::default() };
         let mut links = Links::new(2, &spec);
         assert_eq!(links.leave((A, B), ONE, Time(0), || 900), Time(900));
@@ -259,7 +263,7 @@ mod tests {
         assert_eq!(
             links.leave((A, B), ONE, Time(300), || 100),
             Time(1000),
-            "another connection's end changes nothing"
+            "closing another connection changes nothing"
         );
         links.close(A, B, ONE, Time(400));
         assert_eq!(links.leave((A, B), OTHER, Time(400), || 100), Time(500), "600 bytes never left");
@@ -267,10 +271,10 @@ mod tests {
         assert_eq!(
             links.leave((A, B), OTHER, Time(450), || 100),
             Time(600),
-            "what it had to say is gone already"
+            "the closed connection has no bytes left in the queue"
         );
         links.close(A, B, OTHER, Time(2000));
-        assert_eq!(links.leave((A, B), ONE, Time(2000), || 100), Time(2100), "all had left");
+        assert_eq!(links.leave((A, B), ONE, Time(2000), || 100), Time(2100), "all bytes had been sent");
     }
 
     #[test]
@@ -298,7 +302,11 @@ mod tests {
         links.cut(A, B, false);
         links.cut(B, A, false);
         links.heal(B, A);
-        assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (true, false), "each was cut on its own");
+        assert_eq!(
+            (links.is_cut(A, B), links.is_cut(B, A)),
+            (true, false),
+            "each direction was cut separately"
+        );
         links.cut(A, A, true);
         assert!(!links.is_cut(A, A));
     }

@@ -1,22 +1,23 @@
-//! The network: connections as Kafka has them, over links that have a latency, a width, and can be cut.
+//! The simulated network: TCP connections over links that have a latency and a bandwidth, and that can be cut.
 //!
 //! How a message travels:
 //!
-//! 1. The sender's step ends; only then do its bytes leave (`Network::transmit` is given that time).
-//! 2. Message rules judge it: it goes, goes late, is held, or is lost with its connection.
-//! 3. If the link is cut, or something before it in its direction waits, it waits behind (the backlog of its lane).
-//! 4. It waits for the link's bandwidth, then travels for latency plus a draw up to the jitter, keyed by (link, send
-//!    time). It never arrives before what was sent before it on the same connection: TCP.
-//! 5. It reaches a machine (`Network::arrive`). An end that is gone answers RST; a machine without power answers nothing,
-//!    and the packet is sent again when power is back.
-//! 6. A request is handed to the process when the one before it has been answered (Kafka mutes the connection).
+//! 1. The message leaves when the sender's step ends (`Network::transmit` is given that time).
+//! 2. Message rules decide whether it is sent, delayed, held, or lost together with its connection.
+//! 3. If the link is cut, or an earlier packet in the same direction is blocked, it joins the backlog of its lane.
+//! 4. It waits for the link's bandwidth, then travels for the latency plus a random jitter, keyed by link and send
+//!    time. As in TCP, it never overtakes an earlier packet on the same connection.
+//! 5. It reaches a machine (`Network::arrive`). A closed end replies with RST. A machine without power does not reply,
+//!    and the packet is retransmitted when power returns.
+//! 6. A request is passed to the process after the previous request has its response (Kafka mutes the connection).
 //!
-//! How a connection ends: either end closes it or dies (`kill` sends FIN behind everything already sent, `power_off` sends
-//! nothing: the other end stays half-open until it gives up, or sends something to a machine that is back). The opener's process is
-//! told [`kernel::work::Work::Lost`](crate::kernel::work::Work); requests that were already sent still arrive and are worked off, and their answers go nowhere.
+//! A connection ends when either end closes it or its process ends. `kill` sends FIN after everything already sent.
+//! `power_off` sends nothing, so the other end stays half-open until it times out or sends to the restarted machine.
+//! The opener's process receives [`kernel::work::Work::Lost`](crate::kernel::work::Work). Requests that were already
+//! sent still arrive and are handled, and their responses are discarded.
 //!
-//! Left out: the end of retransmission (`tcp_retries2`, a quarter of an hour; Kafka's own time-outs come first), TCP's
-//! windows, keep-alive, `connections.max.idle.ms`.
+//! Left out: the retransmission limit (`tcp_retries2`, 15 minutes; Kafka's own timeouts expire first), TCP windows,
+//! keep-alive and `connections.max.idle.ms`.
 
 pub mod connection;
 pub mod ends;
@@ -39,53 +40,53 @@ use rules::{MessageRules, Verdict};
 
 pub use ends::{Arrival, Loss, Replied};
 
-/// How long a connection attempt waits for an answer: `socket.connection.setup.timeout.ms` (KIP-601, 2.7). Releases
-/// before it waited for the operating system, up to 127 s on Linux, unless a request time-out came first; this one
-/// constant stands for all brokers and tools, and for the first contact of a client before 2.7.
+/// The timeout of a connection attempt: `socket.connection.setup.timeout.ms` (KIP-601, 2.7). Earlier releases waited
+/// for the operating system, up to 127 s on Linux, unless a request timed out first. The simulator uses this constant
+/// for brokers and tools of all releases, and for the bootstrap connection of clients before 2.7.
 pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
 
-/// How long the operating system tries for a producer or consumer. From 2.7 on these give up earlier by themselves.
+/// The operating system's connect timeout, used for producers and consumers. From 2.7 on, clients time out earlier.
 pub const SYSTEM_CONNECT_TIMEOUT: Micros = Micros(127_000_000);
 
-/// What travels on a connection. It is handed on a dozen times until it arrives, so messages are boxed.
+/// A packet on a connection. It is moved about a dozen times before it arrives, so messages are boxed.
 #[derive(Clone, Debug)]
 pub enum Packet {
-    /// Opens it.
+    /// Requests a connection.
     Syn,
-    /// Accepts it.
+    /// Accepts a connection.
     SynAck,
-    /// Nobody listens: RST to a SYN.
+    /// Refuses a connection because no process is listening: an RST in reply to a SYN.
     Refused,
-    /// A request.
+    /// A Kafka or ZooKeeper request.
     Request {
-        /// The sender's call.
+        /// The sender's id for the call.
         call: CallId,
         /// The API version.
         version: i16,
-        /// Whether an answer is wanted.
+        /// Whether the sender expects a response.
         expects_answer: bool,
-        /// The message.
+        /// The request body.
         request: Box<Request>,
     },
-    /// A response.
+    /// The response to a request.
     Response {
-        /// The call it answers.
+        /// The call that the response belongs to.
         call: CallId,
-        /// The message.
+        /// The response body.
         response: Box<Response>,
     },
-    /// A watch that fired.
+    /// A ZooKeeper watch event.
     Push(WatchEvent),
-    /// FIN or RST: the sender's end is gone.
+    /// FIN or RST: the sender has closed its end of the connection.
     Close,
 }
 
-/// A packet as bandwidth sees it, without a payload: TCP and IP headers.
+/// The size in bytes of a packet without payload: the TCP and IP headers.
 const BARE_PACKET: u64 = 40;
 const PUSH_SIZE: u64 = 96;
 
 impl Packet {
-    /// About how many bytes it is.
+    /// Returns the approximate size of the packet in bytes.
     pub fn wire_size(&self) -> u64 {
         BARE_PACKET
             + match self {
@@ -97,21 +98,21 @@ impl Packet {
     }
 }
 
-/// Connections and what lies between.
+/// The network of a world: its links, message rules and connections.
 #[derive(Clone)]
 pub struct Network {
-    /// The links.
+    /// The links between all machines.
     pub links: Links,
-    /// The rules about messages.
+    /// The rules that hold, delay or drop messages.
     pub rules: MessageRules,
-    /// The connections.
+    /// All connections, including half-open ones.
     pub(crate) connections: Connections,
-    /// For each node the channels it has open or is opening.
+    /// The channels that each node has open or is opening, indexed by node.
     channels: Vec<Vec<(NodeId, Channel, ConnectionId)>>,
 }
 
 impl Network {
-    /// A network between this many machines.
+    /// Creates a network between `nodes` machines.
     pub fn new(nodes: usize, spec: &NetworkSpec) -> Network {
         Network {
             links: Links::new(nodes, spec),
@@ -121,7 +122,7 @@ impl Network {
         }
     }
 
-    /// How many connections there are, half-open ones included.
+    /// Returns the number of connections, including half-open ones.
     pub fn connection_count(&self) -> usize {
         self.connections.count()
     }
@@ -163,7 +164,7 @@ impl Network {
         }
     }
 
-    /// Sends on, at `at`, what waits in a lane and need not any more.
+    /// Sends the packets of a lane's backlog that are not blocked any more, at the time `at`.
     fn flush(&mut self, scheduler: &mut Scheduler, id: ConnectionId, direction: Direction, at: Time) {
         let Some(connection) = self.connections.get(id) else { return };
         let (from, to) = connection.ends(direction);
@@ -172,12 +173,12 @@ impl Network {
         }
         let lane = direction as usize;
         while connection.lanes[lane].backlog.front().is_some_and(|parked| parked.held_by.is_none()) {
-            let parked = connection.lanes[lane].backlog.pop_front().expect("it has a front");
+            let parked = connection.lanes[lane].backlog.pop_front().expect("the backlog is not empty");
             dispatch(&mut self.links, scheduler, connection, direction, parked, at);
         }
     }
 
-    /// Sends on everything that waits and need not, on lanes that `wanted` picks by sender and receiver.
+    /// Sends the unblocked backlog of every lane whose sender and receiver match `wanted`.
     fn flush_all(&mut self, scheduler: &mut Scheduler, at: Time, wanted: impl Fn(NodeId, NodeId) -> bool) {
         for direction in [Direction::Forward, Direction::Backward] {
             let waits = |connection: &Connection| {
@@ -190,18 +191,18 @@ impl Network {
         }
     }
 
-    /// Undoes a cut, and sends on what it stopped.
+    /// Heals a cut link and sends the packets that it blocked.
     pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
         self.links.heal(one, other);
         self.flush_all(scheduler, at, |from, to| [(one, other), (other, one)].contains(&(from, to)));
     }
 
-    /// A machine has power again: what its peers still had to say is sent again.
+    /// Retransmits the packets that peers sent to a machine while it had no power.
     pub(crate) fn power_on(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time) {
         self.flush_all(scheduler, at, |_, to| to == node);
     }
 
-    /// Removes a message rule, and sends on what it held. `released` is shown each message it held.
+    /// Removes a message rule and sends the messages that it held, calling `released` for each.
     pub(crate) fn release(
         &mut self,
         scheduler: &mut Scheduler,
@@ -215,7 +216,7 @@ impl Network {
                 connection.lanes[direction as usize].backlog.iter().any(|parked| parked.held_by == Some(rule))
             };
             for id in self.connections.ids(holds) {
-                let connection = self.connections.get(id).expect("it was just listed");
+                let connection = self.connections.get(id).expect("the connection was just listed");
                 let lane = direction as usize;
                 for index in 0..connection.lanes[lane].backlog.len() {
                     if connection.lanes[lane].backlog[index].held_by == Some(rule) {
@@ -229,7 +230,7 @@ impl Network {
     }
 }
 
-/// Puts a packet on its way.
+/// Computes a packet's arrival time and schedules its arrival.
 #[inline]
 fn dispatch(
     links: &mut Links,

@@ -1,8 +1,9 @@
-//! Rules about messages: hold, delay or drop the ones that match.
+//! Message rules, which hold, delay or drop the messages that match.
 //!
-//! Rules are asked in the order installed when a message is sent; the first that matches decides. A rule with a count
-//! takes that many and no more. Connection set-up and tear-down are no messages: they only queue behind one that is
-//! held. One that is dropped breaks its connection ([`Network::lose`](super::Network)).
+//! When a message is sent, the rules are checked in the order they were added, and the first match decides. A rule with
+//! a count applies to at most that many messages. Rules do not match the packets that open or close a connection, but
+//! those packets queue after a held message. Dropping a message breaks its connection
+//! ([`Network::lose`](super::Network)).
 
 use crate::world::facts::{MessageFate, MessageMatch, MessageRuleId, Side};
 use kafka::ids::NodeId;
@@ -10,12 +11,12 @@ use kafka::messages::ApiKey;
 use kafka::node::Channel;
 use kafka::time::Micros;
 
-/// The rules in force.
+/// The active message rules.
 #[derive(Clone, Default)]
 pub struct MessageRules {
     rules: Vec<Rule>,
     next: u32,
-    /// The controllers that are nothing else: a rule about Fetch means the metadata log only if it names one of them.
+    /// The dedicated KRaft controllers. A rule matches fetches of the metadata log only if it names one of these nodes.
     pub(crate) controllers: Vec<NodeId>,
 }
 
@@ -27,21 +28,21 @@ struct Rule {
     taken: u32,
 }
 
-/// What is to become of a message.
+/// What the message rules decide for one message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// No rule takes it.
+    /// No rule matches, so the message is sent normally.
     Send,
-    /// It goes, so much later.
+    /// The message is delayed by this duration.
     Late(Micros),
-    /// It waits for the rule to be removed.
+    /// The message is held until this rule is removed.
     Hold(MessageRuleId),
-    /// It is lost, and its connection with it.
+    /// The message is lost, and its connection breaks.
     Lose,
 }
 
 impl MessageRules {
-    /// Installs a rule behind all others.
+    /// Adds a rule after all existing rules.
     pub fn add(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = MessageRuleId(self.next);
         self.next += 1;
@@ -49,22 +50,22 @@ impl MessageRules {
         id
     }
 
-    /// Removes a rule; what is gone already is left alone.
+    /// Removes a rule. Does nothing if the rule has already been removed.
     pub fn remove(&mut self, id: MessageRuleId) {
         self.rules.retain(|rule| rule.id != id);
     }
 
-    /// How many messages a rule in force has taken.
+    /// Returns the number of messages that an active rule has matched.
     pub fn taken(&self, id: MessageRuleId) -> u32 {
         self.rules.iter().find(|rule| rule.id == id).map_or(0, |rule| rule.taken)
     }
 
-    /// Whether no rule is in force.
+    /// Returns whether there are no active rules.
     pub fn is_empty(&self) -> bool {
         self.rules.is_empty()
     }
 
-    /// Judges a message of a call that `opener` makes to `acceptor`, and counts it.
+    /// Returns the verdict for a message of a call from `opener` to `acceptor`, and counts it for the matching rule.
     #[inline]
     pub fn judge(
         &mut self,
@@ -122,8 +123,16 @@ mod tests {
         assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Response, two), Verdict::Send);
         assert_eq!(judge(&mut rules, ApiKey::Produce, Side::Request, two), Verdict::Lose);
         assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Hold(hold));
-        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Send, "two were taken");
-        assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, two), Verdict::Lose, "the next rule");
+        assert_eq!(
+            judge(&mut rules, ApiKey::Fetch, Side::Request, three),
+            Verdict::Send,
+            "the rule's count of two is used up"
+        );
+        assert_eq!(
+            judge(&mut rules, ApiKey::Fetch, Side::Request, two),
+            Verdict::Lose,
+            "the next rule applies"
+        );
         rules.remove(hold);
         rules.add(any, MessageFate::Delay(Micros(5)));
         assert_eq!(judge(&mut rules, ApiKey::Fetch, Side::Request, three), Verdict::Late(Micros(5)));

@@ -1,5 +1,5 @@
-//! What the cluster has agreed on: who leads each partition, who is in sync, who is assigned. ZooKeeper keeps it, or the metadata
-//! log. Checkers, stories, figures and conditions ask here, and know neither.
+//! The cluster metadata: each partition's leader, ISR and assignment. It is stored in ZooKeeper or in the KRaft
+//! metadata log. Checkers, stories, statistics and conditions read it through this module, and depend on neither store.
 
 use kafka::ids::{BrokerId, ControllerEpoch, NodeId, Offset, Topic, TopicId, TopicPartition, ZkVersion};
 use kafka::metadata::image::{Change, MetadataImage};
@@ -13,41 +13,42 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Settings by name.
 pub type Settings = BTreeMap<String, String>;
 
-/// Whoever keeps it.
+/// Read access to the cluster metadata, whether ZooKeeper or the KRaft metadata log stores it.
 pub trait ControlPlane {
-    /// Every partition, in order.
+    /// Returns all partitions, sorted.
     fn partitions(&self) -> Vec<TopicPartition>;
-    /// A partition's leader and ISR, and the version of that state.
+    /// Returns a partition's leader and ISR, and the version of that state.
     fn partition_state(&self, partition: TopicPartition) -> Option<(&PartitionState, ZkVersion)>;
-    /// Its replicas, preferred leader first; none if there is no such partition.
+    /// Returns a partition's replicas, preferred leader first. Empty if the partition does not exist.
     fn assignment(&self, partition: TopicPartition) -> &[BrokerId];
-    /// Who is assigned to it, on both sides of a move.
+    /// Returns all brokers assigned to a partition, including both the old and the new replicas of a reassignment.
     fn assigned(&self, partition: TopicPartition) -> Vec<BrokerId>;
-    /// Who leaves it, all that it moves to being in sync.
+    /// Returns the replicas that a reassignment removes from a partition, once all target replicas are in sync.
     fn leaving(&self, partition: TopicPartition) -> Vec<BrokerId>;
-    /// Who may lead it again though he is in no ISR (KIP-966).
+    /// Returns the eligible leader replicas (KIP-966), which may become leader although they are not in the ISR.
     fn eligible(&self, _: TopicPartition) -> &[BrokerId] {
         &[]
     }
-    /// Whether any partition is being moved to other brokers.
+    /// Returns whether any partition is being reassigned.
     fn is_moving(&self) -> bool;
-    /// Counts the changes of any state or assignment.
+    /// Returns a counter of the changes to any partition's state or assignment.
     fn partition_states_version(&self) -> u64;
-    /// The partitions that may have changed since that was so; `None` if that may be any.
+    /// Returns the partitions that may have changed since `partition_states_version` was `version`, or `None` if
+    /// unknown.
     fn partitions_changed_since(&self, version: u64) -> Option<Vec<TopicPartition>>;
-    /// Counts the changes of assignments.
+    /// Returns a counter of the changes to assignments.
     fn assignments_version(&self) -> u64;
-    /// The epoch of the newest controller.
+    /// Returns the epoch of the newest controller.
     fn controller_epoch(&self) -> ControllerEpoch;
-    /// A topic's own settings.
+    /// Returns a topic's configuration overrides.
     fn topic_settings(&self, topic: Topic) -> Settings;
-    /// Whether a broker is registered, and not given up.
+    /// Returns whether a broker is registered and, with KRaft, not fenced.
     fn is_registered(&self, broker: BrokerId) -> bool;
-    /// A topic's id, if topics have any: a log of another id belongs to a topic that is gone.
+    /// Returns a topic's id, if the cluster uses topic ids. A log with a different id belongs to a deleted topic.
     fn topic_id(&self, _: Topic) -> Option<TopicId> {
         None
     }
-    /// Whether a topic is being deleted.
+    /// Returns whether a topic is being deleted.
     fn is_being_deleted(&self, topic: Topic) -> bool;
 }
 
@@ -100,7 +101,7 @@ impl ControlPlane for ZooKeeper {
     }
 }
 
-/// What the metadata log says, as far as any controller knows it to be committed. It outlives them all.
+/// The metadata that any KRaft controller has seen committed. It is kept even when all controllers are down.
 #[derive(Clone, Default, Debug)]
 pub struct Agreed {
     committed_to: Offset,
@@ -116,7 +117,7 @@ pub struct Agreed {
     unfenced_version: u64,
     /// The partitions that changed when `states_version` last grew, in order.
     last_changed: Vec<TopicPartition>,
-    /// The process that was read last: its node, and how often that had started.
+    /// The controller process that was read last: its node and incarnation number.
     source: Option<(NodeId, u32)>,
 }
 
@@ -131,37 +132,37 @@ struct Partition {
 }
 
 impl Agreed {
-    /// Up to where it is committed, as far as anybody knows.
+    /// Returns the highest offset up to which any controller has seen the metadata log committed.
     pub(crate) fn committed_to(&self) -> Offset {
         self.committed_to
     }
 
-    /// Grows with every change of a partition, and with every new controller.
+    /// Returns a number that increases with every partition change and every new controller epoch.
     pub(super) fn version(&self) -> u64 {
         self.states_version + self.epoch.0.unsigned_abs() as u64
     }
 
-    /// Whether a controller knows more than this.
+    /// Returns whether a controller has committed records that have not been read yet.
     pub(super) fn is_behind(&self, controller: &QuorumController) -> bool {
         controller.committed_to() > self.committed_to
     }
 
-    /// The offset of the last change, be it one of a broker.
+    /// Returns the offset of the last metadata change, including changes to brokers.
     pub(crate) fn changed_to(&self) -> Offset {
         self.changed_to
     }
 
-    /// When the last one was committed.
+    /// Returns the time at which the last metadata change was committed.
     pub(crate) fn changed_at(&self) -> Time {
         self.changed_at
     }
 
-    /// Grows whenever a broker is fenced or unfenced.
+    /// Returns a number that increases whenever a broker is fenced or unfenced.
     pub(crate) fn unfenced_version(&self) -> u64 {
         self.unfenced_version
     }
 
-    /// Takes in what a controller knows. `source` identifies its process.
+    /// Updates this state from a controller's committed metadata. `source` identifies the controller's process.
     pub(super) fn read(
         &mut self,
         source: (NodeId, u32),
@@ -256,7 +257,7 @@ impl ControlPlane for Agreed {
         self.assignment(partition).to_vec()
     }
     fn leaving(&self, _: TopicPartition) -> Vec<BrokerId> {
-        // A move ends in the very change that takes them out.
+        // With KRaft, one record both completes a reassignment and removes the old replicas.
         Vec::new()
     }
     fn eligible(&self, partition: TopicPartition) -> &[BrokerId] {
@@ -291,7 +292,7 @@ impl ControlPlane for Agreed {
         self.topic_ids.get(&topic).copied()
     }
     fn is_being_deleted(&self, topic: Topic) -> bool {
-        // One record ends it; its replicas go when their brokers read that.
+        // With KRaft, one record deletes a topic. Each broker deletes its replicas when it reads that record.
         !self.settings.contains_key(&topic)
     }
 }

@@ -1,9 +1,9 @@
-//! What kernel, checkers, stories and metrics tell each other. None of them needs to know another for it.
+//! The types that the kernel, checkers, stories and metrics exchange, so that none of them depends on another.
 //!
 //! 1. An event has a number, [`EventId`].
-//! 2. The kernel tells a [`Fact`] to whoever tells or measures a run, while the event goes on.
-//! 3. After the event it shows checkers what they may look at: [`Observed`].
-//! 4. What can be done to messages and disks: [`MessageMatch`], [`MessageFate`], [`DiskFault`], [`Survives`].
+//! 2. During an event, the kernel reports each [`Fact`] to the recorder and the metrics.
+//! 3. After the event, the kernel passes its changes to the checkers as [`Observed`].
+//! 4. Message and disk faults are described by [`MessageMatch`], [`MessageFate`], [`DiskFault`] and [`Survives`].
 
 use super::nodes::Process;
 use crate::record_name::RecordName;
@@ -14,146 +14,146 @@ use kafka::node::{Channel, ChannelEvent, ExitReason};
 use kafka::note::Note;
 use kafka::time::{Micros, Time};
 
-/// An event's number: how many were popped before it. Every event knows the one that caused it.
+/// An event's sequence number: the number of events handled before it. Every event also records its cause.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct EventId(pub u64);
 
-/// What became of a process or its machine.
+/// A lifecycle event of a process or its machine.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum LifeEvent {
-    /// It started.
+    /// The process started.
     Started,
-    /// Its memory is gone, its page cache is not.
+    /// The process ended. Its memory is lost, but the page cache is kept.
     Ended,
-    /// Its memory is gone and so may be what it had not flushed.
+    /// The machine lost power. The process's memory is lost, and unflushed data may be lost too.
     LostPower,
-    /// Its disk was damaged, emptied, or lost a file.
+    /// The machine's disk was corrupted or wiped, or lost a file.
     DiskDamaged,
 }
 
-/// What the kernel tells the recorder, one fact at a time.
+/// One fact that the kernel reports to the recorder.
 #[derive(Clone, Debug)]
 pub enum Fact<'a> {
-    /// A node noted this.
+    /// A node emitted this note.
     Note(&'a Note),
     /// A node was given this command.
     Command(&'a Command),
-    /// An application was told this.
+    /// A client delivered this result to its application.
     Delivery(&'a Delivery),
-    /// A process started, ended or lost something; `exit` if it ended by itself.
+    /// A lifecycle event of a process, with the exit reason if the process exited by itself.
     Life(LifeEvent, Option<ExitReason>),
-    /// A request.
+    /// Something happened to a request.
     Request {
-        /// To whom (the fact's node is the sender).
+        /// The receiver. The node of the fact is the sender.
         to: NodeId,
-        /// On which channel.
+        /// The channel that carries the request.
         channel: Channel,
-        /// At which version.
+        /// The API version.
         version: i16,
-        /// The message.
+        /// The request body.
         request: &'a Request,
-        /// Its fate.
+        /// What happened to the request.
         event: MessageEvent,
     },
-    /// A response (the fact's node is its sender).
+    /// Something happened to a response. The node of the fact is the sender.
     Response {
-        /// To whom.
+        /// The receiver of the response.
         to: NodeId,
-        /// The message.
+        /// The response body.
         response: &'a Response,
-        /// Its fate.
+        /// What happened to the response.
         event: MessageEvent,
     },
-    /// A channel changed, as its opener sees it.
+    /// The state of a channel changed, as seen by the node that opened it.
     Channel {
-        /// The other end.
+        /// The node at the other end of the channel.
         to: NodeId,
-        /// Which.
+        /// The channel whose state changed.
         channel: Channel,
-        /// How.
+        /// The change of state.
         event: &'a ChannelEvent,
     },
-    /// A client has waited for some time, and will go on waiting.
+    /// A client has been waiting for a long time and is still waiting.
     Waits(&'a Wait),
 }
 
-/// What a client waits for, and why it does not come.
+/// What a client is waiting for, and the reason for the delay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wait {
-    /// `an answer from broker-0`.
+    /// What the client is waiting for, such as a response from a broker.
     pub what: String,
-    /// The partition, if it is about one.
+    /// The partition concerned, if any.
     pub partition: Option<TopicPartition>,
-    /// `its machine is off`.
+    /// The reason for the delay, such as that the broker's machine is off.
     pub why: String,
 }
 
-/// A message's fate, as the recorder is told.
+/// What happened to a message, as reported to the recorder.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MessageEvent {
-    /// It left.
+    /// The message was sent.
     Sent,
-    /// It arrived.
+    /// The message was delivered to the receiving process.
     Arrived,
-    /// A rule holds it.
+    /// A message rule holds the message.
     Held,
-    /// A rule let it go again.
+    /// The rule that held the message was removed.
     Released,
-    /// It is lost: a rule, or its connection is gone.
+    /// The message was dropped by a rule, or lost because its connection is closed.
     Lost,
 }
 
-/// What the kernel tells the checkers after an event, beside the state they read.
+/// The changes of one event, which the kernel passes to the checkers in addition to the cluster state.
 #[derive(Clone, Copy)]
 pub struct Observed<'a> {
-    /// The event.
+    /// The id of the event.
     pub event: EventId,
-    /// When.
+    /// The virtual time of the event.
     pub at: Time,
-    /// Replicas that changed: on which node, of which partition.
+    /// The replicas that changed, as (node, partition).
     pub marks: &'a [(NodeId, TopicPartition)],
-    /// What applications handed to their clients.
+    /// The commands that applications gave to their clients.
     pub handed: &'a [(NodeId, Handed)],
-    /// What applications were told.
+    /// The results that clients delivered to their applications.
     pub deliveries: &'a [(NodeId, Delivery)],
-    /// Processes that started or ended, disks that lost something: (node, what).
+    /// The processes that started or ended and the disks that lost data, by node.
     pub lives: &'a [(NodeId, LifeEvent)],
-    /// A process that was busy with nothing, and how often it turned.
+    /// A process that was in a busy loop, and the number of iterations.
     pub spun: Option<(NodeId, u64)>,
-    /// A process that has ended, as it was.
+    /// The process that ended in this event, in its final state.
     pub ended: Option<(NodeId, &'a Process)>,
-    /// A controller of a quorum that has taken a step.
+    /// The KRaft controller that took a step in this event.
     pub controller: Option<NodeId>,
 }
 
-/// What an application handed to its client, as far as checkers care.
+/// The part of an application's command to its client that the checkers need.
 #[derive(Clone, Debug)]
 pub enum Handed {
-    /// Records, to a producer.
+    /// Records were given to a producer to send.
     Records {
-        /// The application's handle.
+        /// The application's id for the send.
         send: SendId,
-        /// Where to.
+        /// The target partition.
         partition: TopicPartition,
-        /// What the first one is called.
+        /// The name of the first record.
         record: RecordName,
-        /// How many they are.
+        /// The number of records.
         count: usize,
     },
-    /// An assignment, to a consumer.
+    /// A consumer was assigned partitions.
     Assignment,
-    /// A new position in this partition, to a consumer.
+    /// A consumer was asked to seek in this partition.
     Position(TopicPartition),
-    /// The records of a partition below this offset may be deleted: by an operator's order, to his tool.
+    /// The operator requested the deletion of this partition's records below this offset.
     Deletion(TopicPartition, Offset),
-    /// A topic may be deleted: by an operator's order, to his tool.
+    /// The operator requested the deletion of this topic.
     TopicDeletion(Topic),
-    /// A call about its transactions, to a producer.
+    /// A transactional call was made on a producer.
     Transaction(TransactionCommand),
 }
 
 impl Handed {
-    /// What a command hands over.
+    /// Returns the part of a command that the checkers need, if any.
     pub fn by(command: &Command) -> Option<Handed> {
         match command {
             Command::Produce { send, partition, records } => {
@@ -164,7 +164,7 @@ impl Handed {
             Command::Seek(partition, _) => Some(Handed::Position(*partition)),
             Command::DeleteTopic(topic) => Some(Handed::TopicDeletion(*topic)),
             Command::Transaction(call) => Some(Handed::Transaction(call.clone())),
-            // The high watermark, wherever it is by then.
+            // Offset -1 means the high watermark at the time of the deletion, which is not known yet.
             Command::DeleteRecords { partition, before: Offset(-1) } => {
                 Some(Handed::Deletion(*partition, Offset(i64::MAX)))
             }
@@ -174,88 +174,88 @@ impl Handed {
     }
 }
 
-/// Which messages a `hold`, `delay` or `drop` takes.
+/// Selects the messages that a `hold`, `delay` or `drop` applies to.
 #[derive(Clone, PartialEq, Debug)]
 pub struct MessageMatch {
-    /// Which API; `None` is any.
+    /// The API to match. `None` matches any API.
     pub api: Option<ApiKey>,
-    /// Requests or their responses.
+    /// Whether to match requests or their responses.
     pub side: Side,
-    /// The node that sends the *request*; `None` is any.
+    /// The node that sends the *request*. `None` matches any node.
     pub from: Option<NodeId>,
-    /// The node that the *request* goes to; `None` is any.
+    /// The node that receives the *request*. `None` matches any node.
     pub to: Option<NodeId>,
-    /// Only the first so many; `None` is all.
+    /// The maximum number of messages to match. `None` means no limit.
     pub count: Option<u32>,
 }
 
-/// Requests or responses.
+/// The request side or the response side of a call.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Side {
-    /// On their way there.
+    /// The request, from the caller to the server.
     Request,
-    /// On their way back.
+    /// The response, from the server to the caller.
     Response,
 }
 
-/// What happens to a message that matches.
+/// What a message rule does to a matching message.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum MessageFate {
-    /// It waits, and what follows on its connection with it, until released.
+    /// The message, and everything after it on its connection, is held until the rule is removed.
     Hold,
-    /// It is late by this much, and what follows on its connection with it.
+    /// The message is delayed by this duration, which also holds up later messages on its connection.
     Delay(Micros),
-    /// It is lost, and its connection breaks with it, as TCP has it: both ends learn of that at once.
+    /// The message is lost and, as in TCP, its connection breaks. Both ends are notified at once.
     Drop,
 }
 
-/// A rule about messages, so that it can be taken back.
+/// The id of a message rule, used to remove the rule.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct MessageRuleId(pub u32);
 
 /// A fault of a disk.
 #[derive(Clone, PartialEq, Debug)]
 pub enum DiskFault {
-    /// Every call fails with EIO (`true`) or works again.
+    /// If `true`, every disk operation fails with EIO. `false` ends the fault.
     Broken(bool),
-    /// Writes fail with ENOSPC (`true`) or work again.
+    /// If `true`, writes fail with ENOSPC. `false` ends the fault.
     Full(bool),
-    /// Every call costs this many times as much; 1 is normal.
+    /// Every disk operation takes this many times as long. 1 is normal speed.
     Slow(u32),
-    /// The operating system has written back everything: what was not flushed is now.
+    /// The operating system writes back all unflushed data, which makes it durable.
     WrittenBack,
-    /// A bit of this file flips at this position.
+    /// One bit of a file is flipped.
     Rot {
         /// Path below the log directory, such as `orders-0/00000000000000000000.log`.
         file: String,
         /// Byte position; negative counts from the end.
         position: i64,
     },
-    /// Reading a file fails with EIO (`true`: a bad sector) or works again.
+    /// Reading a file fails with EIO, as with a bad sector, or works again.
     Unreadable {
         /// Path below the log directory.
         file: String,
-        /// Whether it fails.
+        /// Whether reads of the file fail.
         fails: bool,
     },
-    /// A file vanishes.
+    /// A file disappears from the disk.
     Lose {
         /// Path below the log directory, such as `replication-offset-checkpoint`.
         file: String,
     },
-    /// Everything is gone: a new disk.
+    /// All data is lost, as if the disk were replaced.
     Wipe,
 }
 
-/// What of the unflushed page cache survives a power failure.
+/// Which unflushed writes in the page cache survive a power failure.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Survives {
-    /// Nothing that was not flushed.
+    /// No unflushed write survives.
     Nothing,
-    /// A prefix of each file's unflushed writes, drawn from the seed.
+    /// A random prefix of each file's unflushed writes survives.
     SomePrefix,
-    /// Any subset of unflushed writes, drawn from the seed; a torn last write among them.
+    /// A random subset of the unflushed writes survives. The last surviving write may be torn.
     AnySubset,
-    /// All of it but the last unflushed write of each file, of which the first half is there.
+    /// All unflushed writes survive, except the second half of each file's last one.
     TornTail,
 }

@@ -1,4 +1,4 @@
-//! Everything that can be done to a world. Each fault is one event, and happens now.
+//! The faults that can be injected into a world. Each fault is one event and takes effect immediately.
 
 use super::facts::LifeEvent;
 use super::nodes::Status;
@@ -11,7 +11,7 @@ use crate::trace::recorder::{Known, MessageEvent};
 use kafka::ids::NodeId;
 use kafka::time::Micros;
 
-/// What the hash calls a fault.
+/// The number that identifies a kind of fault in the run hash.
 #[derive(Copy, Clone)]
 #[repr(u32)]
 enum Code {
@@ -33,36 +33,37 @@ enum Code {
 }
 
 impl Code {
-    /// Whether somebody may get stuck by it: not what makes a machine or a link slower or quicker.
-    fn strikes(self) -> bool {
+    /// Returns whether the fault can interrupt a request, as opposed to only changing the speed of a machine or link.
+    fn is_disruptive(self) -> bool {
         use Code::{AddRule, Cut, Kill, Pause, PowerOff, Reset};
         matches!(self, Kill | PowerOff | Pause | Cut | Reset | AddRule)
     }
 
-    /// In words, and whether it undoes something.
-    fn in_words(self) -> (&'static str, bool) {
+    /// Returns the label of the fault, and whether it undoes an earlier fault.
+    fn describe(self) -> (&'static str, bool) {
         match self {
             Code::Kill => ("killed", false),
-            Code::Restart => ("started again", true),
+            Code::Restart => ("restarted", true),
             Code::PowerOff => ("power lost", false),
             Code::Pause => ("paused", false),
-            Code::Resume => ("goes on", true),
-            Code::SlowCpu => ("processor slower or quicker", false),
-            Code::StepClock => ("clock set", false),
-            Code::SkewClock => ("clock runs wrong", false),
-            Code::Cut => ("cut off", false),
-            Code::Heal => ("connected again", true),
-            Code::Reset => ("connections broken", false),
-            Code::ShapeLink => ("network changed", false),
-            Code::AddRule => ("messages stopped on their way", false),
-            Code::RemoveRule => ("messages let go", true),
-            Code::Disk => ("disk changed", false),
+            Code::Resume => ("resumed", true),
+            Code::SlowCpu => ("CPU speed changed", false),
+            Code::StepClock => ("clock stepped", false),
+            Code::SkewClock => ("clock drift changed", false),
+            Code::Cut => ("link cut", false),
+            Code::Heal => ("link healed", true),
+            Code::Reset => ("connections reset", false),
+            Code::ShapeLink => ("link parameters changed", false),
+            Code::AddRule => ("messages held, delayed or dropped", false),
+            Code::RemoveRule => ("messages released", true),
+            Code::Disk => ("disk state changed", false),
         }
     }
 }
 
 impl World {
-    /// SIGKILL: memory goes, the page cache stays, connections break. A process that is down stays down.
+    /// Kills a process with SIGKILL: its memory is lost, its connections close, and the page cache is kept. Has no
+    /// effect on a process that is down.
     pub fn kill(&mut self, node: NodeId) {
         let id = self.fault(Code::Kill, node, &[]);
         if self.nodes.slot(node).status != Status::Down {
@@ -71,7 +72,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Starts a node that is down, and its machine if that is off. A process that runs is left alone.
+    /// Starts a node that is down, and powers on its machine if needed. Has no effect on a running process.
     pub fn restart(&mut self, node: NodeId) {
         let id = self.fault(Code::Restart, node, &[]);
         self.finish(id);
@@ -87,7 +88,7 @@ impl World {
         self.start_process(node, id);
     }
 
-    /// The machine loses power: like `kill`, and what was not flushed may go too. Its peers hear nothing (no FIN).
+    /// Cuts a machine's power. Like `kill`, but unflushed data may be lost and peers are not notified (no FIN).
     pub fn power_off(&mut self, node: NodeId, survives: Survives) {
         let code = match survives {
             Survives::Nothing => 0,
@@ -115,8 +116,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Whether no fault is in force: nothing is cut, held or late by a rule, nobody stands still or is slowed down, disks
-    /// work. Who is down is down.
+    /// Returns whether no fault is active: no link is cut, no message rule exists, no process is paused or slowed down,
+    /// and all disks work. Processes that are down are ignored.
     pub fn is_undisturbed(&self) -> bool {
         let Kernel { network, machines, .. } = &self.kernel;
         !network.links.any_cut()
@@ -125,7 +126,7 @@ impl World {
             && self.nodes.slots.iter().all(|slot| slot.status != Status::Paused)
     }
 
-    /// SIGSTOP, a long GC: it does nothing, its connections stand, its inbox fills.
+    /// Pauses a process, like SIGSTOP or a long GC pause. Its connections stay open and its inbox fills.
     pub fn pause(&mut self, node: NodeId) {
         let id = self.fault(Code::Pause, node, &[]);
         let slot = &mut self.nodes.slots[usize::from(node.0)];
@@ -140,7 +141,7 @@ impl World {
         self.finish(id);
     }
 
-    /// SIGCONT.
+    /// Resumes a paused process, like SIGCONT.
     pub fn resume(&mut self, node: NodeId) {
         let id = self.fault(Code::Resume, node, &[]);
         let slot = &mut self.nodes.slots[usize::from(node.0)];
@@ -152,14 +153,14 @@ impl World {
         self.finish(id);
     }
 
-    /// Every step of the node costs this many times as much; 1 is normal.
+    /// Multiplies the CPU time of the node's steps by `factor`. 1 is normal speed.
     pub fn slow_cpu(&mut self, node: NodeId, factor: u32) {
         let id = self.fault(Code::SlowCpu, node, &[u64::from(factor)]);
         self.kernel.machines[usize::from(node.0)].slow = factor.max(1);
         self.finish(id);
     }
 
-    /// The node's wall clock jumps by this many milliseconds.
+    /// Makes the node's wall clock jump by `millis` milliseconds.
     pub fn step_clock(&mut self, node: NodeId, millis: i64) {
         let id = self.fault(Code::StepClock, node, &[millis as u64]);
         self.kernel.machines[usize::from(node.0)].clock.step(self.nodes.now, millis);
@@ -167,7 +168,7 @@ impl World {
         self.finish(id);
     }
 
-    /// The node's wall clock runs this many parts per million too fast (or too slow, if negative) from now on.
+    /// Makes the node's wall clock run fast by `parts_per_million`, or slow if the value is negative.
     pub fn skew_clock(&mut self, node: NodeId, parts_per_million: i64) {
         let id = self.fault(Code::SkewClock, node, &[parts_per_million as u64]);
         self.kernel.machines[usize::from(node.0)].clock.skew(self.nodes.now, parts_per_million);
@@ -175,8 +176,8 @@ impl World {
         self.finish(id);
     }
 
-    /// Nothing gets from `from` to `to` any more; with `both`, nor back. Connections stand until somebody gives up
-    /// (packets are retransmitted: what is sent meanwhile arrives after `heal` if the connection still stands).
+    /// Cuts the link from `from` to `to`, and the opposite direction too if `both` is true. Connections stay open until
+    /// one end closes them. Packets are retransmitted, so they arrive after `heal` if the connection is still open.
     pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
         let id = self.fault(Code::Cut, from, &[u64::from(to.0), u64::from(both)]);
         self.kernel.network.links.cut(from, to, both);
@@ -184,7 +185,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Undoes `cut`: of this direction, and of the other if both were cut together.
+    /// Undoes `cut` for this direction, and for the opposite direction if both were cut together.
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
         let id = self.fault(Code::Heal, from, &[u64::from(to.0)]);
         let now = self.nodes.now;
@@ -194,7 +195,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Breaks every connection between two nodes (RST). What was sent already may still arrive at its receiver.
+    /// Resets every connection between two nodes (RST). Requests already in flight may still arrive.
     pub fn reset_connections(&mut self, one: NodeId, other: NodeId) {
         let id = self.fault(Code::Reset, one, &[u64::from(other.0)]);
         self.finish(id);
@@ -205,8 +206,8 @@ impl World {
         }
     }
 
-    /// The latency, jitter and bandwidth from `from` to `to` from now on; `None` leaves one as it is. A bandwidth of 0
-    /// lets nothing through.
+    /// Sets the latency, jitter and bandwidth from `from` to `to`. `None` leaves a parameter unchanged. A bandwidth of
+    /// 0 blocks all traffic.
     pub fn shape_link(
         &mut self,
         from: NodeId,
@@ -226,7 +227,7 @@ impl World {
         self.finish(id);
     }
 
-    /// Installs a rule about messages sent from now on.
+    /// Adds a message rule, which applies to messages sent afterwards.
     pub fn add_message_rule(&mut self, matches: MessageMatch, fate: MessageFate) -> MessageRuleId {
         let id = self.fault(Code::AddRule, NodeId::ZOOKEEPER, &rule_numbers(&matches, fate));
         let rule = self.kernel.network.rules.add(matches, fate);
@@ -234,7 +235,7 @@ impl World {
         rule
     }
 
-    /// Removes a rule; what it held is sent on.
+    /// Removes a message rule and sends the messages that it held.
     pub fn remove_message_rule(&mut self, rule: MessageRuleId) {
         let id = self.fault(Code::RemoveRule, NodeId::ZOOKEEPER, &[u64::from(rule.0)]);
         let now = self.nodes.now;
@@ -252,7 +253,7 @@ impl World {
         self.finish(id);
     }
 
-    /// A fault of a node's disk. False if there is no such file.
+    /// Injects a fault into a node's disk. Returns false if the file that it names does not exist.
     pub fn disk_fault(&mut self, node: NodeId, fault: DiskFault) -> bool {
         let (numbers, file, damages) = match &fault {
             DiskFault::Broken(broken) => ([1, u64::from(*broken)], "", false),
@@ -266,7 +267,7 @@ impl World {
         };
         let file = file.to_owned();
         if !self.kernel.machines[usize::from(node.0)].disk.fault(fault) {
-            return false; // nothing has happened
+            return false; // No fault was injected, so there is no event.
         }
         let id = self.fault(Code::Disk, node, &numbers);
         self.kernel.hash.put_bytes(file.as_bytes());
@@ -277,16 +278,16 @@ impl World {
         true
     }
 
-    /// Counts a fault as an event and writes it down.
+    /// Starts the event for a fault: hashes it and adds it to the timeline.
     fn fault(&mut self, code: Code, node: NodeId, numbers: &[u64]) -> EventId {
         let cause = self.kernel.scheduler.cause;
         let id = self.begin(EventKind::Fault, node, cause, code as u32);
         numbers.iter().for_each(|number| self.kernel.hash.put(*number));
-        if code.strikes() {
+        if code.is_disruptive() {
             self.checks.ledger.transactions.on_fault();
         }
         if let Some(moments) = &mut self.moments {
-            let (what, mends) = code.in_words();
+            let (what, mends) = code.describe();
             moments.done.push(Done { event: id, what, node, mends });
         }
         id

@@ -1,4 +1,4 @@
-//! The cluster under test: nodes, disks, network and clocks, and everything that can be done to them.
+//! The cluster under test: its nodes, disks, network and clocks, and the faults that can be injected into them.
 
 pub mod control_plane;
 pub mod facts;
@@ -34,10 +34,10 @@ use nodes::{NodeSlot, Nodes, Process, Status};
 use spec::{NodeKind, NodeSpec, WorldSpec};
 use std::sync::Arc;
 
-/// How a run is watched. None of it changes the hash.
+/// The seed of a run, and what is recorded and checked. Recording and checking do not change the hash.
 #[derive(Clone, Debug)]
 pub struct RunOptions {
-    /// The trial's seed. Seed 0 is calm: fixed latency, no jitter.
+    /// The trial's seed. Seed 0 has a fixed latency without jitter.
     pub seed: u64,
     /// Whether notes and messages are recorded for a story.
     pub record: bool,
@@ -45,24 +45,24 @@ pub struct RunOptions {
     pub check: bool,
 }
 
-/// One world. Cloning it is cheap: everything large is shared until written.
+/// A simulated cluster. Cloning is cheap, because all large data is shared until it is written.
 #[derive(Clone)]
 pub struct World {
-    /// The processes.
+    /// The processes of all nodes.
     pub nodes: Nodes,
-    /// The properties.
+    /// The checkers of the properties.
     pub checks: Checks,
-    /// What happened, for the story.
+    /// Records the events for the story.
     pub recorder: Recorder,
-    /// What clients and brokers measure, if anybody wants to know.
+    /// The metrics of clients and brokers, if enabled.
     pub metrics: Metrics,
-    /// How long partitions were without a leader, or short of in-sync replicas.
+    /// How long partitions had no leader or too few in-sync replicas.
     pub outages: Outages,
-    /// What everything was at every moment, if anybody wants to know.
+    /// The timeline of the cluster state after every event, if enabled.
     pub moments: Option<Box<Moments>>,
-    /// Whether the seed decides where processes are in their periods when the story begins.
+    /// Whether the seed sets the phases of periodic tasks when the story starts.
     phases_are_drawn: bool,
-    /// Everything else: queue, network, machines, hash.
+    /// The remaining state: event queue, network, machines and hash.
     pub(crate) kernel: Kernel,
 }
 
@@ -73,17 +73,17 @@ pub enum Stopped {
     TimeOut,
     /// The event budget ran out.
     EventBudget,
-    /// Nothing will ever happen again.
+    /// No further events are scheduled.
     Idle,
 }
 
 impl World {
-    /// Whether a process is busy with nothing: a loop that changes nothing and waits for nothing.
+    /// Returns whether a process is in a busy loop that changes nothing and waits for nothing.
     pub fn spins(&self, node: NodeId) -> bool {
         self.kernel.machines[usize::from(node.0)].spin.is_some()
     }
 
-    /// A world in which nothing has happened yet. Nodes start as [`spec::NodeSpec::starts_at`] says.
+    /// Creates a world at time zero. Each node starts at its [`spec::NodeSpec::starts_at`].
     pub fn new(spec: &WorldSpec, options: &RunOptions) -> World {
         let brokers: Vec<NodeId> = (0..spec.nodes.len())
             .filter(|index| spec.nodes[*index].kind.is_broker())
@@ -95,14 +95,14 @@ impl World {
         })
     }
 
-    /// A world of processes that need not be Kafka's: `make` gives each node its own, before it has started.
+    /// Creates a world with custom processes. `make` returns the initial state of each node's process.
     pub fn with_processes(
         spec: &WorldSpec,
         options: &RunOptions,
         make: impl Fn(NodeId, &NodeSpec) -> Process,
     ) -> World {
         let count = spec.nodes.len();
-        assert!(count <= usize::from(u16::MAX), "a node's id has 16 bits");
+        assert!(count <= usize::from(u16::MAX), "the number of nodes must fit in 16 bits");
         let mut scheduler = Scheduler::new(count, options.seed);
         let mut machines = Vec::with_capacity(count);
         let mut slots = Vec::with_capacity(count);
@@ -154,138 +154,139 @@ impl World {
         }
     }
 
-    /// Puts another process in the place of one that has not started yet, made of it: for tests of checkers.
+    /// Replaces a process that has not started with one that `make` derives from it. Used in tests of the checkers.
     ///
     /// # Panics
-    /// If it has started.
+    /// If the process has already started.
     pub fn replace_process(&mut self, node: NodeId, make: impl FnOnce(&Process) -> Process) {
         let slot = &mut self.nodes.slots[usize::from(node.0)];
-        assert_eq!(slot.life, 0, "{} has started already", slot.name);
+        assert_eq!(slot.life, 0, "{} has already started", slot.name);
         slot.process = Arc::new(make(&slot.process));
         self.kernel.machines[usize::from(node.0)].pristine = Arc::clone(&slot.process);
     }
 
-    /// From now on simultaneous events come in an order drawn from the seed, so that exploration sees both. A channel is never
-    /// reordered.
+    /// Orders simultaneous events at random from now on, so that exploration covers both orders. Messages on one
+    /// channel are never reordered.
     pub fn draw_ties(&mut self) {
         self.kernel.scheduler.draw_ties();
     }
 
-    /// From now on everything is drawn from another seed: another future of the same past.
+    /// Uses a different seed for all further random values, so that a fork continues differently from the same past.
     pub fn reseed(&mut self, seed: u64) {
         self.kernel.scheduler.reseed(seed);
     }
 
-    /// The event that caused the one that was acted on last.
+    /// Returns the event that caused the most recent event.
     pub fn cause(&self) -> EventId {
         self.kernel.cause
     }
 
-    /// Virtual time.
+    /// Returns the current virtual time.
     pub fn now(&self) -> Time {
         self.nodes.now
     }
 
-    /// How many events have been acted on.
+    /// Returns the number of events handled so far.
     pub fn events(&self) -> u64 {
         self.kernel.events
     }
 
-    /// Grows with every change of these parts of it. Who looks at nothing else need not look again while it is the same.
+    /// Returns a number that increases whenever a part in `looks_at` changes. Callers can skip work while it is
+    /// constant.
     #[inline]
     pub(crate) fn version(&self, looks_at: LooksAt) -> u64 {
-        // Every write to ZooKeeper is among the kernel's changes.
+        // The kernel's counters include every write to ZooKeeper, so only KRaft metadata must be added.
         self.kernel.changes.of(looks_at) + self.nodes.agreed.as_ref().map_or(0, |agreed| agreed.version())
     }
 
-    /// From now on metrics are kept. It changes no hash.
+    /// Starts collecting metrics. This does not change the hash.
     pub fn measure(&mut self) {
         self.metrics.keep(&self.nodes);
     }
 
-    /// When the story begins, its moments are kept, with their metrics. It changes no hash.
+    /// Records the timeline and its metrics from the start of the story. This does not change the hash.
     pub fn keep_moments(&mut self) {
         self.measure();
         self.moments = Some(Box::default());
     }
 
-    /// What keeps moments, and what it looks at.
+    /// Returns the timeline recorder and the state that it reads, if the timeline is recorded.
     pub(crate) fn scene(&mut self) -> Option<(&mut Moments, Scene<'_>)> {
         let World { moments, nodes, metrics, recorder, .. } = self;
         Some((moments.as_deref_mut()?, Scene { nodes, metrics, names: recorder.names() }))
     }
 
-    /// Whether anybody wants to be told facts.
+    /// Returns whether the recorder or the metrics need to receive facts.
     #[inline]
     pub(crate) fn is_watched(&self) -> bool {
         self.recorder.is_on() || self.metrics.is_on()
     }
 
-    /// Nothing is checked from now on: to measure what checking costs.
+    /// Turns off the checkers, so that a benchmark can measure their cost.
     pub fn stop_checking(&mut self) {
         self.checks.stop();
     }
 
-    /// Nothing is hashed from now on: to measure what hashing costs.
+    /// Turns off hashing, so that a benchmark can measure its cost.
     pub fn stop_hashing(&mut self) {
         self.kernel.hash.mute();
     }
 
-    /// The hash over every event so far.
+    /// Returns the hash of all events so far.
     pub fn hash(&self) -> u64 {
         self.kernel.hash.value()
     }
 
-    /// What applications and operators were told in the last event.
+    /// Returns the results delivered to applications and operators in the last event.
     pub fn deliveries(&self) -> &[(NodeId, kafka::command::Delivery)] {
         &self.kernel.scratch.deliveries
     }
 
-    /// How many records have been returned to consumers, for the benchmark.
+    /// Returns the number of records delivered to consumers. Used by the benchmarks.
     pub fn delivered_records(&self) -> u64 {
         self.kernel.delivered_records
     }
 
-    /// The CPU time that a node has taken so far.
+    /// Returns the CPU time that a node has used so far.
     pub fn cpu_time(&self, node: NodeId) -> Micros {
         self.kernel.machines[usize::from(node.0)].cpu
     }
 
-    /// The wall clock of a node, as it would read it now.
+    /// Returns the current reading of a node's wall clock.
     pub fn wall_clock(&self, node: NodeId) -> kafka::time::Timestamp {
         self.kernel.machines[usize::from(node.0)].clock.read(self.nodes.now)
     }
 
-    /// The disk of a node.
+    /// Returns the disk of a node.
     pub fn disk(&self, node: NodeId) -> &crate::disk::SimDisk {
         &self.kernel.machines[usize::from(node.0)].disk
     }
 
-    /// How many connections there are, half-open ones included.
+    /// Returns the number of connections, including half-open ones.
     pub fn connections(&self) -> usize {
         self.kernel.network.connection_count()
     }
 
-    /// How much is on its way: packets, commands and time-outs.
+    /// Returns the number of entries in the event queue: packets, commands and timeouts.
     pub fn pending(&self) -> usize {
         self.kernel.scheduler.queue.len()
     }
 
-    /// Gives a node a command, now. A process that is down does not hear it.
+    /// Gives a node a command at the current time. The command is dropped if the process is down.
     pub fn command(&mut self, node: NodeId, command: Command) {
         let now = self.nodes.now;
         let cause = self.kernel.scheduler.cause;
         self.kernel.scheduler.schedule(now, 0, cause, Pending::Command(node, Box::new(command)));
     }
 
-    /// Gives a node a command at a later time: what a workload is made of. A time that is past means now.
+    /// Schedules a command for a node, as workloads do. A time in the past means the current time.
     pub fn command_at(&mut self, at: Time, node: NodeId, command: Command) {
         let key = self.kernel.scheduler.key(at.max(self.nodes.now), 0);
         self.kernel.scheduler.calendar.add(key, node, command);
     }
 }
 
-/// The quorum of controllers, if there are any.
+/// Returns the configuration of the KRaft quorum, or `None` if the cluster has no KRaft controllers.
 fn quorum(spec: &WorldSpec) -> Option<Arc<QuorumConfig>> {
     let voter = |(index, node): (usize, &NodeSpec)| match &node.kind {
         NodeKind::Controller(id, _) => Some(Voter::fixed(*id, NodeId(index as u16))),
@@ -297,19 +298,19 @@ fn quorum(spec: &WorldSpec) -> Option<Arc<QuorumConfig>> {
     (!config.voters.is_empty()).then(|| Arc::new(config))
 }
 
-/// Formats the disk of a controller that votes from the beginning.
+/// Formats the disk of `node` if it is one of the initial voters.
 fn format(node: NodeId, quorum: &QuorumConfig, spec: &WorldSpec, machine: &mut Machine) {
     let is_first =
         |voter: &&Voter| spec.initial_controllers.is_empty() || spec.initial_controllers.contains(&voter.id);
     let on_its_disk = |voter: &Voter| Voter { directory: voters::first_directory(voter.id), ..*voter };
     let first: Vec<Voter> = quorum.voters.iter().filter(is_first).map(on_its_disk).collect();
     if let Some(own) = first.iter().find(|voter| voter.node == node) {
-        voters::format(own.id, &first, &mut machine.disk).expect("a new disk works");
+        voters::format(own.id, &first, &mut machine.disk).expect("formatting a new disk succeeds");
         machine.disk.take_cost();
     }
 }
 
-/// The process that a specification asks for.
+/// Creates the process for a node specification.
 fn process(node: NodeId, spec: &NodeSpec, brokers: &[NodeId], quorum: Option<&Arc<QuorumConfig>>) -> Process {
     let era = spec.era.clone();
     match &spec.kind {
@@ -322,7 +323,7 @@ fn process(node: NodeId, spec: &NodeSpec, brokers: &[NodeId], quorum: Option<&Ar
             }))
         }
         NodeKind::Controller(id, config) => {
-            let quorum = quorum.expect("it is one of them");
+            let quorum = quorum.expect("a cluster with a controller node has a quorum");
             let server = ControllerServer::new(*id, (**config).clone(), Arc::clone(quorum), era);
             Process::Controller(Box::new(server))
         }

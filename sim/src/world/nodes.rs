@@ -1,4 +1,4 @@
-//! The processes of a world, as others may see them.
+//! The processes of a world, with read access for checkers, conditions and reports.
 
 use super::control_plane::{Agreed, ControlPlane};
 use kafka::admin::Operator;
@@ -20,24 +20,24 @@ use std::sync::Arc;
 /// A process of any kind.
 #[derive(Clone)]
 pub enum Process {
-    /// ZooKeeper.
+    /// The ZooKeeper server.
     ZooKeeper(ZooKeeper),
     /// A broker.
     Broker(Box<Broker>),
-    /// A controller that is nothing else.
+    /// A dedicated KRaft controller.
     Controller(Box<ControllerServer>),
     /// A producer.
     Producer(Box<Producer>),
     /// A consumer.
     Consumer(Box<Consumer>),
-    /// An operator's tools.
+    /// The operator's admin tools.
     Operator(Box<Operator>),
-    /// Something else: a test's node, or a user's.
+    /// A custom process, defined by a test or a library user.
     Custom(Box<dyn CustomProcess>),
 }
 
 impl Process {
-    /// The controller of a quorum that it is, or is among other things, with its part in the quorum.
+    /// Returns the KRaft controller and its Raft client, if this process is a dedicated controller or a combined node.
     #[inline]
     pub fn as_controller(&self) -> Option<(&QuorumController, &RaftClient)> {
         match self {
@@ -47,45 +47,45 @@ impl Process {
         }
     }
 
-    /// What it is to the others.
+    /// Returns the role of the process in the cluster.
     #[inline]
-    pub(crate) fn office(&self) -> Office {
+    pub(crate) fn process_role(&self) -> ProcessRole {
         let active = |controller: &QuorumController| Some(ControllerEpoch(controller.active_epoch()?.0));
         match self {
-            Process::ZooKeeper(zookeeper) => Office::Keeper(zookeeper.zxid()),
-            Process::Broker(broker) if broker.hangs() => Office::Hanging(broker.controller_epoch()),
-            Process::Broker(broker) => Office::Controller(match broker.as_controller() {
+            Process::ZooKeeper(zookeeper) => ProcessRole::ZooKeeper(zookeeper.zxid()),
+            Process::Broker(broker) if broker.hangs() => ProcessRole::Hanging(broker.controller_epoch()),
+            Process::Broker(broker) => ProcessRole::Controller(match broker.as_controller() {
                 Some((controller, _)) => active(controller),
                 None => broker.controller_epoch(),
             }),
-            Process::Controller(server) => Office::Controller(active(server.controller())),
-            _ => Office::default(),
+            Process::Controller(server) => ProcessRole::Controller(active(server.controller())),
+            _ => ProcessRole::default(),
         }
     }
 }
 
-/// What a process is to the others, beside its replicas. A step that changes it gives the world another version.
+/// The role of a process in the cluster, apart from its replicas. A step that changes it increases the world's version.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Office {
-    /// ZooKeeper, with its last transaction.
-    Keeper(i64),
-    /// The epoch in which it is the active controller, if it is.
+pub(crate) enum ProcessRole {
+    /// ZooKeeper, with the zxid of its last transaction.
+    ZooKeeper(i64),
+    /// The epoch in which the process is the active controller, or `None` if it is not.
     Controller(Option<ControllerEpoch>),
-    /// The same of a broker that hangs in its shutdown.
+    /// A broker that hangs during shutdown, with its controller epoch if it is the active controller.
     Hanging(Option<ControllerEpoch>),
 }
 
-impl Default for Office {
-    fn default() -> Office {
-        Office::Controller(None)
+impl Default for ProcessRole {
+    fn default() -> ProcessRole {
+        ProcessRole::Controller(None)
     }
 }
 
-/// A process that is none of Kafka's. Every [`Node`] that can be cloned and sent is one.
+/// A process that is not part of Kafka. Implemented for every [`Node`] that is `Clone`, `Send` and `Sync`.
 pub trait CustomProcess: Node + Send + Sync {
-    /// A copy.
+    /// Returns a boxed clone of the process.
     fn copy(&self) -> Box<dyn CustomProcess>;
-    /// Itself, for whoever knows what it is.
+    /// Returns the process as `Any`, so that callers can downcast it.
     fn as_any(&self) -> &dyn Any;
 }
 
@@ -105,29 +105,29 @@ impl Clone for Box<dyn CustomProcess> {
     }
 }
 
-/// Whether a process runs.
+/// Whether a process is running, paused or down.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum Status {
-    /// Not started yet, killed, or ended by itself.
+    /// The process has not started, was killed, or has exited.
     Down,
-    /// Running.
+    /// The process is running.
     Up,
-    /// Stopped by SIGSTOP or a long GC.
+    /// The process is paused by SIGSTOP or a long GC pause.
     Paused,
 }
 
-/// One place in the cluster: a machine with at most one process.
+/// One node of the cluster: a machine with at most one process.
 #[derive(Clone)]
 pub struct NodeSlot {
-    /// Its name.
+    /// The node's name, such as `broker-1`.
     pub name: Arc<str>,
-    /// The release it runs.
+    /// The Kafka release that the node runs.
     pub era: Era,
-    /// Whether it runs.
+    /// Whether the node's process is running, paused or down.
     pub status: Status,
-    /// Which life it is in, counted from 1; 0 before the first.
+    /// The incarnation number of the process, counted from 1. It is 0 before the first start.
     pub life: u32,
-    /// The memory of its process; of a process that is down, nothing may be read but what it is.
+    /// The in-memory state of the process. While the process is down, only its kind may be read.
     pub process: Arc<Process>,
 }
 
@@ -136,29 +136,29 @@ pub struct NodeSlot {
 pub struct Nodes {
     /// The slots; the index is the `NodeId`.
     pub slots: Vec<NodeSlot>,
-    /// Virtual time.
+    /// The current virtual time.
     pub now: Time,
-    /// What a quorum of controllers has agreed on; none in clusters with ZooKeeper.
+    /// The committed KRaft metadata. `None` in a ZooKeeper cluster.
     pub(crate) agreed: Option<Arc<Agreed>>,
 }
 
 impl Nodes {
-    /// One node.
+    /// Returns the slot of a node.
     pub fn slot(&self, node: NodeId) -> &NodeSlot {
         &self.slots[usize::from(node.0)]
     }
 
-    /// Its name.
+    /// Returns the name of a node.
     pub fn name(&self, node: NodeId) -> &str {
         &self.slot(node).name
     }
 
-    /// The node of this name.
+    /// Returns the node with the given name.
     pub fn find(&self, name: &str) -> Option<NodeId> {
         self.slots.iter().position(|slot| &*slot.name == name).map(|index| NodeId(index as u16))
     }
 
-    /// A broker that runs (paused ones included).
+    /// Returns the broker on a node, if it is running or paused.
     pub fn broker(&self, node: NodeId) -> Option<&Broker> {
         let slot = self.slot(node);
         match (&*slot.process, slot.status) {
@@ -167,29 +167,29 @@ impl Nodes {
         }
     }
 
-    /// Whether a process that runs does not listen for this: a broker that starts, not the controller beside it.
+    /// Returns whether a starting broker is not yet listening for this channel. A controller in the same process is.
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
         let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
     }
 
-    /// A broker's replica of a partition of today's topic. A log with the id of a deleted topic is none.
+    /// Returns a broker's replica of a partition, unless its log has the id of a deleted topic.
     pub fn replica<'a>(&self, broker: &'a Broker, partition: TopicPartition) -> Option<ReplicaView<'a>> {
         let view = broker.replica(partition)?;
-        // With ZooKeeper a topic is gone only after its active replicas are, and looking up its id is slow.
+        // With ZooKeeper a topic is deleted only after its active replicas are, so skip the slow id lookup for those.
         let may_be_deleted = !self.has_zookeeper() || view.role == Role::Idle;
         let id = view.log.topic_id().filter(|_| may_be_deleted);
         id.is_none_or(|id| Some(id) == self.control_plane().topic_id(partition.topic)).then_some(view)
     }
 
-    /// Every broker that runs (paused ones included), by node.
+    /// Returns every broker that is running or paused, in node order.
     pub fn brokers(&self) -> impl Iterator<Item = (NodeId, &Broker)> {
         (0..self.slots.len())
             .map(|index| NodeId(index as u16))
             .filter_map(|node| Some((node, self.broker(node)?)))
     }
 
-    /// The places of brokers, running or not, by broker id.
+    /// Returns the broker id and node of every broker, whether or not it is running.
     pub fn broker_nodes(&self) -> impl Iterator<Item = (BrokerId, NodeId)> + '_ {
         self.slots.iter().enumerate().filter_map(|(index, slot)| match &*slot.process {
             Process::Broker(broker) => Some((broker.id(), NodeId(index as u16))),
@@ -197,7 +197,7 @@ impl Nodes {
         })
     }
 
-    /// The place of a broker, or of a controller of a quorum: no two of them have one id.
+    /// Returns the node of the broker or KRaft controller with this id. Brokers and controllers never share an id.
     pub fn broker_node(&self, id: BrokerId) -> Option<NodeId> {
         let broker = self.broker_nodes().find(|(broker, _)| *broker == id).map(|(_, node)| node);
         broker.or_else(|| {
@@ -207,7 +207,7 @@ impl Nodes {
         })
     }
 
-    /// The process of a node, if it is of type `T`.
+    /// Returns the custom process of a node, if it has the type `T`.
     pub fn custom<T: 'static>(&self, node: NodeId) -> Option<&T> {
         match &*self.slot(node).process {
             Process::Custom(custom) => (**custom).as_any().downcast_ref(),
@@ -215,7 +215,7 @@ impl Nodes {
         }
     }
 
-    /// What the cluster has agreed on, whoever keeps it.
+    /// Returns the cluster metadata, from ZooKeeper or from the KRaft metadata log.
     #[inline]
     pub fn control_plane(&self) -> &dyn ControlPlane {
         match &self.agreed {
@@ -224,26 +224,27 @@ impl Nodes {
         }
     }
 
-    /// Whether ZooKeeper keeps it.
+    /// Returns whether the cluster uses ZooKeeper.
     pub fn has_zookeeper(&self) -> bool {
         self.agreed.is_none()
     }
 
-    /// The controllers of a quorum, running or not, by node.
+    /// Returns the node and name of every KRaft controller, whether or not it is running.
     pub fn controllers(&self) -> impl Iterator<Item = (NodeId, &str)> {
         let slots = self.slots.iter().enumerate();
         let of_quorum = slots.filter(|(_, slot)| slot.process.as_controller().is_some());
         of_quorum.map(|(index, slot)| (NodeId(index as u16), &*slot.name))
     }
 
-    /// A controller of the quorum that runs (paused ones included), and its part in the quorum.
+    /// Returns the KRaft controller on a node and its Raft client, if the process is running or paused.
     #[inline]
     pub fn quorum_controller(&self, node: NodeId) -> Option<(&QuorumController, &RaftClient)> {
         let slot = self.slot(node);
         slot.process.as_controller().filter(|_| slot.status != Status::Down)
     }
 
-    /// The node whose controller is active, by its own account; of several, the one in the newest epoch.
+    /// Returns the node that considers itself the active controller. Of several, returns the one with the highest
+    /// epoch.
     pub fn active_controller(&self) -> Option<(NodeId, ControllerEpoch)> {
         let active = |index: usize| {
             let node = NodeId(index as u16);
@@ -256,10 +257,10 @@ impl Nodes {
         (0..self.slots.len()).filter_map(active).max_by_key(|(_, epoch)| *epoch)
     }
 
-    /// A process has taken a step. If it is a controller of a quorum, perhaps it knows of more that is committed. Returns
-    /// whether it is.
+    /// Reads newly committed metadata from a node after its step, if the node is a KRaft controller. Returns whether it
+    /// is one.
     #[inline]
-    pub(crate) fn learn_from(&mut self, node: NodeId) -> bool {
+    pub(crate) fn read_committed_metadata(&mut self, node: NodeId) -> bool {
         let Some(agreed) = &mut self.agreed else { return false };
         let slot = &self.slots[usize::from(node.0)];
         let Some((controller, raft)) = slot.process.as_controller() else { return false };
@@ -269,7 +270,7 @@ impl Nodes {
         true
     }
 
-    /// ZooKeeper. A cluster without it has one all the same, which has never started.
+    /// Returns ZooKeeper. A KRaft cluster also has a ZooKeeper node, which never starts.
     #[inline]
     pub fn zookeeper(&self) -> &ZooKeeper {
         match &*self.slots[0].process {

@@ -1,10 +1,11 @@
-//! The story begins: from here on outages and metrics count, and seeds decide where each process is in its periods.
+//! Starts the story: outages and metrics are counted from this point, and the seed can set the phases of periodic
+//! tasks.
 //!
-//! How long a partition is without a leader when its broker dies hangs on when that broker pinged ZooKeeper last, and when
-//! ZooKeeper looks. A cluster that has just been made does both at the same distance from its start in every run, and one exact
-//! number comes out where the truth is a range. So a world may ask for phases that are drawn from the seed
-//! ([`World::draw_phases`]): then every process is taken to have been up for long ([`kafka::phases`]). Each draw is about one task
-//! of one node. Seed 0 is calm, and shifts nothing.
+//! How long a partition has no leader after its broker dies depends on when that broker last pinged ZooKeeper, and on
+//! when ZooKeeper checks for expired sessions. In a new cluster both happen at the same time in every run, which gives
+//! one exact number where reality has a range. With [`World::draw_phases`], the seed sets the phases instead, as if
+//! every process had been running for a long time ([`kafka::phases`]). Each task of each node gets its own random
+//! value. Seed 0 shifts nothing.
 
 use super::World;
 use super::facts::EventId;
@@ -17,16 +18,16 @@ use kafka::phases::Periodic;
 use kafka::time::{Micros, Time};
 use std::sync::Arc;
 
-/// What the hash calls it, beside faults.
+/// The number that identifies the phase shift in the run hash. It follows the numbers of the faults.
 const CODE: u32 = 16;
 
 impl World {
-    /// When the story begins, every process will be somewhere in its periods, as the seed says.
+    /// Lets the seed set the phases of all periodic tasks when the story starts.
     pub fn draw_phases(&mut self) {
         self.phases_are_drawn = !self.kernel.scheduler.calm;
     }
 
-    /// The story begins now.
+    /// Starts the story at the current time.
     pub fn begin_story(&mut self) {
         if self.phases_are_drawn {
             self.shift_phases();
@@ -60,7 +61,7 @@ impl World {
                 Process::Producer(producer) => producer.shift_phases(now, &phase),
                 Process::Consumer(consumer) => consumer.shift_phases(now, &phase),
                 Process::Operator(operator) => operator.shift_phases(now, &phase),
-                // Its quorum has drawn its time-outs already.
+                // A KRaft controller needs no shift, because its Raft timeouts are already random.
                 Process::Controller(_) | Process::Custom(_) => {}
             }
             let machine = &mut self.kernel.machines[index];

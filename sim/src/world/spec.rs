@@ -1,4 +1,4 @@
-//! What a world is made of: nodes, network, disks.
+//! The specification of a world: its nodes, network and disks.
 
 use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use kafka::era::Era;
@@ -6,86 +6,88 @@ use kafka::ids::BrokerId;
 use kafka::metadata::features::Levels;
 use kafka::time::{Micros, Time};
 
-/// A world to be built. The index of a node is its `NodeId`; 0 is ZooKeeper. With controllers there is none: then node 0 never starts.
+/// The specification of a world. A node's index is its `NodeId`. Node 0 is ZooKeeper, and never starts in a KRaft
+/// cluster.
 #[derive(Clone, Debug)]
 pub struct WorldSpec {
-    /// The processes.
+    /// The nodes of the cluster.
     pub nodes: Vec<NodeSpec>,
-    /// The network between them.
+    /// The network between the nodes.
     pub network: NetworkSpec,
-    /// Their disks.
+    /// The disk parameters of all nodes.
     pub disks: DiskSpec,
-    /// What a step costs its node, in CPU time.
+    /// The CPU time of one step of a node.
     pub step_cost: Micros,
     /// The wall clock at time 0, in milliseconds since 1970.
     pub epoch_millis: i64,
-    /// With which levels of features the disks of a quorum's controllers were formatted, where not with those of the release.
+    /// The feature levels with which the KRaft controllers' disks are formatted, where they differ from the release's
+    /// defaults.
     pub features: Levels,
-    /// With `kraft.version` 1 the controllers that vote from the beginning; all if empty.
+    /// The initial voters if `kraft.version` is 1. Empty means all controllers.
     pub initial_controllers: Vec<BrokerId>,
 }
 
-/// One process to be.
+/// The specification of one node.
 #[derive(Clone, Debug)]
 pub struct NodeSpec {
-    /// Its name: `broker-1`, `producer-1`, `zookeeper`, `operator`.
+    /// The node's name, such as `broker-1`, `producer-1`, `zookeeper` or `operator`.
     pub name: String,
-    /// The release it runs.
+    /// The Kafka release that the node runs.
     pub era: Era,
-    /// What it is.
+    /// The kind of process, with its settings.
     pub kind: NodeKind,
-    /// When it starts.
+    /// The virtual time at which the process first starts.
     pub starts_at: Time,
 }
 
-/// What a process is.
+/// The kind of a process, with its settings.
 #[derive(Clone, Debug)]
 pub enum NodeKind {
-    /// ZooKeeper.
+    /// The ZooKeeper server.
     ZooKeeper,
     /// A broker.
     Broker(Box<BrokerConfig>),
-    /// A broker that is a controller of the quorum, too, in the same process.
+    /// A broker and a KRaft controller in one process.
     Combined(Box<BrokerConfig>),
-    /// A controller of a cluster without ZooKeeper: its `node.id`, and the settings of any server.
+    /// A dedicated KRaft controller, with its `node.id` and its server settings.
     Controller(BrokerId, Box<BrokerConfig>),
     /// A producer.
     Producer(ProducerConfig),
     /// A consumer.
     Consumer(ConsumerConfig),
-    /// An operator's tools.
+    /// The operator's admin tools.
     Operator,
 }
 
 impl NodeKind {
-    /// Whether it is a broker, whatever else it is.
+    /// Returns whether the node is a broker, including a combined broker and controller.
     pub fn is_broker(&self) -> bool {
         matches!(self, NodeKind::Broker(_) | NodeKind::Combined(_))
     }
 }
 
-/// What all disks are like.
+/// The parameters of all disks in a world.
 #[derive(Copy, Clone, Debug)]
 pub struct DiskSpec {
-    /// What a flush does for names.
+    /// Which directory operations and truncations a flush makes durable.
     pub journal: Journal,
-    /// What a flush of a file or a directory costs.
+    /// The time that a flush of a file or a directory takes.
     pub flush: Micros,
-    /// How long something is not flushed before the operating system writes it back; `None` is for ever.
+    /// How long data stays unflushed before the operating system writes it back. `None` disables write-back.
     pub written_back: Option<Micros>,
 }
 
-/// Which operations on names, and which truncations, a flush makes durable.
+/// Which directory operations and truncations a flush makes durable.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub enum Journal {
-    /// Every earlier one, whatever was flushed: one journal in order (ext4, XFS).
+    /// Any flush commits all earlier operations, because they share one ordered journal (ext4, XFS).
     #[default]
     InOrder,
-    /// Only those of a directory, or of a file, that was flushed itself: all that POSIX promises.
+    /// A flush commits only the operations on the flushed file or directory, which is all that POSIX guarantees.
     Strict,
 }
 
-/// How long something is dirty before the operating system writes it back (`vm.dirty_expire_centisecs`).
+/// How long data stays dirty before the operating system writes it back (`vm.dirty_expire_centisecs`).
 pub const EXPIRES_AFTER: Micros = Micros::from_millis(30_000);
 
 impl Default for DiskSpec {
@@ -94,14 +96,14 @@ impl Default for DiskSpec {
     }
 }
 
-/// The network.
+/// The initial parameters of all links.
 #[derive(Clone, Debug)]
 pub struct NetworkSpec {
-    /// One way.
+    /// The one-way latency.
     pub latency: Micros,
-    /// Added to it, drawn between 0 and this by every seed but 0.
+    /// The maximum random delay that is added to the latency. Seed 0 adds none.
     pub jitter: Micros,
-    /// Per direction of a link; `None` is unbounded.
+    /// The bandwidth of each direction of a link. `None` means unlimited.
     pub bytes_per_second: Option<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! The disks of a world as real files, which Kafka's own tools can read: `kafka-dump-log.sh --files broker-0/kafka-logs/...`.
+//! Exports the disks of a world as real files that Kafka's tools can read: `kafka-dump-log.sh --files
+//! broker-0/kafka-logs/...`.
 
 use super::World;
 use std::fs;
@@ -6,11 +7,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 impl World {
-    /// Writes into a folder what each machine's disk holds, a folder for each node: all that a process would read there now, whether
-    /// it is durable or not. Returns the files, by their place in the folder.
+    /// Writes the current contents of every disk, flushed or not, to `folder`, with one subfolder per node. Returns the
+    /// paths of the files, relative to `folder`.
     ///
     /// # Errors
-    /// If a file cannot be written. One that is there already is one that cannot.
+    /// If a file cannot be written or already exists.
     pub fn write_disks(&self, folder: &Path) -> io::Result<Vec<PathBuf>> {
         let mut written = Vec::new();
         for (index, slot) in self.nodes.slots.iter().enumerate() {

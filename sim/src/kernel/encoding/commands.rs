@@ -1,4 +1,4 @@
-//! What applications and operators ask of nodes, for the hash.
+//! Encodes the commands that applications and operators give to nodes, for the run hash.
 
 use super::{brokers, groups, head, option_bytes, quorum, topic, topic_partition, transactions, with_id};
 use crate::kernel::hash::RunningHash;
@@ -18,7 +18,7 @@ fn record(hash: &mut RunningHash, record: &ProducerRecord) {
     }
 }
 
-/// A command.
+/// Hashes a command.
 pub fn command(hash: &mut RunningHash, command: &Command) {
     if hash.is_mute() {
         return;
@@ -128,7 +128,7 @@ pub fn command(hash: &mut RunningHash, command: &Command) {
     }
 }
 
-/// A topic, and how its replicas are placed.
+/// Hashes a new topic: its name, replica placement and settings.
 pub(super) fn new_topic(
     hash: &mut RunningHash,
     name: Topic,
@@ -155,7 +155,7 @@ pub(super) fn new_topic(
     }
 }
 
-/// A command that names partitions and nothing else.
+/// Hashes a command whose only argument is a list of partitions.
 fn of_partitions(hash: &mut RunningHash, command: u8, partitions: &[TopicPartition]) {
     head(hash, command, 0, partitions.len());
     partitions.iter().for_each(|partition| topic_partition(hash, *partition));

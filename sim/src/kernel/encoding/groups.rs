@@ -1,6 +1,6 @@
-//! Messages between a member of a group and its coordinator.
+//! Encodes the messages between group members and their coordinator, for the run hash.
 
-use super::{epoch, error, head, of_api, option_bytes, result, topic_partition};
+use super::{api_header, epoch, error, head, option_bytes, result, topic_partition};
 use crate::kernel::hash::{RunningHash, two};
 use bytes::Bytes;
 use kafka::command::MemberCommand;
@@ -30,7 +30,7 @@ fn named(hash: &mut RunningHash, list: &[(Arc<str>, Bytes)]) {
     }
 }
 
-/// A command to a consumer in a group.
+/// Hashes a command to a consumer in a group.
 pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
     match command {
         MemberCommand::Subscribe(topics) => {
@@ -49,7 +49,7 @@ pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
                 Commits::AfterWorkAsync => 3,
             };
             let (once, pauses) = (u64::from(processing.once_per_key), u64::from(processing.pauses));
-            // As a head, but a length may have 32 bits.
+            // Uses the layout of `head`, but with a `u64`, because the value does not fit a 32-bit `usize`.
             let threads = u64::from(processing.threads) | once << 32 | pauses << 33;
             hash.put(15 | u64::from(commits) << 8 | threads << 16);
             hash.put(processing.per_record.0);
@@ -65,7 +65,7 @@ pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
 }
 
 pub(super) fn offset_commit(hash: &mut RunningHash, commit: &OffsetCommitRequest) {
-    of_api(hash, ApiKey::OffsetCommit, 0, commit.partitions.len());
+    api_header(hash, ApiKey::OffsetCommit, 0, commit.partitions.len());
     text(hash, &commit.group);
     text(hash, &commit.member);
     optional(hash, &commit.instance);
@@ -77,21 +77,21 @@ pub(super) fn offset_commit(hash: &mut RunningHash, commit: &OffsetCommitRequest
     }
 }
 
-pub(super) fn offset_commit_answer(hash: &mut RunningHash, answer: &OffsetCommitResponse) {
-    super::partition_errors(hash, 8, None, &answer.partitions);
+pub(super) fn offset_commit_response(hash: &mut RunningHash, response: &OffsetCommitResponse) {
+    super::partition_errors(hash, 8, None, &response.partitions);
 }
 
 pub(super) fn offset_fetch(hash: &mut RunningHash, fetch: &OffsetFetchRequest) {
     let flags = u8::from(fetch.partitions.is_some()) | u8::from(fetch.require_stable) << 1;
-    of_api(hash, ApiKey::OffsetFetch, flags, fetch.partitions.as_ref().map_or(0, Vec::len));
+    api_header(hash, ApiKey::OffsetFetch, flags, fetch.partitions.as_ref().map_or(0, Vec::len));
     text(hash, &fetch.group);
     fetch.partitions.iter().flatten().for_each(|partition| topic_partition(hash, *partition));
 }
 
-pub(super) fn offset_fetch_answer(hash: &mut RunningHash, answer: &OffsetFetchResponse) {
-    of_api(hash, ApiKey::OffsetFetch, 0, answer.partitions.len());
-    hash.put_two(error(answer.error), 0);
-    for (partition, committed) in &answer.partitions {
+pub(super) fn offset_fetch_response(hash: &mut RunningHash, response: &OffsetFetchResponse) {
+    api_header(hash, ApiKey::OffsetFetch, 0, response.partitions.len());
+    hash.put_two(error(response.error), 0);
+    for (partition, committed) in &response.partitions {
         topic_partition(hash, *partition);
         result(hash, committed, |hash, committed| {
             hash.put_all([committed.offset.0 as u64, two(epoch(committed.leader_epoch), 0)]);
@@ -102,17 +102,17 @@ pub(super) fn offset_fetch_answer(hash: &mut RunningHash, answer: &OffsetFetchRe
 
 pub(super) fn find_coordinator(hash: &mut RunningHash, find: &FindCoordinatorRequest) {
     let of_transaction = u8::from(find.key_type == CoordinatorType::Transaction);
-    of_api(hash, ApiKey::FindCoordinator, of_transaction, 0);
+    api_header(hash, ApiKey::FindCoordinator, of_transaction, 0);
     text(hash, &find.key);
 }
 
-pub(super) fn find_coordinator_answer(hash: &mut RunningHash, answer: &FindCoordinatorResponse) {
-    of_api(hash, ApiKey::FindCoordinator, 0, 0);
-    result(hash, &answer.coordinator, |hash, (broker, node)| hash.put_two(broker.0, i32::from(node.0)));
+pub(super) fn find_coordinator_response(hash: &mut RunningHash, response: &FindCoordinatorResponse) {
+    api_header(hash, ApiKey::FindCoordinator, 0, 0);
+    result(hash, &response.coordinator, |hash, (broker, node)| hash.put_two(broker.0, i32::from(node.0)));
 }
 
 pub(super) fn join_group(hash: &mut RunningHash, join: &JoinGroupRequest) {
-    of_api(hash, ApiKey::JoinGroup, 0, join.protocols.len());
+    api_header(hash, ApiKey::JoinGroup, 0, join.protocols.len());
     [&join.group, &join.client, &join.member, &join.protocol_type].iter().for_each(|name| text(hash, name));
     optional(hash, &join.instance);
     optional(hash, &join.reason);
@@ -120,14 +120,14 @@ pub(super) fn join_group(hash: &mut RunningHash, join: &JoinGroupRequest) {
     named(hash, &join.protocols);
 }
 
-pub(super) fn join_group_answer(hash: &mut RunningHash, answer: &JoinGroupResponse) {
-    of_api(hash, ApiKey::JoinGroup, u8::from(answer.skip_assignment), answer.members.len());
-    hash.put_two(error(answer.error), answer.generation);
-    optional(hash, &answer.protocol_type);
-    optional(hash, &answer.protocol);
-    text(hash, &answer.leader);
-    text(hash, &answer.member);
-    for member in &answer.members {
+pub(super) fn join_group_response(hash: &mut RunningHash, response: &JoinGroupResponse) {
+    api_header(hash, ApiKey::JoinGroup, u8::from(response.skip_assignment), response.members.len());
+    hash.put_two(error(response.error), response.generation);
+    optional(hash, &response.protocol_type);
+    optional(hash, &response.protocol);
+    text(hash, &response.leader);
+    text(hash, &response.member);
+    for member in &response.members {
         text(hash, &member.member);
         optional(hash, &member.instance);
         hash.put_bytes(&member.subscription);
@@ -135,20 +135,20 @@ pub(super) fn join_group_answer(hash: &mut RunningHash, answer: &JoinGroupRespon
 }
 
 pub(super) fn heartbeat(hash: &mut RunningHash, heartbeat: &HeartbeatRequest) {
-    of_api(hash, ApiKey::Heartbeat, 0, 0);
+    api_header(hash, ApiKey::Heartbeat, 0, 0);
     hash.put(heartbeat.generation as u64);
     text(hash, &heartbeat.group);
     text(hash, &heartbeat.member);
     optional(hash, &heartbeat.instance);
 }
 
-pub(super) fn heartbeat_answer(hash: &mut RunningHash, answer: &HeartbeatResponse) {
-    of_api(hash, ApiKey::Heartbeat, 0, 0);
-    hash.put_two(error(answer.error), 0);
+pub(super) fn heartbeat_response(hash: &mut RunningHash, response: &HeartbeatResponse) {
+    api_header(hash, ApiKey::Heartbeat, 0, 0);
+    hash.put_two(error(response.error), 0);
 }
 
 pub(super) fn leave_group(hash: &mut RunningHash, leave: &LeaveGroupRequest) {
-    of_api(hash, ApiKey::LeaveGroup, 0, leave.members.len());
+    api_header(hash, ApiKey::LeaveGroup, 0, leave.members.len());
     text(hash, &leave.group);
     for member in &leave.members {
         text(hash, &member.member);
@@ -157,10 +157,10 @@ pub(super) fn leave_group(hash: &mut RunningHash, leave: &LeaveGroupRequest) {
     }
 }
 
-pub(super) fn leave_group_answer(hash: &mut RunningHash, answer: &LeaveGroupResponse) {
-    of_api(hash, ApiKey::LeaveGroup, 0, answer.members.len());
-    hash.put_two(error(answer.error), 0);
-    for member in &answer.members {
+pub(super) fn leave_group_response(hash: &mut RunningHash, response: &LeaveGroupResponse) {
+    api_header(hash, ApiKey::LeaveGroup, 0, response.members.len());
+    hash.put_two(error(response.error), 0);
+    for member in &response.members {
         text(hash, &member.member);
         optional(hash, &member.instance);
         hash.put_two(error(member.error), 0);
@@ -168,7 +168,7 @@ pub(super) fn leave_group_answer(hash: &mut RunningHash, answer: &LeaveGroupResp
 }
 
 pub(super) fn sync_group(hash: &mut RunningHash, sync: &SyncGroupRequest) {
-    of_api(hash, ApiKey::SyncGroup, 0, sync.assignments.len());
+    api_header(hash, ApiKey::SyncGroup, 0, sync.assignments.len());
     hash.put(sync.generation as u64);
     text(hash, &sync.group);
     text(hash, &sync.member);
@@ -176,12 +176,12 @@ pub(super) fn sync_group(hash: &mut RunningHash, sync: &SyncGroupRequest) {
     named(hash, &sync.assignments);
 }
 
-pub(super) fn sync_group_answer(hash: &mut RunningHash, answer: &SyncGroupResponse) {
-    of_api(hash, ApiKey::SyncGroup, 0, 0);
-    hash.put_two(error(answer.error), 0);
-    optional(hash, &answer.protocol_type);
-    optional(hash, &answer.protocol);
-    hash.put_bytes(&answer.assignment);
+pub(super) fn sync_group_response(hash: &mut RunningHash, response: &SyncGroupResponse) {
+    api_header(hash, ApiKey::SyncGroup, 0, 0);
+    hash.put_two(error(response.error), 0);
+    optional(hash, &response.protocol_type);
+    optional(hash, &response.protocol);
+    hash.put_bytes(&response.assignment);
 }
 
 #[cfg(test)]
@@ -196,7 +196,7 @@ mod tests {
     use kafka::messages::{Request, Response};
     use kafka::time::Micros;
 
-    /// Adds a message, and one for each change of it.
+    /// Adds a message to a list, and one modified copy of it for each given change.
     macro_rules! vary {
         ($all:ident, $message:expr, $(|$it:ident| $change:expr),* $(,)?) => {
             let message = $message;
@@ -216,7 +216,7 @@ mod tests {
             let mut hash = RunningHash::default();
             encode(&mut hash, message);
             if let Some(twin) = seen.insert(hash.value(), message) {
-                panic!("encoded alike:\n{twin:?}\n{message:?}");
+                panic!("two messages have the same encoding:\n{twin:?}\n{message:?}");
             }
         }
     }
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_requests_are_alike() {
+    fn different_requests_have_different_hashes() {
         let mut all: Vec<Request> = Vec::new();
         let committed = OffsetCommitPartition {
             partition: p(0),
@@ -337,7 +337,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_responses_are_alike() {
+    fn different_responses_have_different_hashes() {
         let refused = Some(KafkaError::NotCoordinator);
         let mut all: Vec<Response> = Vec::new();
         vary!(

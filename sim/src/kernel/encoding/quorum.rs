@@ -1,7 +1,7 @@
-//! How the messages of a metadata quorum, and of those that ask its controller, are written down for the hash.
+//! Encodes Raft messages and requests to the KRaft controller, with their responses, for the run hash.
 
 use super::{
-    RunningHash, brokers, error, of_api, option_bytes, result, topic, topic_partition, wide, with_id,
+    RunningHash, api_header, brokers, error, option_bytes, put_u128, result, topic, topic_partition, with_id,
 };
 use kafka::command::OperatorError;
 use kafka::error::KafkaError;
@@ -26,166 +26,167 @@ use kafka::messages::update_features::UpdateFeaturesRequest;
 use kafka::messages::vote::{VoteRequest, VoteResponse};
 use kafka::raft::Voter;
 
-/// Who leads in which epoch, as far as it is known.
+/// Hashes the known leader, if any, and its epoch.
 fn leadership(hash: &mut RunningHash, leader: Option<BrokerId>, epoch: LeaderEpoch) {
     hash.put_two(leader.unwrap_or(BrokerId::NONE).0, epoch.0);
 }
 
-/// Another disk is another voter.
+/// Hashes a voter. The directory id is included, because a node with a new directory id is a different voter.
 pub fn voter(hash: &mut RunningHash, voter: &Voter) {
     hash.put_two(voter.id.0, i32::from(voter.node.0));
-    wide(hash, voter.directory.0);
+    put_u128(hash, voter.directory.0);
 }
 
-/// Whether the answer waits counts only where that is said: operators do not.
-pub fn new_voter(hash: &mut RunningHash, request: &AddRaftVoterRequest) {
-    of_api(hash, ApiKey::AddRaftVoter, u8::from(request.ack_when_committed == Some(false)), 0);
+/// Hashes an AddRaftVoter request. `ack_when_committed` counts only if it is explicitly false; operators leave it
+/// unset.
+pub fn add_voter(hash: &mut RunningHash, request: &AddRaftVoterRequest) {
+    api_header(hash, ApiKey::AddRaftVoter, u8::from(request.ack_when_committed == Some(false)), 0);
     voter(hash, &request.voter);
 }
 
 pub fn controller(hash: &mut RunningHash, request: &ControllerRegistrationRequest) {
-    of_api(hash, ApiKey::ControllerRegistration, 0, request.features.len());
+    api_header(hash, ApiKey::ControllerRegistration, 0, request.features.len());
     with_id(hash, request.controller, request.incarnation.0);
 }
 
-pub fn controller_answer(hash: &mut RunningHash, refused: Option<KafkaError>) {
-    of_api(hash, ApiKey::ControllerRegistration, 0, 0);
+pub fn controller_response(hash: &mut RunningHash, refused: Option<KafkaError>) {
+    api_header(hash, ApiKey::ControllerRegistration, 0, 0);
     hash.put_two(error(refused), 0);
 }
 
-pub fn no_voter(hash: &mut RunningHash, request: &RemoveRaftVoterRequest) {
-    of_api(hash, ApiKey::RemoveRaftVoter, 0, 0);
+pub fn remove_voter(hash: &mut RunningHash, request: &RemoveRaftVoterRequest) {
+    api_header(hash, ApiKey::RemoveRaftVoter, 0, 0);
     with_id(hash, request.voter, request.directory.0);
 }
 
-pub fn new_level(hash: &mut RunningHash, request: &UpdateFeaturesRequest) {
-    of_api(hash, ApiKey::UpdateFeatures, request.upgrade_type as u8, 0);
+pub fn update_features(hash: &mut RunningHash, request: &UpdateFeaturesRequest) {
+    api_header(hash, ApiKey::UpdateFeatures, request.upgrade_type as u8, 0);
     hash.put_bytes(request.feature.as_bytes());
     hash.put(request.level as u64);
 }
 
 pub fn vote(hash: &mut RunningHash, request: &VoteRequest) {
-    of_api(hash, ApiKey::Vote, request.pre_vote.map_or(2, u8::from), 0);
+    api_header(hash, ApiKey::Vote, request.pre_vote.map_or(2, u8::from), 0);
     leadership(hash, Some(request.candidate), request.epoch);
     hash.put_all([request.log_end.epoch.0 as u64, request.log_end.offset.0 as u64]);
     for directory in [request.voter, request.candidate_directory].into_iter().flatten() {
-        wide(hash, directory.0);
+        put_u128(hash, directory.0);
     }
 }
 
-pub fn vote_answer(hash: &mut RunningHash, answer: &VoteResponse) {
-    of_api(hash, ApiKey::Vote, u8::from(answer.granted), 0);
-    leadership(hash, answer.leader, answer.epoch);
-    hash.put_two(error(answer.error), 0);
+pub fn vote_response(hash: &mut RunningHash, response: &VoteResponse) {
+    api_header(hash, ApiKey::Vote, u8::from(response.granted), 0);
+    leadership(hash, response.leader, response.epoch);
+    hash.put_two(error(response.error), 0);
 }
 
 pub fn begin(hash: &mut RunningHash, request: &BeginQuorumEpochRequest) {
-    of_api(hash, ApiKey::BeginQuorumEpoch, 0, 0);
+    api_header(hash, ApiKey::BeginQuorumEpoch, 0, 0);
     leadership(hash, Some(request.leader), request.epoch);
 }
 
 pub fn end(hash: &mut RunningHash, request: &EndQuorumEpochRequest) {
-    of_api(hash, ApiKey::EndQuorumEpoch, 0, request.preferred_successors.len());
+    api_header(hash, ApiKey::EndQuorumEpoch, 0, request.preferred_successors.len());
     leadership(hash, Some(request.leader), request.epoch);
     request.preferred_successors.iter().for_each(|id| hash.put(id.0 as u64));
 }
 
 pub fn fetch_snapshot(hash: &mut RunningHash, request: &FetchSnapshotRequest) {
-    of_api(hash, ApiKey::FetchSnapshot, 0, 0);
+    api_header(hash, ApiKey::FetchSnapshot, 0, 0);
     leadership(hash, Some(request.replica), request.epoch);
     for directory in request.directory.iter() {
-        wide(hash, directory.0);
+        put_u128(hash, directory.0);
     }
     hash.put_all([request.snapshot.epoch.0 as u64, request.snapshot.offset.0 as u64]);
     hash.put_all([request.position, u64::from(request.max_bytes)]);
 }
 
-pub fn snapshot_piece(hash: &mut RunningHash, answer: &FetchSnapshotResponse) {
-    of_api(hash, ApiKey::FetchSnapshot, 0, 0);
-    leadership(hash, answer.current_leader.leader, answer.current_leader.epoch);
-    hash.put_all([answer.snapshot.epoch.0 as u64, answer.snapshot.offset.0 as u64]);
-    hash.put_all([answer.size, answer.position]);
-    hash.put_two(error(answer.error), 0);
-    hash.put_bytes(&answer.bytes);
+pub fn fetch_snapshot_response(hash: &mut RunningHash, response: &FetchSnapshotResponse) {
+    api_header(hash, ApiKey::FetchSnapshot, 0, 0);
+    leadership(hash, response.current_leader.leader, response.current_leader.epoch);
+    hash.put_all([response.snapshot.epoch.0 as u64, response.snapshot.offset.0 as u64]);
+    hash.put_all([response.size, response.position]);
+    hash.put_two(error(response.error), 0);
+    hash.put_bytes(&response.bytes);
 }
 
-/// The answer to either: `begins` tells which.
-pub fn heard(
+/// Hashes a BeginQuorumEpoch response if `begins` is true, and an EndQuorumEpoch response otherwise.
+pub fn quorum_epoch_response(
     hash: &mut RunningHash,
     begins: bool,
     refused: Option<KafkaError>,
     leader: Option<BrokerId>,
     epoch: LeaderEpoch,
 ) {
-    of_api(hash, if begins { ApiKey::BeginQuorumEpoch } else { ApiKey::EndQuorumEpoch }, 0, 0);
+    api_header(hash, if begins { ApiKey::BeginQuorumEpoch } else { ApiKey::EndQuorumEpoch }, 0, 0);
     leadership(hash, leader, epoch);
     hash.put_two(error(refused), 0);
 }
 
 pub fn registration(hash: &mut RunningHash, request: &BrokerRegistrationRequest) {
     let directories = request.log_dirs.as_deref().unwrap_or_default();
-    of_api(hash, ApiKey::BrokerRegistration, u8::from(request.rack.is_some()), directories.len());
+    api_header(hash, ApiKey::BrokerRegistration, u8::from(request.rack.is_some()), directories.len());
     hash.put_two(request.broker.0, i32::from(request.node.0));
-    wide(hash, request.incarnation.0);
+    put_u128(hash, request.incarnation.0);
     request.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
     for feature in &request.features {
         hash.put_bytes(feature.name.as_bytes());
         hash.put_two(i32::from(feature.min_supported_version), i32::from(feature.max_supported_version));
     }
-    directories.iter().for_each(|directory| wide(hash, directory.0));
+    directories.iter().for_each(|directory| put_u128(hash, directory.0));
     hash.put(request.previous_epoch.map_or(u64::MAX, |epoch| epoch.0 as u64));
 }
 
-pub fn registered(hash: &mut RunningHash, answer: &BrokerRegistrationResponse) {
-    of_api(hash, ApiKey::BrokerRegistration, 0, 0);
-    result(hash, &answer.epoch, |hash, epoch| hash.put(epoch.0 as u64));
+pub fn registration_response(hash: &mut RunningHash, response: &BrokerRegistrationResponse) {
+    api_header(hash, ApiKey::BrokerRegistration, 0, 0);
+    result(hash, &response.epoch, |hash, epoch| hash.put(epoch.0 as u64));
 }
 
-pub fn block_of_ids(hash: &mut RunningHash, answer: &AllocateProducerIdsResponse) {
-    of_api(hash, ApiKey::AllocateProducerIds, 0, 0);
-    result(hash, &answer.block, |hash, block| hash.put_all([block.start as u64, block.end as u64]));
+pub fn producer_ids_response(hash: &mut RunningHash, response: &AllocateProducerIdsResponse) {
+    api_header(hash, ApiKey::AllocateProducerIds, 0, 0);
+    result(hash, &response.block, |hash, block| hash.put_all([block.start as u64, block.end as u64]));
 }
 
 pub fn heartbeat(hash: &mut RunningHash, request: &BrokerHeartbeatRequest) {
     let wants = u8::from(request.want_fence) | u8::from(request.want_shut_down) << 1;
     let wants = wants | u8::from(request.cordoned_log_dirs.is_some()) << 2;
-    of_api(hash, ApiKey::BrokerHeartbeat, wants, 0);
+    api_header(hash, ApiKey::BrokerHeartbeat, wants, 0);
     hash.put_all([request.broker.0 as u64, request.epoch.0 as u64, request.metadata_offset.0 as u64]);
 }
 
-pub fn heartbeat_answer(hash: &mut RunningHash, answer: &BrokerHeartbeatResponse) {
-    of_api(hash, ApiKey::BrokerHeartbeat, 0, 0);
-    result(hash, &answer.state, |hash, state| {
+pub fn heartbeat_response(hash: &mut RunningHash, response: &BrokerHeartbeatResponse) {
+    api_header(hash, ApiKey::BrokerHeartbeat, 0, 0);
+    result(hash, &response.state, |hash, state| {
         let flags = [state.is_caught_up, state.is_fenced, state.should_shut_down];
         hash.put_all(flags.map(u64::from));
     });
 }
 
 pub fn producer_ids(hash: &mut RunningHash, request: &AllocateProducerIdsRequest) {
-    of_api(hash, ApiKey::AllocateProducerIds, 0, 0);
+    api_header(hash, ApiKey::AllocateProducerIds, 0, 0);
     hash.put_all([request.broker.0 as u64, request.epoch.0 as u64]);
 }
 
 pub fn directories(hash: &mut RunningHash, request: &AssignReplicasToDirsRequest) {
-    of_api(hash, ApiKey::AssignReplicasToDirs, 0, request.partitions.len());
+    api_header(hash, ApiKey::AssignReplicasToDirs, 0, request.partitions.len());
     hash.put_all([request.broker.0 as u64, request.epoch.0 as u64]);
-    wide(hash, request.directory.0);
+    put_u128(hash, request.directory.0);
     for (topic, partition) in &request.partitions {
-        wide(hash, topic.0);
+        put_u128(hash, topic.0);
         hash.put(*partition as u64);
     }
 }
 
-pub fn directories_answer(hash: &mut RunningHash, answer: &AssignReplicasToDirsResponse) {
-    of_api(hash, ApiKey::AssignReplicasToDirs, 0, 0);
-    result(hash, &answer.partitions, |hash, partitions| {
+pub fn directories_response(hash: &mut RunningHash, response: &AssignReplicasToDirsResponse) {
+    api_header(hash, ApiKey::AssignReplicasToDirs, 0, 0);
+    result(hash, &response.partitions, |hash, partitions| {
         partitions.iter().for_each(|refused| hash.put_two(error(*refused), 0));
     });
 }
 
 pub fn create_partitions(hash: &mut RunningHash, request: &CreatePartitionsRequest) {
     let assignment = request.assignment.as_deref().unwrap_or_default();
-    of_api(hash, ApiKey::CreatePartitions, u8::from(request.assignment.is_some()), assignment.len());
+    api_header(hash, ApiKey::CreatePartitions, u8::from(request.assignment.is_some()), assignment.len());
     topic(hash, request.topic);
     hash.put(request.count as u64);
     assignment.iter().for_each(|replicas| brokers(hash, replicas));
@@ -194,11 +195,11 @@ pub fn create_partitions(hash: &mut RunningHash, request: &CreatePartitionsReque
 pub fn alter_configs(hash: &mut RunningHash, request: &IncrementalAlterConfigsRequest) {
     match request.resource {
         ConfigResource::Topic(of) => {
-            of_api(hash, ApiKey::IncrementalAlterConfigs, 0, request.settings.len());
+            api_header(hash, ApiKey::IncrementalAlterConfigs, 0, request.settings.len());
             topic(hash, of);
         }
         ConfigResource::Broker(broker) => {
-            of_api(hash, ApiKey::IncrementalAlterConfigs, 1, request.settings.len());
+            api_header(hash, ApiKey::IncrementalAlterConfigs, 1, request.settings.len());
             hash.put_two(broker.unwrap_or(BrokerId::NONE).0, 0);
         }
     }
@@ -209,12 +210,12 @@ pub fn alter_configs(hash: &mut RunningHash, request: &IncrementalAlterConfigsRe
 }
 
 pub fn elect_leaders(hash: &mut RunningHash, request: &ElectLeadersRequest) {
-    of_api(hash, ApiKey::ElectLeaders, u8::from(request.unclean), request.partitions.len());
+    api_header(hash, ApiKey::ElectLeaders, u8::from(request.unclean), request.partitions.len());
     request.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
 }
 
 pub fn reassignments(hash: &mut RunningHash, request: &AlterPartitionReassignmentsRequest) {
-    of_api(hash, ApiKey::AlterPartitionReassignments, 0, request.partitions.len());
+    api_header(hash, ApiKey::AlterPartitionReassignments, 0, request.partitions.len());
     for (partition, target) in &request.partitions {
         topic_partition(hash, *partition);
         hash.put(u64::from(target.is_some()));
@@ -222,11 +223,11 @@ pub fn reassignments(hash: &mut RunningHash, request: &AlterPartitionReassignmen
     }
 }
 
-pub fn moving(hash: &mut RunningHash, answer: &ListPartitionReassignmentsResponse) {
-    match &answer.outcome {
+pub fn list_reassignments_response(hash: &mut RunningHash, response: &ListPartitionReassignmentsResponse) {
+    match &response.outcome {
         Err(refusal) => outcome(hash, ApiKey::ListPartitionReassignments, &Err(refusal.clone())),
         Ok(all) => {
-            of_api(hash, ApiKey::ListPartitionReassignments, 2, all.len());
+            api_header(hash, ApiKey::ListPartitionReassignments, 2, all.len());
             for one in all {
                 topic_partition(hash, one.partition);
                 [&one.replicas, &one.adding, &one.removing].into_iter().for_each(|list| brokers(hash, list));
@@ -235,10 +236,10 @@ pub fn moving(hash: &mut RunningHash, answer: &ListPartitionReassignmentsRespons
     }
 }
 
-/// What an operator is answered.
+/// Hashes the result of an admin request.
 pub fn outcome(hash: &mut RunningHash, api: ApiKey, outcome: &Result<(), OperatorError>) {
     let refusal = outcome.as_ref().err();
-    of_api(hash, api, u8::from(refusal.is_some()), 0);
+    api_header(hash, api, u8::from(refusal.is_some()), 0);
     if let Some(refusal) = refusal {
         hash.put_two(error(Some(refusal.error)), 0);
         hash.put_bytes(refusal.message.as_bytes());

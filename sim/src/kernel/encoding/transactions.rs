@@ -1,6 +1,6 @@
-//! What concerns transactions, for the hash.
+//! Encodes transaction messages and commands for the run hash.
 
-use super::{epoch, head, of_api, option, partition_errors, result, topic_partition};
+use super::{api_header, epoch, head, option, partition_errors, result, topic_partition};
 use crate::kernel::hash::{RunningHash, two};
 use kafka::command::TransactionCommand;
 use kafka::error::KafkaError;
@@ -35,7 +35,7 @@ fn offsets(hash: &mut RunningHash, partitions: &[OffsetCommitPartition]) {
     }
 }
 
-/// What an application wants of its transactional producer.
+/// Hashes an application's command to its transactional producer.
 pub(super) fn command(hash: &mut RunningHash, command: &TransactionCommand) {
     let length = match command {
         TransactionCommand::SendOffsets(_, partitions) => partitions.len(),
@@ -48,10 +48,10 @@ pub(super) fn command(hash: &mut RunningHash, command: &TransactionCommand) {
     }
 }
 
-/// Nothing but its name for a producer that has no transactions.
+/// Hashes an InitProducerId request. The timeout is included only if the producer has a transactional id.
 pub(super) fn init(hash: &mut RunningHash, request: &InitProducerIdRequest) {
     let flags = u8::from(request.transactional_id.is_some()) | u8::from(request.producer.is_some()) << 1;
-    of_api(hash, ApiKey::InitProducerId, flags, 0);
+    api_header(hash, ApiKey::InitProducerId, flags, 0);
     if let Some(id) = &request.transactional_id {
         hash.put_bytes(id.as_bytes());
         hash.put(request.timeout.0);
@@ -60,35 +60,35 @@ pub(super) fn init(hash: &mut RunningHash, request: &InitProducerIdRequest) {
 }
 
 pub(super) fn add_partitions(hash: &mut RunningHash, request: &AddPartitionsToTxnRequest) {
-    of_api(hash, ApiKey::AddPartitionsToTxn, u8::from(request.verify_only), request.partitions.len());
+    api_header(hash, ApiKey::AddPartitionsToTxn, u8::from(request.verify_only), request.partitions.len());
     hash.put_bytes(request.transactional_id.as_bytes());
     producer(hash, request.producer);
     request.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
 }
 
 pub(super) fn add_offsets(hash: &mut RunningHash, request: &AddOffsetsToTxnRequest) {
-    of_api(hash, ApiKey::AddOffsetsToTxn, 0, 0);
+    api_header(hash, ApiKey::AddOffsetsToTxn, 0, 0);
     hash.put_bytes(request.transactional_id.as_bytes());
     hash.put_bytes(request.group.as_bytes());
     producer(hash, request.producer);
 }
 
 pub(super) fn end(hash: &mut RunningHash, request: &EndTxnRequest) {
-    of_api(hash, ApiKey::EndTxn, u8::from(request.committed), 0);
+    api_header(hash, ApiKey::EndTxn, u8::from(request.committed), 0);
     hash.put_bytes(request.transactional_id.as_bytes());
     producer(hash, request.producer);
 }
 
-pub(super) fn end_answer(hash: &mut RunningHash, answer: &EndTxnResponse) {
-    of_api(hash, ApiKey::EndTxn, 0, 0);
-    result(hash, &answer.result, |hash, next| {
+pub(super) fn end_response(hash: &mut RunningHash, response: &EndTxnResponse) {
+    api_header(hash, ApiKey::EndTxn, 0, 0);
+    result(hash, &response.result, |hash, next| {
         option(hash, next.map(|(id, _)| id));
         next.iter().for_each(|next| producer(hash, *next));
     });
 }
 
 pub(super) fn markers(hash: &mut RunningHash, request: &WriteTxnMarkersRequest) {
-    of_api(hash, ApiKey::WriteTxnMarkers, 0, request.markers.len());
+    api_header(hash, ApiKey::WriteTxnMarkers, 0, request.markers.len());
     for marker in &request.markers {
         producer(hash, marker.producer);
         hash.put_two(marker.coordinator_epoch, i32::from(marker.committed));
@@ -97,23 +97,23 @@ pub(super) fn markers(hash: &mut RunningHash, request: &WriteTxnMarkersRequest) 
     }
 }
 
-pub(super) fn markers_answer(hash: &mut RunningHash, answer: &WriteTxnMarkersResponse) {
-    of_api(hash, ApiKey::WriteTxnMarkers, 0, answer.markers.len());
-    for (id, partitions) in &answer.markers {
+pub(super) fn markers_response(hash: &mut RunningHash, response: &WriteTxnMarkersResponse) {
+    api_header(hash, ApiKey::WriteTxnMarkers, 0, response.markers.len());
+    for (id, partitions) in &response.markers {
         hash.put(*id as u64);
         errors(hash, ApiKey::WriteTxnMarkers, partitions);
     }
 }
 
 pub(super) fn commit_offsets(hash: &mut RunningHash, request: &TxnOffsetCommitRequest) {
-    of_api(hash, ApiKey::TxnOffsetCommit, 0, request.partitions.len());
+    api_header(hash, ApiKey::TxnOffsetCommit, 0, request.partitions.len());
     hash.put_bytes(request.transactional_id.as_bytes());
     producer(hash, request.producer);
     group(hash, &request.group);
     offsets(hash, &request.partitions);
 }
 
-/// An answer that says of each partition whether it was done.
+/// Hashes a response that has an optional error for each partition.
 pub(super) fn errors(
     hash: &mut RunningHash,
     api: ApiKey,
@@ -123,13 +123,13 @@ pub(super) fn errors(
 }
 
 pub(super) fn describe(hash: &mut RunningHash, request: &DescribeProducersRequest) {
-    of_api(hash, ApiKey::DescribeProducers, 0, request.partitions.len());
+    api_header(hash, ApiKey::DescribeProducers, 0, request.partitions.len());
     request.partitions.iter().for_each(|partition| topic_partition(hash, *partition));
 }
 
-pub(super) fn described(hash: &mut RunningHash, answer: &DescribeProducersResponse) {
-    of_api(hash, ApiKey::DescribeProducers, 0, answer.partitions.len());
-    for (partition, told) in &answer.partitions {
+pub(super) fn described(hash: &mut RunningHash, response: &DescribeProducersResponse) {
+    api_header(hash, ApiKey::DescribeProducers, 0, response.partitions.len());
+    for (partition, told) in &response.partitions {
         topic_partition(hash, *partition);
         result(hash, told, |hash, producers| {
             hash.put(producers.len() as u64);
@@ -142,9 +142,9 @@ pub(super) fn described(hash: &mut RunningHash, answer: &DescribeProducersRespon
     }
 }
 
-pub(super) fn listed(hash: &mut RunningHash, answer: &ListTransactionsResponse) {
-    of_api(hash, ApiKey::ListTransactions, 0, answer.transactions.as_ref().map_or(0, Vec::len));
-    result(hash, &answer.transactions, |hash, all| {
+pub(super) fn listed(hash: &mut RunningHash, response: &ListTransactionsResponse) {
+    api_header(hash, ApiKey::ListTransactions, 0, response.transactions.as_ref().map_or(0, Vec::len));
+    result(hash, &response.transactions, |hash, all| {
         for one in all {
             hash.put_named(one.transactional_id.as_bytes(), one.state as i32);
             hash.put(one.producer_id as u64);
@@ -153,13 +153,13 @@ pub(super) fn listed(hash: &mut RunningHash, answer: &ListTransactionsResponse) 
 }
 
 pub(super) fn describe_id(hash: &mut RunningHash, id: &str) {
-    of_api(hash, ApiKey::DescribeTransactions, 0, 0);
+    api_header(hash, ApiKey::DescribeTransactions, 0, 0);
     hash.put_bytes(id.as_bytes());
 }
 
-pub(super) fn described_id(hash: &mut RunningHash, answer: &DescribeTransactionsResponse) {
-    of_api(hash, ApiKey::DescribeTransactions, 0, 0);
-    result(hash, &answer.transaction, |hash, told| {
+pub(super) fn described_id(hash: &mut RunningHash, response: &DescribeTransactionsResponse) {
+    api_header(hash, ApiKey::DescribeTransactions, 0, 0);
+    result(hash, &response.transaction, |hash, told| {
         producer(hash, told.producer);
         hash.put_all([told.state as u64, told.timeout.0, told.start.0 as u64, told.partitions.len() as u64]);
         told.partitions.iter().for_each(|partition| topic_partition(hash, *partition));

@@ -1,4 +1,4 @@
-//! How what is said to ZooKeeper is written down for the hash.
+//! Encodes ZooKeeper requests and responses for the run hash.
 
 use super::commands::assignment;
 use super::{brokers, head, option, option_bytes, topic_partition};
