@@ -1,7 +1,8 @@
-//! The table of `docs/speed.md`: the `trial` command as people run it, start and summary included.
+//! Produces the table in `docs/speed.md` by timing the whole `trial` command, including start-up and the summary.
 //!
-//! `cargo bench --bench builds` times the release build. Other builds are timed in turn with it, so that a busy machine slows
-//! all alike: `TRIAL_BUILDS=target/trained/trial cargo bench --bench builds`, a list like `PATH`, from the repository's root.
+//! `cargo bench --bench builds` times the release build. To compare other builds, list them like `PATH`, relative to
+//! the repository root: `TRIAL_BUILDS=target/trained/trial cargo bench --bench builds`. The builds alternate, so that
+//! load on the machine affects all of them equally.
 
 mod timing;
 
@@ -9,9 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use timing::busy_children;
 
-/// Of so many rounds the shortest counts.
+/// The number of rounds per measurement. The fastest round counts.
 const ROUNDS: usize = 7;
-/// The same work is short: it is done so many times in a round.
+/// The number of runs of `same-work.json` per round, because a single run is too short to time.
 const TIMES: u32 = 5;
 const SEEDS: u32 = 40;
 const TRIALS: u32 = 300;
@@ -40,23 +41,23 @@ fn main() {
 
     let reference = ["run", "scenarios/reference.json", "--era", "3.9"];
     let told = run(&builds[0], &root, &[&reference[..], &["--seed", "1", "--format", "json"]].concat());
-    let told: serde_json::Value = serde_json::from_slice(&told).expect("a run is one object");
-    let events = told["events"].as_f64().expect("a run counts its events") * f64::from(SEEDS);
+    let told: serde_json::Value = serde_json::from_slice(&told).expect("the run prints one JSON object");
+    let events = told["events"].as_f64().expect("the JSON output has an event count") * f64::from(SEEDS);
     let runs = seconds(&[&reference[..], &["--seeds", &format!("1..{}", SEEDS + 1)]].concat(), 1);
-    row("the reference run in 3.9, ms", &runs, |seconds| format!("{:.0}", 1e3 * seconds / f64::from(SEEDS)));
-    row("its events a second, millions", &runs, |seconds| format!("{:.2}", events / seconds / 1e6));
+    row("reference run in 3.9, ms", &runs, |seconds| format!("{:.0}", 1e3 * seconds / f64::from(SEEDS)));
+    row("its events per second, millions", &runs, |seconds| format!("{:.2}", events / seconds / 1e6));
 
     let folder = tempfile::tempdir().expect("a temporary folder");
-    let (found, trials) = (folder.path().to_str().expect("its name is text"), TRIALS.to_string());
+    let (found, trials) = (folder.path().to_str().expect("the folder's path is UTF-8"), TRIALS.to_string());
     for profile in ["everything", "elections", "groups"] {
         let search = ["explore", "--era", "3.9", "--profile", profile, "--trials", &trials];
         let spent = seconds(&[&search[..], &["--jobs", "1", "--found", found]].concat(), 1);
-        let work = format!("trials a second in 3.9: {profile}");
+        let work = format!("trials per second in 3.9: {profile}");
         row(&work, &spent, |seconds| format!("{:.0}", f64::from(TRIALS) / seconds));
     }
 }
 
-/// Runs a command to its end, and returns what it has printed. A search may find something.
+/// Runs a build and returns its standard output. Exit code 1 is accepted, because a search may find a failure.
 fn run(build: &Path, root: &Path, words: &[&str]) -> Vec<u8> {
     let ended = Command::new(build).args(words).current_dir(root).stdin(Stdio::null()).output();
     let ended = ended.unwrap_or_else(|error| panic!("{}: {error}", build.display()));

@@ -1,11 +1,12 @@
-//! Exploring as a whole: drawing, running, checking, hashing, coverage.
+//! Benchmarks exploration end to end: generating plans, running, checking, hashing and coverage.
 //!
-//! `cargo bench --bench explore` prints, for each profile: trials and events a second on one core, and what drawing the plans
-//! takes of it; trials an hour on one core and on two; and how much memory the process has needed at most, after a batch
-//! and after ten. Criterion then times a batch of trials.
+//! For each profile, `cargo bench --bench explore` prints trials and events per second on one core, the share of time
+//! spent generating plans, trials per hour on one and two cores, and peak memory after one batch and after ten.
+//! Criterion then times a batch of trials.
 //!
-//! A trial is bounded by [`trial::explore::trial::BUDGET`], and its memory with it: the peak does not grow with the number of
-//! trials. It is what the operating system says (`VmHWM`), so it counts the program and what the allocator keeps, too.
+//! [`trial::explore::trial::BUDGET`] limits each trial and therefore its memory, so the peak does not grow with the
+//! number of trials. The peak is read from the operating system (`VmHWM`), and includes the program and the allocator's
+//! reserve.
 
 mod timing;
 
@@ -19,9 +20,9 @@ use trial::explore::profile::Profile;
 use trial::explore::trial::Question;
 use trial::scenario::file::Phases;
 
-/// Trials of a batch: their seeds are the first ones.
+/// The number of trials in a batch. They use the seeds from 0.
 const TRIALS: u64 = 40;
-/// How often a batch is timed.
+/// The number of times a batch is timed.
 const ROUNDS: usize = 5;
 
 fn explore(criterion: &mut Criterion) {
@@ -48,7 +49,7 @@ fn explore(criterion: &mut Criterion) {
         };
         let (whole, drawing) = (shortest(ROUNDS, run), shortest(ROUNDS, draw));
         println!(
-            "explore/{profile}: {:.0} trials/s, {:.2} M events/s, {:.0} events and {:.2} ms a trial, {:.1} % of it drawing; {:.0} trials an hour on one core",
+            "explore/{profile}: {:.0} trials/s, {:.2} M events/s, {:.0} events and {:.2} ms per trial, {:.1} % of it generating plans; {:.0} trials per hour on one core",
             TRIALS as f64 / whole,
             events as f64 / whole / 1e6,
             events as f64 / TRIALS as f64,
@@ -70,7 +71,7 @@ fn explore(criterion: &mut Criterion) {
             black_box(question.trial(seed));
         }
         println!(
-            "explore/{profile}: {:.0} trials an hour on two cores, {:.2} times as many; peak memory {} after {} trials, {} after {}",
+            "explore/{profile}: {:.0} trials per hour on two cores, {:.2} times as many; peak memory {} after {} trials, {} after {}",
             3600.0 * TRIALS as f64 / two,
             whole / two,
             after_one,
@@ -84,7 +85,7 @@ fn explore(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// The most memory that this process has had, as Linux tells; elsewhere nobody does.
+/// Returns the peak memory use of this process as reported by Linux, or "unknown" on other systems.
 fn peak() -> String {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

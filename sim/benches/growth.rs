@@ -1,7 +1,7 @@
-//! How the cost of a run grows with the work, an axis at a time: `cargo bench --bench growth`, or with the name of one.
+//! Measures how the cost of a run scales along each axis: `cargo bench --bench growth`, optionally with an axis name.
 //!
-//! Each axis is run at one size and at ten times that size, alone, without a story. What counts is the ratio: at ten
-//! times the work at most twelve times the CPU time.
+//! Each axis is run at one size and at ten times that size, without recording a story. Ten times the work should take
+//! at most twelve times the CPU time.
 
 mod timing;
 
@@ -12,7 +12,7 @@ use trial::scenario::run::{first_era, run};
 use trial::scenario::source::Source;
 use trial::scenario::validate::{Ready, validate};
 
-/// An axis: its name, the smaller size, and the scenario of a size.
+/// An axis: its name, the smaller size, and a function that returns the scenario for a size.
 type Axis = (&'static str, u64, fn(u64) -> String);
 
 const AXES: &[Axis] = &[
@@ -71,7 +71,7 @@ fn transactional_producers(count: u64) -> String {
     list(count, |number| format!(r#""producer-{number}": {{ "transactional.id": "id-{number}" }}"#))
 }
 
-/// The steps that make a call of a transactional producer, and wait for its result.
+/// Returns the steps that make a call on a transactional producer and wait for its result.
 fn call(producer: u64, call: &str) -> String {
     let by = format!("producer-{producer}");
     format!(
@@ -108,7 +108,7 @@ fn traffic(every: &str, records: u64, count: u64) -> String {
     )
 }
 
-/// A scenario with ZooKeeper, in which this much time passes after the step.
+/// Returns a ZooKeeper scenario that runs `step` and then lets `time` pass.
 fn scenario(brokers: u64, topics: &str, clients: &str, step: &str, time: &str) -> String {
     in_release("3.9", brokers, topics, clients, &format!(r#"{step}, {{ "run_for": "{time}" }}"#))
 }
@@ -130,7 +130,7 @@ fn ready(axis: &Axis, size: u64) -> Ready {
     checked.unwrap_or_else(|problem| panic!("{problem}"))
 }
 
-/// The CPU time of a run, in seconds.
+/// Returns the CPU time of a run, in seconds.
 fn cost(ready: &Ready) -> f64 {
     busy(|| {
         let result = run(ready, first_era(ready), 0, false).unwrap_or_else(|problem| panic!("{problem}"));

@@ -1,18 +1,18 @@
-//! How fast the machine is: `cargo bench`.
+//! Benchmarks of the simulation kernel: `cargo bench`.
 //!
-//! | benchmark                   | what it measures                                                                   |
-//! |-----------------------------|------------------------------------------------------------------------------------|
-//! | `ping-pong/calm`, `/jitter` | events of the bare kernel: two trivial nodes, fetches of three partitions, 1 KB batches |
-//! | `hash/fetch`                | of which the hash: a fetch request and its response written down                   |
-//! | `fork/world`                | forking a world whose disks hold 36 files of 1 MB                                  |
-//! | `fork/first-step`           | the first steps of a fork: one on each node, each appending to a file              |
-//! | `reference/ERA`             | events of the reference run, with all checks and the hash                          |
-//! | `reference/ERA-quorum`      | the same with three controllers in place of ZooKeeper, where both can be           |
-//! | `same-work/records`         | records written and checked: the work that madsim-rdkafka is measured on           |
-//! | `shrink/FILE`               | shrinking a scenario, one candidate after the other                                |
-//! | `madsim/endpoint`           | messages of madsim's own endpoints, in the same run on the same machine            |
+//! | benchmark                   | what it measures                                                                 |
+//! |-----------------------------|----------------------------------------------------------------------------------|
+//! | `ping-pong/calm`, `/jitter` | kernel events alone: two trivial nodes fetch three partitions, with 1 KB batches |
+//! | `hash/fetch`                | hashing one of those fetch requests and its response                             |
+//! | `fork/world`                | forking a world whose disks hold 36 files of 1 MB                                |
+//! | `fork/first-step`           | the first steps of a fork: one on each node, each appending to a file            |
+//! | `reference/ERA`             | events of the reference run, with all checks and the hash                        |
+//! | `reference/ERA-quorum`      | the reference run with three KRaft controllers, in a release that has both modes |
+//! | `same-work/records`         | records written and checked: the workload used to compare with madsim-rdkafka    |
+//! | `shrink/FILE`               | shrinking a scenario, one candidate at a time                                    |
+//! | `madsim/endpoint`           | messages between madsim's own endpoints, for comparison on the same machine      |
 //!
-//! Throughput is printed in elements a second: events, messages.
+//! Throughput is printed in elements (events or messages) per second.
 
 use bytes::Bytes;
 mod timing;
@@ -46,7 +46,7 @@ const CHANNELS: u8 = 8;
 const FILES: usize = 36;
 const FILE_SIZE: usize = 1 << 20;
 
-/// Fetches without end on a few channels, or answers.
+/// A node that fetches continuously on several channels if it has a `leader`, and otherwise responds to fetches.
 #[derive(Clone)]
 struct Fetcher {
     leader: Option<NodeId>,
@@ -155,13 +155,13 @@ fn batch() -> RecordBatch {
     RecordBatch::new(header, records)
 }
 
-/// Holds many files, and appends to one when told.
+/// A node that holds many files and appends to one of them on every command.
 #[derive(Clone, Default)]
-struct Hoarder {
+struct FileHolder {
     files: Vec<FileId>,
 }
 
-impl Node for Hoarder {
+impl Node for FileHolder {
     fn step(&mut self, input: Input, env: &mut Env<'_>) {
         let piece = |size| Extent::plain(Bytes::from(vec![1; size]));
         match input {
@@ -169,12 +169,12 @@ impl Node for Hoarder {
                 for number in 0..FILES / 3 {
                     let file = env.disk.open(&format!("/file-{number}"), true).expect("a new file");
                     for _ in 0..FILE_SIZE / 1024 {
-                        env.disk.append(file, piece(1024)).expect("there is room");
+                        env.disk.append(file, piece(1024)).expect("the disk is not full");
                     }
                     self.files.push(file);
                 }
             }
-            Input::Command(_) => env.disk.append(self.files[0], piece(1024)).expect("there is room"),
+            Input::Command(_) => env.disk.append(self.files[0], piece(1024)).expect("the disk is not full"),
             _ => {}
         }
     }
@@ -215,14 +215,14 @@ fn ping_pong(criterion: &mut Criterion) {
                 Process::Custom(Box::new(Fetcher { leader, calls: 0, batch: batch.clone() }))
             });
             while world.events() < 1000 {
-                world.step(Time::NEVER).expect("they never stop");
+                world.step(Time::NEVER).expect("the fetchers never stop");
             }
             world
         };
         let run = |mut world: World| {
             let end = world.events() + EVENTS;
             while world.events() < end {
-                world.step(Time::NEVER).expect("they never stop");
+                world.step(Time::NEVER).expect("the fetchers never stop");
             }
             world
         };
@@ -247,7 +247,7 @@ fn hash(criterion: &mut Criterion) {
 }
 
 fn fork(criterion: &mut Criterion) {
-    let mut world = world(3, 0, |_| Process::Custom(Box::new(Hoarder::default())));
+    let mut world = world(3, 0, |_| Process::Custom(Box::new(FileHolder::default())));
     while world.step(Time(1_000_000)).is_some() {}
     for node in 0..3 {
         world.command(NodeId(node), Command::ShutDown);
@@ -267,7 +267,7 @@ fn fork(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// madsim's own endpoints: one message there, one back, and again.
+/// Benchmarks madsim's own endpoints with repeated round trips of one message.
 #[cfg(madsim)]
 fn endpoints(criterion: &mut Criterion) {
     use madsim::net::Endpoint;
@@ -295,10 +295,10 @@ fn endpoints(criterion: &mut Criterion) {
                 madsim::time::sleep(std::time::Duration::from_secs(1)).await;
                 for number in 0..MESSAGES / 2 {
                     endpoint.send_to_raw(two, 1, Box::new(number)).await.expect("sent");
-                    black_box(endpoint.recv_from_raw(1).await.expect("an answer"));
+                    black_box(endpoint.recv_from_raw(1).await.expect("a response"));
                 }
             });
-            runtime.block_on(asked).expect("it ends");
+            runtime.block_on(asked).expect("the client task completes");
         };
         bencher.iter(run);
     });
@@ -310,21 +310,22 @@ fn endpoints(criterion: &mut Criterion) {
     let _ = criterion;
 }
 
-/// The reference run, `scenarios/reference.json`, in each era of its verdicts: everything on but the recorder.
+/// Benchmarks `scenarios/reference.json` in each release of its verdicts, with everything enabled except the recorder.
 fn reference_run(criterion: &mut Criterion) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/reference.json");
     let read = |path: &Path| parse::read(path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
     let quorum = tempfile::NamedTempFile::new().expect("a temporary file");
-    std::fs::write(&quorum, with_quorum(&path)).expect("it can be written");
+    std::fs::write(&quorum, with_quorum(&path)).expect("the temporary file is writable");
     reference_runs(criterion, &read(&path), "");
     reference_runs(criterion, &read(quorum.path()), "-quorum");
 }
 
-/// The reference run with a quorum of controllers, in the last release that knows both.
+/// Returns the reference scenario with KRaft controllers, for 3.9, the last release that supports both modes.
 fn with_quorum(path: &Path) -> String {
-    let text = std::fs::read_to_string(path).expect("the reference run is there");
-    let mut file: serde_json::Value = serde_json::from_str(&text).expect("it is JSON");
-    let cluster = file["cluster"].as_object_mut().expect("it has a cluster");
+    let text = std::fs::read_to_string(path).expect("the reference scenario is readable");
+    let mut file: serde_json::Value =
+        serde_json::from_str(&text).expect("the reference scenario is valid JSON");
+    let cluster = file["cluster"].as_object_mut().expect("the reference scenario has a cluster");
     cluster.remove("controller_at");
     cluster.insert("controller".into(), "kraft".into());
     cluster.insert("controllers".into(), 3.into());
@@ -351,7 +352,7 @@ fn reference_runs(criterion: &mut Criterion, ready: &Ready, with: &str) {
             result.ended
         );
         println!(
-            "  {:.0} us a run, {:.2} M events/s, {:.2} us a delivered record, {:.0} : 1 simulated to real",
+            "  {:.0} us per run, {:.2} M events/s, {:.2} us per delivered record, {:.0} : 1 simulated to real time",
             whole * 1e6,
             events as f64 / whole / 1e6,
             whole * 1e6 / records as f64,
@@ -368,7 +369,7 @@ fn reference_runs(criterion: &mut Criterion, ready: &Ready, with: &str) {
     group.finish();
 }
 
-/// Many records, and no faults.
+/// Benchmarks a scenario with many records and no faults.
 fn same_work(criterion: &mut Criterion) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/same-work.json");
     let ready = parse::read(&path, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
@@ -379,12 +380,12 @@ fn same_work(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// Shrinking a scenario by one thread, and what forks save of it.
+/// Benchmarks shrinking a scenario on one thread, and prints how many events forking saves.
 fn shrinking(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("shrink");
     for (name, release) in [("high-watermark", "0.10.2"), ("diverging-fetch", "2.8.0")] {
         let path = format!("{}/../scenarios/truncation/{name}.json", env!("CARGO_MANIFEST_DIR"));
-        let era = Era::parse(release).expect("Kafka made it");
+        let era = Era::parse(release).expect("a known Kafka release");
         let ready =
             parse::read(Path::new(&path), Some(&era), &[]).unwrap_or_else(|problem| panic!("{problem}"));
         let run = || {
@@ -406,7 +407,7 @@ fn shrinking(criterion: &mut Criterion) {
     group.finish();
 }
 
-/// How often a run is timed.
+/// The number of times a run is timed.
 const ROUNDS: usize = 30;
 
 fn main() {

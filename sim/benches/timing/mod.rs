@@ -1,9 +1,9 @@
-//! What the benchmarks share: the allocator of the command itself, and a stop-watch.
+//! Shared by the benchmarks: the allocator that the `trial` command uses, and timing functions.
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// The shortest of so many runs, in seconds: what it takes when nobody disturbs it.
+/// Returns the shortest time of `rounds` runs, in seconds. The shortest run is the least affected by other load.
 #[allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "a benchmark measures real time")]
 pub fn shortest(rounds: usize, run: impl Fn()) -> f64 {
     let time = |_| {
@@ -14,13 +14,13 @@ pub fn shortest(rounds: usize, run: impl Fn()) -> f64 {
     (0..rounds).map(time).fold(f64::INFINITY, f64::min)
 }
 
-/// The CPU time of the processes that something starts and waits for, in seconds: to a hundredth, as Linux tells it; elsewhere the
-/// real time.
-#[allow(dead_code, reason = "not every benchmark asks")]
+/// Returns the CPU time of the child processes that `run` starts and waits for, in seconds with a resolution of 0.01.
+/// On systems other than Linux, returns the elapsed time.
+#[allow(dead_code, reason = "not every benchmark uses it")]
 pub fn busy_children(run: impl Fn()) -> f64 {
     let spent = || {
         let told = std::fs::read_to_string("/proc/self/stat").ok()?;
-        // `cutime` and `cstime`, counted from the end of the name, which may have spaces.
+        // Read `cutime` and `cstime`. Count fields from the end of the process name, which may contain spaces.
         let fields = told.rsplit_once(") ")?.1.split(' ').skip(13).take(2);
         fields.map(|ticks| ticks.parse::<u64>().ok()).sum::<Option<u64>>()
     };
@@ -29,8 +29,9 @@ pub fn busy_children(run: impl Fn()) -> f64 {
     before.zip(spent()).map_or(real, |(before, after)| (after - before) as f64 / 100.0)
 }
 
-/// The CPU time that something takes, in seconds: what this thread has run, as Linux tells it; elsewhere the real time.
-#[allow(dead_code, reason = "not every benchmark asks")]
+/// Returns the CPU time that `run` uses on this thread, in seconds. On systems other than Linux, returns the elapsed
+/// time.
+#[allow(dead_code, reason = "not every benchmark uses it")]
 pub fn busy(run: impl Fn()) -> f64 {
     let spent = || {
         let told = std::fs::read_to_string("/proc/thread-self/schedstat").ok()?;

@@ -1,6 +1,6 @@
-//! Runs a scenario in the eras of its verdicts, and says what came out of each.
+//! Runs a scenario in each release that has a verdict, and prints the results.
 //!
-//! From seed 3, which is any but 0: 0 is calm, without jitter.
+//! It uses seed 3. Any seed except 0 would do: seed 0 has no network jitter.
 
 fn main() {
     let file = std::env::args().nth(1).unwrap_or_else(|| "scenarios/outlives-its-leader.json".to_owned());

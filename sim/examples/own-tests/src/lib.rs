@@ -1,1 +1,1 @@
-//! Stands for your crate. It needs nothing of Trial: only tests and examples do.
+//! A placeholder for your crate. It does not depend on Trial: only the tests and examples do.

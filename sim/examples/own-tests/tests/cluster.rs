@@ -1,14 +1,15 @@
-//! What a cluster must keep, checked over random trials and over a story.
+//! Checks the guarantees of a cluster with random trials and with a scenario.
 
-/// Brokers die, sessions expire, control messages are late: nothing that was acknowledged may be lost.
+/// No acknowledged record may be lost when brokers die, sessions expire or control messages are delayed.
 #[test]
 fn nothing_acknowledged_is_lost() {
     trial::explore("elections").era("3.9").property("acked-durable").trials(50).check();
 }
 
-/// The same accidents, with settings of one's own. (`.cluster("my-cluster.json")` takes the whole cluster of a scenario file.)
+/// Runs random election faults with your own settings. `.cluster("my-cluster.json")` uses a scenario file's whole
+/// cluster.
 #[test]
-fn nor_is_it_with_my_settings() {
+fn nothing_acknowledged_is_lost_with_my_settings() {
     trial::explore("elections")
         .era("3.9")
         .set("min.insync.replicas", "2")
@@ -17,20 +18,20 @@ fn nor_is_it_with_my_settings() {
         .check();
 }
 
-/// A story of one's own, from many seeds: the same verdict from each.
+/// Runs your own scenario with many seeds. Every seed must reach the expected verdict.
 #[test]
 fn a_record_outlives_its_leader() {
     trial::scenario("scenarios/outlives-its-leader.json").seeds(0..20).check();
 }
 
-/// The same with another setting: does it still hold?
+/// Checks that the scenario's verdict still holds with a different setting.
 #[test]
 fn one_replica_in_sync_is_enough_for_this_story() {
     trial::scenario("scenarios/outlives-its-leader.json").era("3.9").set("min.insync.replicas", "1").check();
 }
 
-/// Up to 0.10.2 a follower cuts its log at its high watermark, and what was acknowledged may go (KIP-101). Whoever wants to
-/// see that a check can fail looks at the error.
+/// Up to 0.10.2 a follower truncates its log to its high watermark, which can lose acknowledged records (KIP-101).
+/// `try_check` returns the failure as an error that the test can inspect.
 #[test]
 fn an_old_release_fails() {
     let found = std::env::temp_dir().join(format!("own-tests-{}", std::process::id()));
@@ -41,13 +42,13 @@ fn an_old_release_fails() {
         .shrink(60)
         .found(&found)
         .try_check();
-    let message = failed.expect_err("200 trials find it").to_string();
+    let message = failed.expect_err("200 trials find the bug").to_string();
     assert!(message.contains("trial replay era=0.10.2"), "{message}");
-    assert!(std::fs::read_dir(&found).expect("the files are there").count() > 0);
-    std::fs::remove_dir_all(&found).expect("what was written can be removed");
+    assert!(std::fs::read_dir(&found).expect("the folder of failing plans exists").count() > 0);
+    std::fs::remove_dir_all(&found).expect("the folder of failing plans can be removed");
 }
 
-/// What `check()` does with it: it panics, as an assertion does, at this line.
+/// On a failure, `check()` panics at the caller's line, like an assertion.
 #[test]
 #[should_panic(expected = "fails by")]
 fn an_old_release_panics() {

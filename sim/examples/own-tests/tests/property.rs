@@ -1,4 +1,5 @@
-//! A property of one's own, over random plans: proptest gives the plan, makes it smaller, and prints it as a scenario file.
+//! Your own properties over random plans: proptest generates a plan, shrinks it on failure, and prints it as a
+//! scenario.
 
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -7,7 +8,7 @@ use trial::strategies::plans;
 proptest! {
     #![proptest_config(ProptestConfig { cases: 30, ..ProptestConfig::default() })]
 
-    /// Whatever happens, nobody waits for an acknowledgement longer than `delivery.timeout.ms` (two minutes, unless set).
+    /// No send waits for its acknowledgement longer than `delivery.timeout.ms` (two minutes by default).
     #[test]
     fn nobody_waits_forever(plan in plans("network").era("3.9")) {
         let run = plan.run();
@@ -16,7 +17,7 @@ proptest! {
         }
     }
 
-    /// No two brokers are ever controller in the same epoch: looked at after every event.
+    /// No two brokers are ever the controller in the same epoch. Checked after every event.
     #[test]
     fn every_controller_has_an_epoch_of_its_own(plan in plans("elections").era("3.9")) {
         let (mut owners, mut shared) = (BTreeMap::new(), None);
