@@ -1,5 +1,5 @@
-//! Checks the topic ids in requests (KIP-516), so that a request for a deleted topic does not reach a new topic with
-//! the same name, and a request for the new topic does not reach a log of the deleted one.
+//! Checks the topic ids in requests (KIP-516). A request for a deleted topic must not reach a re-created topic, and a
+//! request for the re-created topic must not reach a log of the deleted one.
 //!
 //! Kafka returns UNKNOWN_TOPIC_ID or INCONSISTENT_TOPIC_ID. Here both are UNKNOWN_TOPIC_OR_PARTITION, which clients,
 //! followers and controllers handle in the same way.
