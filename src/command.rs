@@ -1,7 +1,7 @@
 //! The commands that applications and operators give to a node, and the results that they receive.
 
-use crate::common::Portion;
 use crate::common::Processing;
+use crate::common::RecordRange;
 use crate::common::Voter;
 use crate::common::rebalance_event::RebalanceEvent;
 use crate::common::topic_pattern::TopicPattern;
@@ -385,7 +385,7 @@ pub enum Delivery {
         high_watermark: Offset,
     },
     /// Consumer: the application has finished processing these records.
-    Worked(Portion),
+    Worked(RecordRange),
     /// Consumer: the group assigned or revoked partitions (`ConsumerRebalanceListener`), or `poll` threw an exception.
     Rebalanced(RebalanceEvent),
     /// Consumer: an offset commit has succeeded or failed.

@@ -14,7 +14,7 @@ use criterion::{Criterion, Throughput};
 use kafka::era::Era;
 use std::hint::black_box;
 use timing::shortest;
-use trial::explore::ground::Ground;
+use trial::explore::ground::BaseCluster;
 use trial::explore::plan;
 use trial::explore::profile::Profile;
 use trial::explore::trial::Question;
@@ -35,7 +35,7 @@ fn explore(criterion: &mut Criterion) {
             profile,
             properties: Vec::new(),
             phases: Phases::Drawn,
-            ground: Ground::default(),
+            ground: BaseCluster::default(),
         };
         let batch = || (0..TRIALS).map(|seed| question.trial(seed).events).sum::<u64>();
         let draw = || {

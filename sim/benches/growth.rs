@@ -10,7 +10,7 @@ use timing::busy;
 use trial::scenario::parse::parse;
 use trial::scenario::run::{first_era, run};
 use trial::scenario::source::Source;
-use trial::scenario::validate::{Ready, validate};
+use trial::scenario::validate::{ValidScenario, validate};
 
 /// An axis: its name, the smaller size, and a function that returns the scenario for a size.
 type Axis = (&'static str, u64, fn(u64) -> String);
@@ -124,14 +124,14 @@ fn in_release(release: &str, brokers: u64, topics: &str, clients: &str, steps: &
     )
 }
 
-fn ready(axis: &Axis, size: u64) -> Ready {
+fn ready(axis: &Axis, size: u64) -> ValidScenario {
     let source = Source::of(axis.0, &(axis.2)(size));
     let checked = parse(source).and_then(|parsed| validate(parsed, None, &[]));
     checked.unwrap_or_else(|problem| panic!("{problem}"))
 }
 
 /// Returns the CPU time of a run, in seconds.
-fn cost(ready: &Ready) -> f64 {
+fn cost(ready: &ValidScenario) -> f64 {
     busy(|| {
         let result = run(ready, first_era(ready), 0, false).unwrap_or_else(|problem| panic!("{problem}"));
         assert!(result.unmet.is_none(), "{:?}", result.unmet);

@@ -33,7 +33,7 @@ use timing::shortest;
 use trial::kernel::encoding;
 use trial::kernel::hash::RunningHash;
 use trial::scenario::run::Budget;
-use trial::scenario::validate::Ready;
+use trial::scenario::validate::ValidScenario;
 use trial::scenario::{parse, run};
 use trial::shrink::{Alone, Order, shrink};
 use trial::why::case::Case;
@@ -334,7 +334,7 @@ fn with_quorum(path: &Path) -> String {
     file.to_string()
 }
 
-fn reference_runs(criterion: &mut Criterion, ready: &Ready, with: &str) {
+fn reference_runs(criterion: &mut Criterion, ready: &ValidScenario, with: &str) {
     let mut group = criterion.benchmark_group("reference");
     for era in &ready.eras {
         let run_as = |prepare: &dyn Fn(&mut World)| {

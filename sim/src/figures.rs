@@ -409,7 +409,7 @@ pub(crate) fn kinds<K: AsRef<str>>(failed: &BTreeMap<K, u64>) -> String {
 mod tests {
     use super::*;
     use crate::scenario::run::{RunResult, run_measured};
-    use crate::scenario::validate::Ready;
+    use crate::scenario::validate::ValidScenario;
 
     /// Runs steps on three 3.9 brokers with one partition on all of them. The controller is not the partition leader.
     fn run(clients: &str, minimum: u32, steps: &str) -> RunResult {
@@ -427,7 +427,7 @@ mod tests {
             }}"#
         );
         let scenario = serde_json::from_str(&text).expect("the text is a scenario");
-        let ready = Ready::of(scenario, "test").expect("the scenario is valid");
+        let ready = ValidScenario::of(scenario, "test").expect("the scenario is valid");
         run_measured(&ready, &ready.eras[0], 0, false).expect("the run is not aborted")
     }
 

@@ -211,7 +211,7 @@ impl Meter {
 mod tests {
     use super::in_order;
     use crate::processors::Processors;
-    use crate::why::crew::{Alone, Crew};
+    use crate::why::crew::{Alone, Executor};
 
     #[test]
     fn parallel_and_sequential_executors_find_the_same_first_result() {

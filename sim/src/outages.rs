@@ -351,7 +351,7 @@ mod tests {
     use crate::world::World;
     use std::collections::BTreeMap;
 
-    fn ready(settings: &str, steps: &str) -> crate::scenario::validate::Ready {
+    fn ready(settings: &str, steps: &str) -> crate::scenario::validate::ValidScenario {
         let text = format!(
             r#"{{ "title": "t", "cluster": {{ "brokers": 3, "controller_at": "broker-2",
                 "settings": {{ "offsets.topic.num.partitions": 1, "auto.leader.rebalance.enable": false{settings} }},

@@ -1,6 +1,6 @@
 //! Runs the attempts of `why` and of the shrinker on all processors.
 
-use crate::why::crew::Crew;
+use crate::why::crew::Executor;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 /// which thread finishes first.
 pub struct Processors;
 
-impl Crew for Processors {
+impl Executor for Processors {
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
         let (next, found) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
         let results = Mutex::new(BTreeMap::new());

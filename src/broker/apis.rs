@@ -8,7 +8,7 @@
 
 use super::Broker;
 use super::control::ControlPlane::{KRaft, ZooKeeper};
-use crate::coordinator::Asker;
+use crate::coordinator::Requester;
 use crate::ids::NodeId;
 use crate::messages::Request;
 use crate::node::{Effect, Env, ReplyTo};
@@ -26,8 +26,8 @@ pub(super) struct RequestContext {
 
 impl RequestContext {
     /// The part of the context that a coordinator keeps until it responds.
-    pub fn asker(self) -> Asker {
-        Asker { to: self.reply_to, version: self.version }
+    pub fn requester(self) -> Requester {
+        Requester { to: self.reply_to, version: self.version }
     }
 
     fn close_connection(self, env: &mut Env<'_>) {
@@ -84,16 +84,16 @@ impl Broker {
             // Consumer groups.
             (Request::FindCoordinator(request), _) => data.on_find_coordinator(context, &request, env),
             (Request::JoinGroup(request), _) => {
-                data.group_coordinator().on_join(context.asker(), request, env)
+                data.group_coordinator().on_join(context.requester(), request, env)
             }
             (Request::SyncGroup(request), _) => {
-                data.group_coordinator().on_sync(context.asker(), request, env)
+                data.group_coordinator().on_sync(context.requester(), request, env)
             }
             (Request::Heartbeat(request), _) => {
-                data.group_coordinator().on_heartbeat(context.asker(), &request, env);
+                data.group_coordinator().on_heartbeat(context.requester(), &request, env);
             }
             (Request::LeaveGroup(request), _) => {
-                data.group_coordinator().on_leave(context.asker(), request, env)
+                data.group_coordinator().on_leave(context.requester(), request, env)
             }
             (Request::OffsetCommit(request), _) => data.on_offset_commit(context, request, env),
             (Request::OffsetFetch(request), _) => data.on_offset_fetch(context, &request, env),

@@ -54,7 +54,7 @@ pub(in crate::broker) enum Leaders<'a> {
 
 /// A request from the data plane to the control plane.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Wish {
+pub enum ControlPlaneRequest {
     /// Up to 2.6: write an ISR to ZooKeeper. The partition is locked until [`ReplicaManager::on_isr_written`].
     WriteIsr(IsrWrite),
     /// Create an internal topic that does not exist yet.
@@ -129,14 +129,14 @@ impl DataPlane {
     /// Returns the next request for the control plane. From 2.7 on, ISR changes instead wait in the replica manager
     /// ([`ReplicaManager::take_alter_partition_request`]) until the previous AlterPartition has completed.
     #[inline]
-    pub(in crate::broker) fn next_control_request(&mut self) -> Option<Wish> {
+    pub(in crate::broker) fn next_control_request(&mut self) -> Option<ControlPlaneRequest> {
         if let Some(write) = self.replicas.take_isr_write() {
-            return Some(Wish::WriteIsr(write));
+            return Some(ControlPlaneRequest::WriteIsr(write));
         }
         if let Some(missing) = self.missing_topic.take() {
-            return Some(Wish::InternalTopic(missing));
+            return Some(ControlPlaneRequest::InternalTopic(missing));
         }
-        self.producer_ids.take_wish().then_some(Wish::ProducerIds)
+        self.producer_ids.take_wish().then_some(ControlPlaneRequest::ProducerIds)
     }
 
     /// Makes replicas leaders and followers as the controller has decided. Returns the partitions that failed with a
@@ -322,3 +322,7 @@ impl DataPlane {
         ])
     }
 }
+
+/// The former name of [`ControlPlaneRequest`].
+#[doc(hidden)]
+pub use ControlPlaneRequest as Wish;

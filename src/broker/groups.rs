@@ -106,7 +106,7 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         let unknown = self.remove_unknown(&mut request.partitions);
-        self.group_coordinator().on_offset_commit(context.asker(), request, unknown, env);
+        self.group_coordinator().on_offset_commit(context.requester(), request, unknown, env);
     }
 
     /// Handles OffsetFetch.
@@ -117,7 +117,7 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         self.count_offsets_partitions();
-        self.groups.on_offset_fetch(context.asker(), request, env);
+        self.groups.on_offset_fetch(context.requester(), request, env);
     }
 
     /// Removes the partitions that the metadata cache does not contain from a commit, and returns them with their

@@ -157,8 +157,14 @@ impl Broker {
     }
 
     /// Returns whether a delayed produce for this partition could be completed but is still in the purgatory.
-    pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {
+    pub fn has_completable_produce(&self, partition: TopicPartition) -> bool {
         self.data.replicas.has_completable_produce(partition)
+    }
+
+    /// The former name of `has_completable_produce`.
+    #[deprecated(note = "renamed to `has_completable_produce`")]
+    pub fn has_ripe_produce(&self, partition: TopicPartition) -> bool {
+        self.has_completable_produce(partition)
     }
 
     /// Returns the controller epoch if this broker is the active controller in ZooKeeper mode.

@@ -138,7 +138,7 @@ impl DataPlane {
             return self.producer_ids.on_request(wanted, self.config.request_timeout, env);
         }
         let (coordinator, ids) = self.coordinator_and_ids();
-        coordinator.on_init(context.asker(), request, ids, env);
+        coordinator.on_init(context.requester(), request, ids, env);
     }
 
     /// Handles AddPartitionsToTxn. The request fails as a whole if the metadata cache lacks one of its partitions.
@@ -150,7 +150,7 @@ impl DataPlane {
     ) {
         let is_known = |partition: &TopicPartition| self.replicas.metadata.contains(*partition);
         if request.partitions.iter().all(is_known) {
-            self.with_transactions().coordinator.on_add_partitions(context.asker(), request, env);
+            self.with_transactions().coordinator.on_add_partitions(context.requester(), request, env);
         } else {
             env.reply(context.reply_to, refuse_unknown(request, is_known).into());
         }
@@ -167,13 +167,19 @@ impl DataPlane {
         let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group));
         let partition = TopicPartition { topic, partition };
         let (id, producer) = (&request.transactional_id, request.producer);
-        self.with_transactions().coordinator.on_add_offsets(context.asker(), id, producer, partition, env);
+        self.with_transactions().coordinator.on_add_offsets(
+            context.requester(),
+            id,
+            producer,
+            partition,
+            env,
+        );
     }
 
     /// Handles EndTxn.
     pub(super) fn on_end_txn(&mut self, context: RequestContext, request: &EndTxnRequest, env: &mut Env<'_>) {
         let (coordinator, ids) = self.coordinator_and_ids();
-        coordinator.on_end(context.asker(), request, ids, env);
+        coordinator.on_end(context.requester(), request, ids, env);
     }
 
     /// Notifies the transaction coordinator of this broker's new role in a partition of `__transaction_state`.

@@ -19,7 +19,7 @@ use crate::broker::data_plane::DataPlane;
 use crate::broker::transactions::with_rule;
 use crate::client::Readiness;
 use crate::client::connections::Route;
-use crate::coordinator::Asker;
+use crate::coordinator::Requester;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{CallId, NodeId, ProducerIdAndEpoch, TopicPartition};
@@ -54,7 +54,7 @@ pub(super) enum HeldRequest {
     /// A Produce request, and its partitions that were refused before verification.
     Produce { reply_to: ReplyTo, from: NodeId, version: i16, request: ProduceRequest, invalid: Refused },
     /// A TxnOffsetCommit request, and the partitions that were removed from it because they do not exist.
-    Offsets { asker: Asker, request: TxnOffsetCommitRequest, unknown: Refused },
+    Offsets { requester: Requester, request: TxnOffsetCommitRequest, unknown: Refused },
 }
 
 impl HeldRequest {
@@ -173,8 +173,8 @@ impl DataPlane {
         mut request: TxnOffsetCommitRequest,
         env: &mut Env<'_>,
     ) {
-        let asker = context.asker();
-        let adds = asker.version >= ADDS_PARTITION;
+        let requester = context.requester();
+        let adds = requester.version >= ADDS_PARTITION;
         let asks = self.era.rules.transaction_verification.asks(true);
         self.count_offsets_partitions();
         let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.group.group));
@@ -187,7 +187,7 @@ impl DataPlane {
         if is_served && is_first && asks && (adds || self.config.transactions.verifies) {
             let (id, producer) = (request.transactional_id.clone(), request.producer);
             self.verify(
-                HeldRequest::Offsets { asker, request, unknown },
+                HeldRequest::Offsets { requester, request, unknown },
                 id,
                 producer,
                 vec![partition],
@@ -195,7 +195,7 @@ impl DataPlane {
                 env,
             );
         } else {
-            self.groups.make_mut().commit_txn_offsets(asker, request, unknown, None, env);
+            self.groups.make_mut().commit_txn_offsets(requester, request, unknown, None, env);
         }
     }
 
@@ -354,9 +354,9 @@ impl DataPlane {
                 refused.extend(invalid);
                 self.replicas.on_produce_verified(reply_to, from, version, request, refused, env);
             }
-            HeldRequest::Offsets { asker, request, unknown } => {
+            HeldRequest::Offsets { requester, request, unknown } => {
                 let unverified = refused.first().map(|(_, error)| *error);
-                self.groups.make_mut().commit_txn_offsets(asker, request, unknown, unverified, env);
+                self.groups.make_mut().commit_txn_offsets(requester, request, unknown, unverified, env);
             }
         }
     }

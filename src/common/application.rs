@@ -37,7 +37,7 @@ pub enum Commits {
 
 /// A range of consecutive records in one partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Portion {
+pub struct RecordRange {
     /// The partition that holds the records.
     pub partition: TopicPartition,
     /// The offset of the first record.

@@ -26,12 +26,12 @@ pub struct CustomAssignor {
     /// The assignor's protocol name in JoinGroup.
     pub name: Arc<str>,
     /// How the assignor assigns partitions to members.
-    pub deals: Deals,
+    pub deals: CustomAssignment,
 }
 
 /// How a [`CustomAssignor`] assigns partitions.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Deals {
+pub enum CustomAssignment {
     /// Every member gets all partitions of its topics: a broadcast inside one group.
     EverythingToEveryone,
     /// A fixed map from members to partitions. A member is identified by its `group.instance.id` if it has one, and

@@ -14,8 +14,8 @@ pub mod rebalance_event;
 pub mod topic_pattern;
 pub mod znode;
 
-pub use application::{Commits, Portion, Processing};
-pub use assignor::{Assignor, CustomAssignor, Deals};
+pub use application::{Commits, Processing, RecordRange};
+pub use assignor::{Assignor, CustomAssignment, CustomAssignor};
 pub(crate) use component::Component;
 pub use controller_states::{PartitionState, ReplicaState};
 pub use coordinator_states::{Reason, TransactionState};

@@ -14,7 +14,7 @@
 //!
 //! Left out: handling exceptions out of `poll`, after which this application stops using the consumer.
 
-use super::work::{Portion, Work};
+use super::work::{RecordRange, Work};
 pub use crate::common::{Commits, Processing};
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
@@ -118,7 +118,7 @@ impl Application {
     }
 
     /// Adds records that `poll` returns to the application's work.
-    pub fn take(&mut self, portion: Portion) {
+    pub fn take(&mut self, portion: RecordRange) {
         self.work.add(portion);
     }
 
@@ -155,7 +155,7 @@ impl Application {
 
     /// Returns the records that the application has finished since the last call of this method.
     #[inline]
-    pub fn done(&mut self, now: Time) -> Vec<Portion> {
+    pub fn done(&mut self, now: Time) -> Vec<RecordRange> {
         let threads = self.processing.threads.max(1) as usize;
         let done = self.work.done(now, self.processing.per_record, threads);
         self.owes_commit |= !done.is_empty() && self.commits_when_done();
@@ -203,8 +203,8 @@ impl Application {
 mod tests {
     use super::*;
 
-    fn portion(count: i64) -> Portion {
-        Portion { partition: TopicPartition::new("t", 0), from: Offset(0), to: Offset(count) }
+    fn portion(count: i64) -> RecordRange {
+        RecordRange { partition: TopicPartition::new("t", 0), from: Offset(0), to: Offset(count) }
     }
 
     #[test]

@@ -201,10 +201,16 @@ impl Consumer {
     }
 
     /// Returns a partition's position, and the number of consecutive fetches from it that were lost by a disconnect.
-    pub fn fetched_in_vain(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
+    pub fn lost_fetches(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
         let mut all = self.subscriptions.partitions.iter();
         let assigned = all.find(|assigned| assigned.partition == partition)?;
         Some((assigned.position()?.offset, assigned.in_vain))
+    }
+
+    /// The former name of `lost_fetches`.
+    #[deprecated(note = "renamed to `lost_fetches`")]
+    pub fn fetched_in_vain(&self, partition: TopicPartition) -> Option<(Offset, u32)> {
+        self.lost_fetches(partition)
     }
 
     fn assign(&mut self, partitions: Vec<(TopicPartition, StartAt)>, env: &mut Env<'_>) {

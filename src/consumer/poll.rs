@@ -23,7 +23,7 @@ use super::application::{Commits, Doing, POLL_TIMEOUT};
 use super::member::{BeforeJoin, Commit, Held};
 use super::membership::Phase;
 use super::subscription_state::{FetchState, Position};
-use super::work::Portion;
+use super::work::RecordRange;
 use crate::command::Delivery;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
@@ -343,7 +343,7 @@ impl Consumer {
                 let (from, to) =
                     (position.offset.max(header.base_offset), next.offset.min(header.next_offset()));
                 if from < to {
-                    member.application.take(Portion { partition, from, to });
+                    member.application.take(RecordRange { partition, from, to });
                 }
             }
             env.push(Effect::Deliver(Delivery::Polled {

@@ -3,7 +3,7 @@
 //! A thread that finishes a record takes the next one immediately. With several threads, a later record can finish
 //! before an earlier one.
 
-pub use crate::common::Portion;
+pub use crate::common::RecordRange;
 use crate::ids::{Offset, TopicPartition};
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
@@ -19,13 +19,13 @@ struct Busy {
 /// The records that are waiting to be processed or are being processed.
 #[derive(Clone, Default, Debug)]
 pub struct Work {
-    waits: VecDeque<Portion>,
+    waits: VecDeque<RecordRange>,
     busy: Vec<Busy>,
 }
 
 impl Work {
     /// Queues records that `poll` has returned.
-    pub fn add(&mut self, portion: Portion) {
+    pub fn add(&mut self, portion: RecordRange) {
         match self.waits.back_mut() {
             Some(last) if last.partition == portion.partition && last.to == portion.from => {
                 last.to = portion.to
@@ -48,9 +48,9 @@ impl Work {
 
     /// Returns the records that have finished by `now`, in the order in which they finished, and starts the next ones.
     #[inline]
-    pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<Portion> {
-        let mut done: Vec<Portion> = Vec::new();
-        let mut add = |portion: Portion| match done.last_mut() {
+    pub fn done(&mut self, now: Time, each: Micros, threads: usize) -> Vec<RecordRange> {
+        let mut done: Vec<RecordRange> = Vec::new();
+        let mut add = |portion: RecordRange| match done.last_mut() {
             Some(last) if last.partition == portion.partition && last.to == portion.from => {
                 last.to = portion.to
             }
@@ -58,12 +58,12 @@ impl Work {
         };
         while let Some(index) = self.first_done().filter(|index| self.busy[*index].until <= now) {
             let Busy { until, partition, offset } = self.busy.remove(index);
-            add(Portion { partition, from: offset, to: offset + 1 });
+            add(RecordRange { partition, from: offset, to: offset + 1 });
             if each == Micros::ZERO && threads == 1 && self.busy.is_empty() {
                 // Records that take no time can all finish at once, without a loop iteration for each.
                 self.waits
                     .drain(..)
-                    .for_each(|portion| add(Portion { to: portion.to.max(portion.from + 1), ..portion }));
+                    .for_each(|portion| add(RecordRange { to: portion.to.max(portion.from + 1), ..portion }));
             }
             self.begin(until, each, threads);
         }
@@ -95,12 +95,16 @@ impl Work {
     }
 }
 
+/// The former name of [`RecordRange`].
+#[doc(hidden)]
+pub use RecordRange as Portion;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn portion(from: i64, to: i64) -> Portion {
-        Portion { partition: TopicPartition::new("t", 0), from: Offset(from), to: Offset(to) }
+    fn portion(from: i64, to: i64) -> RecordRange {
+        RecordRange { partition: TopicPartition::new("t", 0), from: Offset(from), to: Offset(to) }
     }
 
     #[test]

@@ -44,7 +44,7 @@ pub(crate) fn is_valid_id(id: &str) -> bool {
 
 /// The context that a coordinator needs to respond to a request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Asker {
+pub struct Requester {
     /// The destination of the response.
     pub to: ReplyTo,
     /// The API version of the request.
@@ -88,3 +88,7 @@ pub enum End {
     /// Loading never ends: the next batch is larger than the buffer, and is retried forever (rule `load-buffer`).
     Never,
 }
+
+/// The former name of [`Requester`].
+#[doc(hidden)]
+pub use Requester as Asker;

@@ -30,7 +30,7 @@ use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub use crate::coordinator::{Asker, Store};
+pub use crate::coordinator::{Requester, Store};
 
 /// What the group coordinator does when an append to `__consumer_offsets` completes.
 #[derive(Clone, Debug)]
@@ -43,7 +43,7 @@ pub(super) enum OnAppend {
     StaticRejoin(StaticRejoin),
     /// Applies committed offsets and responds. `refused` has the errors of the request's other partitions.
     Commit {
-        asker: Asker,
+        requester: Requester,
         offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
         refused: Vec<(TopicPartition, KafkaError)>,
     },
@@ -232,7 +232,7 @@ impl GroupCoordinator {
     }
 
     /// Handles Heartbeat.
-    pub fn on_heartbeat(&mut self, asker: Asker, request: &HeartbeatRequest, env: &mut Env<'_>) {
+    pub fn on_heartbeat(&mut self, requester: Requester, request: &HeartbeatRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
@@ -245,11 +245,11 @@ impl GroupCoordinator {
                 None => Some(KafkaError::UnknownMemberId),
             },
         };
-        env.reply(asker.to, HeartbeatResponse { error }.into());
+        env.reply(requester.to, HeartbeatResponse { error }.into());
     }
 
     /// Handles LeaveGroup.
-    pub fn on_leave(&mut self, asker: Asker, request: LeaveGroupRequest, env: &mut Env<'_>) {
+    pub fn on_leave(&mut self, requester: Requester, request: LeaveGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
@@ -257,7 +257,7 @@ impl GroupCoordinator {
         };
         if let Err(error) = refused {
             let response = LeaveGroupResponse { error, members: Vec::new() };
-            return env.reply(asker.to, response.for_version(asker.version).into());
+            return env.reply(requester.to, response.for_version(requester.version).into());
         }
         let mut members = Vec::with_capacity(request.members.len());
         for leaving in request.members {
@@ -268,7 +268,7 @@ impl GroupCoordinator {
             members.push(LeftMember { member: leaving.member, instance: leaving.instance, error });
         }
         let response = LeaveGroupResponse { error: None, members };
-        env.reply(asker.to, response.for_version(asker.version).into());
+        env.reply(requester.to, response.for_version(requester.version).into());
     }
 
     /// Handles the result of an append to `__consumer_offsets`: the base offset of the batch, or an error.
@@ -277,8 +277,8 @@ impl GroupCoordinator {
         if let OnAppend::TxnCommit(commit) = on_append {
             return self.on_txn_commit_stored(&name, commit, stored, env);
         }
-        if let OnAppend::Commit { asker, offsets, refused } = on_append {
-            return self.on_offsets_stored(&name, asker, offsets, refused, stored, env);
+        if let OnAppend::Commit { requester, offsets, refused } = on_append {
+            return self.on_offsets_stored(&name, requester, offsets, refused, stored, env);
         }
         // The group may have moved to another broker meanwhile.
         let Some((group, mut context)) = self.group_with_context(&name, env) else { return };
@@ -432,7 +432,15 @@ impl Group {
     }
 
     /// Sends the response to a request.
-    pub(super) fn respond(context: &mut GroupContext<'_, '_>, asker: Asker, response: impl Into<Response>) {
-        context.env.reply(asker.to, response.into());
+    pub(super) fn respond(
+        context: &mut GroupContext<'_, '_>,
+        requester: Requester,
+        response: impl Into<Response>,
+    ) {
+        context.env.reply(requester.to, response.into());
     }
 }
+
+/// The former name of [`Requester`].
+#[doc(hidden)]
+pub use Requester as Asker;

@@ -13,7 +13,7 @@
 //! Left out: `group.max.size`.
 
 use super::Name;
-use super::coordinator::{Asker, GroupContext, GroupCoordinator, OnAppend};
+use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState, Member};
 use super::rebalance::Reason;
 use crate::coordinator::fits_string_field;
@@ -49,12 +49,12 @@ pub(super) fn no_member() -> Name {
 
 impl GroupCoordinator {
     /// Handles JoinGroup. The response is sent at once, or when the join phase completes.
-    pub fn on_join(&mut self, asker: Asker, request: JoinGroupRequest, env: &mut Env<'_>) {
+    pub fn on_join(&mut self, requester: Requester, request: JoinGroupRequest, env: &mut Env<'_>) {
         let refused = |member: &Name, error| {
-            JoinGroupResponse::refused(member.clone(), error).for_version(asker.version)
+            JoinGroupResponse::refused(member.clone(), error).for_version(requester.version)
         };
         if let Err(error) = self.accept_join(&request) {
-            return env.reply(asker.to, refused(&request.member, error).into());
+            return env.reply(requester.to, refused(&request.member, error).into());
         }
         let name = request.group.clone();
         let is_new = request.member.is_empty();
@@ -62,15 +62,15 @@ impl GroupCoordinator {
             self.get_or_add(&name, env);
         }
         let Some((group, mut context)) = self.group_with_context(&name, env) else {
-            return env.reply(asker.to, refused(&request.member, KafkaError::UnknownMemberId).into());
+            return env.reply(requester.to, refused(&request.member, KafkaError::UnknownMemberId).into());
         };
         let joined = if is_new {
-            group.join_new(asker, &request, &mut context)
+            group.join_new(requester, &request, &mut context)
         } else {
-            group.join_known(asker, &request, &mut context)
+            group.join_known(requester, &request, &mut context)
         };
         if let Err(error) = joined {
-            context.env.reply(asker.to, refused(&request.member, error).into());
+            context.env.reply(requester.to, refused(&request.member, error).into());
         }
         group.try_complete_join(&mut context);
     }
@@ -106,7 +106,7 @@ fn generate_member_id(request: &JoinGroupRequest, entropy: &mut dyn Entropy) -> 
 impl Group {
     fn join_new(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
@@ -123,23 +123,23 @@ impl Group {
             _ => generate_member_id(request, context.env.entropy),
         };
         if let Some(old) = self.static_member(request.instance.as_ref()) {
-            self.rejoin_static(asker, &old, &id, request, context);
+            self.rejoin_static(requester, &old, &id, request, context);
             return Ok(());
         }
-        let (understands, is_static) = (asker.version >= ID_FIRST, request.instance.is_some());
+        let (understands, is_static) = (requester.version >= ID_FIRST, request.instance.is_some());
         if context.era.rules.new_member.asks_for_id(understands, is_static) {
             self.pending.insert(id.clone(), context.env.now + request.session_timeout);
             let refused = JoinGroupResponse::refused(id, KafkaError::MemberIdRequired);
-            Group::respond(context, asker, refused.for_version(asker.version));
+            Group::respond(context, requester, refused.for_version(requester.version));
         } else {
-            self.add_member(asker, id, request, context);
+            self.add_member(requester, id, request, context);
         }
         Ok(())
     }
 
     fn join_known(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
@@ -148,7 +148,7 @@ impl Group {
             return Err(KafkaError::InconsistentGroupProtocol);
         }
         if self.pending.contains_key(id) {
-            self.add_member(asker, id.clone(), request, context);
+            self.add_member(requester, id.clone(), request, context);
             return Ok(());
         }
         if self.is_fenced(id, request.instance.as_ref()) {
@@ -165,12 +165,12 @@ impl Group {
             GroupState::Empty => return Err(KafkaError::UnknownMemberId),
             GroupState::Stable if is_leader => Reason::LeaderRejoined,
             GroupState::Stable | GroupState::CompletingRebalance if same => {
-                self.send_join_response(asker, id, context);
+                self.send_join_response(requester, id, context);
                 return Ok(());
             }
             _ => Reason::Subscribes,
         };
-        self.update_member(id, asker, request, context);
+        self.update_member(id, requester, request, context);
         self.maybe_prepare_rebalance(reason, context);
         Ok(())
     }
@@ -179,13 +179,13 @@ impl Group {
     fn update_member(
         &mut self,
         id: &str,
-        asker: Asker,
+        requester: Requester,
         request: &JoinGroupRequest,
         context: &GroupContext<'_, '_>,
     ) -> (Micros, Micros) {
         let member = self.member_mut(id).expect("the caller has checked that the member is in the group");
         member.protocols.clone_from(&request.protocols);
-        member.joins = Some(asker);
+        member.joins = Some(requester);
         let former = (member.session_timeout, member.rebalance_timeout);
         let newest = (request.session_timeout, request.rebalance_timeout);
         (member.session_timeout, member.rebalance_timeout) =
@@ -195,7 +195,7 @@ impl Group {
 
     fn add_member(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         id: Name,
         request: &JoinGroupRequest,
         context: &mut GroupContext<'_, '_>,
@@ -211,7 +211,7 @@ impl Group {
             rebalance_timeout: request.rebalance_timeout,
             protocols: request.protocols.clone(),
             assignment: Bytes::new(),
-            joins: Some(asker),
+            joins: Some(requester),
             syncs: None,
             is_new: context.era.rules.new_member.expires_while_joining(),
             expires_at: None,
@@ -226,7 +226,7 @@ impl Group {
     /// old member id gets FENCED_INSTANCE_ID.
     fn rejoin_static(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         old: &Name,
         new: &Name,
         request: &JoinGroupRequest,
@@ -235,7 +235,7 @@ impl Group {
         let former_leader = self.leader.clone().unwrap_or_else(no_member);
         self.replace_static(old, new, context);
         self.restart_session(new, context);
-        let former_timeouts = self.update_member(new, asker, request, context);
+        let former_timeouts = self.update_member(new, requester, request, context);
         let rejoined = StaticRejoin { old: old.clone(), new: new.clone(), former_leader, former_timeouts };
         let phase = match self.state {
             GroupState::PreparingRebalance => Phase::Joining,
@@ -258,13 +258,13 @@ impl Group {
             self.member_mut(old).expect("the caller has checked that the static member is in the group");
         let fenced = KafkaError::FencedInstanceId;
         member.id = new.clone();
-        if let Some(asker) = member.joins.take() {
+        if let Some(requester) = member.joins.take() {
             let refused = JoinGroupResponse::refused(old.clone(), fenced);
-            Group::respond(context, asker, refused.for_version(asker.version));
+            Group::respond(context, requester, refused.for_version(requester.version));
         }
         let member = self.member_mut(new).expect("the static member has just been given this id");
-        if let Some(asker) = member.syncs.take() {
-            Group::respond(context, asker, SyncGroupResponse::refused(fenced));
+        if let Some(requester) = member.syncs.take() {
+            Group::respond(context, requester, SyncGroupResponse::refused(fenced));
         }
         if self.is_leader(old) {
             self.leader = Some(new.clone());
@@ -280,22 +280,22 @@ impl Group {
         context: &mut GroupContext<'_, '_>,
     ) {
         let StaticRejoin { old, new, former_leader, former_timeouts } = &rejoined;
-        let Some(asker) = self.member_mut(new).and_then(|member| member.joins.take()) else { return };
+        let Some(requester) = self.member_mut(new).and_then(|member| member.joins.take()) else { return };
         if let Err(error) = stored {
             let member = self.member_mut(new).expect("the static member was found above");
             (member.session_timeout, member.rebalance_timeout) = *former_timeouts;
             self.replace_static(new, old, context);
             self.restart_session(old, context);
             let refused = JoinGroupResponse::refused(no_member(), error);
-            return Group::respond(context, asker, refused.for_version(asker.version));
+            return Group::respond(context, requester, refused.for_version(requester.version));
         }
-        if context.era.rules.static_rejoin.tells_leader(asker.version >= SKIPS_ASSIGNMENT) {
+        if context.era.rules.static_rejoin.tells_leader(requester.version >= SKIPS_ASSIGNMENT) {
             let leads = self.is_leader(new);
             let members = if leads { self.joined_members() } else { Vec::new() };
             let leader = self.leader.clone().unwrap_or_else(no_member);
-            self.send_join_response_with(asker, new, leader, members, leads, context);
+            self.send_join_response_with(requester, new, leader, members, leads, context);
         } else {
-            self.send_join_response_with(asker, new, former_leader.clone(), Vec::new(), false, context);
+            self.send_join_response_with(requester, new, former_leader.clone(), Vec::new(), false, context);
         }
     }
 }

@@ -228,13 +228,13 @@ impl GroupCoordinator {
 impl Group {
     fn unload(&mut self, context: &mut GroupContext<'_, '_>) {
         for member in &mut self.members {
-            if let Some(asker) = member.joins.take() {
+            if let Some(requester) = member.joins.take() {
                 let id = if member.is_new { join::no_member() } else { member.id.clone() };
                 let refused = JoinGroupResponse::refused(id, KafkaError::NotCoordinator);
-                Group::respond(context, asker, refused.for_version(asker.version));
+                Group::respond(context, requester, refused.for_version(requester.version));
             }
-            if let Some(asker) = member.syncs.take() {
-                Group::respond(context, asker, SyncGroupResponse::refused(KafkaError::NotCoordinator));
+            if let Some(requester) = member.syncs.take() {
+                Group::respond(context, requester, SyncGroupResponse::refused(KafkaError::NotCoordinator));
             }
         }
     }

@@ -2,7 +2,7 @@
 //! [`super::rebalance`] and the request handlers decide when the state changes.
 
 use super::Name;
-use super::coordinator::Asker;
+use super::coordinator::Requester;
 use super::records::{GroupMetadataValue, MemberMetadataValue, OffsetAndMetadata};
 use crate::consumer::protocol;
 use crate::era::{Era, Release};
@@ -59,9 +59,9 @@ pub struct Member {
     /// The member's serialized assignment.
     pub assignment: Bytes,
     /// The member's JoinGroup request that waits for a response.
-    pub joins: Option<Asker>,
+    pub joins: Option<Requester>,
     /// The member's SyncGroup request that waits for a response.
-    pub syncs: Option<Asker>,
+    pub syncs: Option<Requester>,
     /// Whether the member is waiting for its first generation.
     pub is_new: bool,
     /// When the member's session expires without a heartbeat. A member that waits for a rebalance is not removed.

@@ -15,7 +15,7 @@
 //! commit for the partition is being appended, or is part of an open transaction (`transactions.rs`).
 
 use super::Name;
-use super::coordinator::{Asker, GroupCoordinator, OnAppend};
+use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use crate::coordinator::fits_string_field;
@@ -37,14 +37,14 @@ impl GroupCoordinator {
     /// response is sent at once, or when the append completes.
     pub fn on_offset_commit(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: OffsetCommitRequest,
         unknown: Vec<(TopicPartition, KafkaError)>,
         env: &mut Env<'_>,
     ) {
         if request.partitions.is_empty() {
             // With no partitions to commit, the group and the member are not validated.
-            return send_commit_response(asker, &[], None, unknown, env);
+            return send_commit_response(requester, &[], None, unknown, env);
         }
         let mut refused = unknown;
         let accepted = self.accept_commit(&request, env);
@@ -61,7 +61,7 @@ impl GroupCoordinator {
             }
         }
         if offsets.is_empty() {
-            return send_commit_response(asker, &[], None, refused, env);
+            return send_commit_response(requester, &[], None, refused, env);
         }
         let key = |partition| Key::Offset { group: request.group.clone(), partition }.write();
         let value = |committed: &OffsetAndMetadata| Some(committed.write(&self.era));
@@ -71,7 +71,7 @@ impl GroupCoordinator {
             .group_with_context(&request.group, env)
             .expect("`accept_commit` has found or created the group");
         group.pending_commits.extend(offsets.iter().cloned());
-        context.store(&group.name, records, OnAppend::Commit { asker, offsets, refused });
+        context.store(&group.name, records, OnAppend::Commit { requester, offsets, refused });
     }
 
     /// Whether the metadata of a commit is longer than `offset.metadata.max.bytes`, or than its record can hold.
@@ -140,7 +140,7 @@ impl GroupCoordinator {
     pub(super) fn on_offsets_stored(
         &mut self,
         group: &Name,
-        asker: Asker,
+        requester: Requester,
         offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
         refused: Vec<(TopicPartition, KafkaError)>,
         stored: Result<Offset, KafkaError>,
@@ -158,11 +158,11 @@ impl GroupCoordinator {
             }
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
-        send_commit_response(asker, &partitions, error, refused, env);
+        send_commit_response(requester, &partitions, error, refused, env);
     }
 
     /// Handles OffsetFetch.
-    pub fn on_offset_fetch(&self, asker: Asker, request: &OffsetFetchRequest, env: &mut Env<'_>) {
+    pub fn on_offset_fetch(&self, requester: Requester, request: &OffsetFetchRequest, env: &mut Env<'_>) {
         let response = match self.check_ownership(&request.group, Asks::Other) {
             Err(error) => OffsetFetchResponse { error, partitions: Vec::new() },
             Ok(()) => {
@@ -181,7 +181,7 @@ impl GroupCoordinator {
                 OffsetFetchResponse { error: None, partitions: asked.into_iter().map(committed).collect() }
             }
         };
-        env.reply(asker.to, response.for_version(asker.version).into());
+        env.reply(requester.to, response.for_version(requester.version).into());
     }
 }
 
@@ -223,13 +223,16 @@ pub(super) fn commit_error(error: KafkaError, era: &Era) -> KafkaError {
 }
 
 fn send_commit_response(
-    asker: Asker,
+    requester: Requester,
     stored: &[TopicPartition],
     error: Option<KafkaError>,
     refused: Vec<(TopicPartition, KafkaError)>,
     env: &mut Env<'_>,
 ) {
-    env.reply(asker.to, OffsetCommitResponse { partitions: commit_errors(stored, error, refused) }.into());
+    env.reply(
+        requester.to,
+        OffsetCommitResponse { partitions: commit_errors(stored, error, refused) }.into(),
+    );
 }
 
 /// The error of each partition in the response to an offset commit: `error` for the partitions that were appended, and

@@ -11,7 +11,7 @@
 //! 4. The new generation starts. Every member gets its JoinGroup response, and the leader's has all subscriptions. If
 //!    no members remain, the group becomes Empty, and that state is appended to the log.
 
-use super::coordinator::{Asker, GroupContext, OnAppend};
+use super::coordinator::{GroupContext, OnAppend, Requester};
 use super::metadata::{DelayedJoin, Group, GroupState, Member};
 use super::{Name, join};
 pub use crate::common::Reason;
@@ -112,8 +112,8 @@ impl Group {
         }
         for index in 0..self.members.len() {
             let id = self.members[index].id.clone();
-            if let Some(asker) = self.members[index].joins.take() {
-                self.send_join_response(asker, &id, context);
+            if let Some(requester) = self.members[index].joins.take() {
+                self.send_join_response(requester, &id, context);
             }
             self.start_session(&id, context);
             self.pending_sync.insert(id);
@@ -125,16 +125,21 @@ impl Group {
 
     /// Responds to JoinGroup with the current generation. In CompletingRebalance the leader also gets all
     /// subscriptions.
-    pub(super) fn send_join_response(&self, asker: Asker, id: &Name, context: &mut GroupContext<'_, '_>) {
+    pub(super) fn send_join_response(
+        &self,
+        requester: Requester,
+        id: &Name,
+        context: &mut GroupContext<'_, '_>,
+    ) {
         let is_wanted = self.state == GroupState::CompletingRebalance && self.is_leader(id);
         let members = if is_wanted { self.joined_members() } else { Vec::new() };
         let leader = self.leader.clone().unwrap_or_else(|| "".into());
-        self.send_join_response_with(asker, id, leader, members, false, context);
+        self.send_join_response_with(requester, id, leader, members, false, context);
     }
 
     pub(super) fn send_join_response_with(
         &self,
-        asker: Asker,
+        requester: Requester,
         id: &Name,
         leader: Name,
         members: Vec<crate::messages::join_group::JoinedMember>,
@@ -151,15 +156,15 @@ impl Group {
             member: id.clone(),
             members,
         };
-        Group::respond(context, asker, response.for_version(asker.version));
+        Group::respond(context, requester, response.for_version(requester.version));
     }
 
     /// Removes a member, and starts or advances a rebalance for the others (`removeMemberAndUpdateGroup`).
     pub(super) fn remove_member(&mut self, id: &Name, reason: Reason, context: &mut GroupContext<'_, '_>) {
         let Some(removed) = self.remove(id) else { return };
-        if let Some(asker) = removed.joins {
+        if let Some(requester) = removed.joins {
             let refused = JoinGroupResponse::refused(join::no_member(), KafkaError::UnknownMemberId);
-            Group::respond(context, asker, refused.for_version(asker.version));
+            Group::respond(context, requester, refused.for_version(requester.version));
         }
         let left = reason == Reason::Left;
         context.note(self, || match left {
@@ -185,9 +190,9 @@ impl Group {
         for index in 0..self.members.len() {
             let member = &mut self.members[index];
             member.assignment = Bytes::new();
-            if let Some(asker) = member.syncs.take() {
+            if let Some(requester) = member.syncs.take() {
                 let id = member.id.clone();
-                Group::respond(context, asker, SyncGroupResponse::refused(error));
+                Group::respond(context, requester, SyncGroupResponse::refused(error));
                 self.restart_session(&id, context);
             }
         }

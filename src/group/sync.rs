@@ -10,7 +10,7 @@
 //! leadership, and REBALANCE_IN_PROGRESS for a timeout.
 
 use super::Name;
-use super::coordinator::{Asker, GroupContext, GroupCoordinator, OnAppend};
+use super::coordinator::{GroupContext, GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::rebalance::Reason;
 use crate::error::KafkaError;
@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 impl GroupCoordinator {
     /// Handles SyncGroup. The response is sent at once, or when the leader's assignment is committed.
-    pub fn on_sync(&mut self, asker: Asker, request: SyncGroupRequest, env: &mut Env<'_>) {
+    pub fn on_sync(&mut self, requester: Requester, request: SyncGroupRequest, env: &mut Env<'_>) {
         let refused = if request.group.is_empty() {
             Err(Some(KafkaError::InvalidGroupId))
         } else {
@@ -33,12 +33,12 @@ impl GroupCoordinator {
         let synced = match refused {
             Err(error) => Err(error.unwrap_or(KafkaError::RebalanceInProgress)),
             Ok(()) => match self.group_with_context(&request.group, env) {
-                Some((group, mut context)) => group.sync(asker, request, &mut context),
+                Some((group, mut context)) => group.sync(requester, request, &mut context),
                 None => Err(KafkaError::UnknownMemberId),
             },
         };
         if let Err(error) = synced {
-            env.reply(asker.to, SyncGroupResponse::refused(error).into());
+            env.reply(requester.to, SyncGroupResponse::refused(error).into());
         }
     }
 }
@@ -59,7 +59,7 @@ pub(super) fn group_write_error(error: KafkaError) -> KafkaError {
 impl Group {
     fn sync(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: SyncGroupRequest,
         context: &mut GroupContext<'_, '_>,
     ) -> Result<(), KafkaError> {
@@ -83,11 +83,11 @@ impl Group {
             self.sync_expires_at = None;
         }
         if self.state == GroupState::Stable {
-            self.send_sync_response(asker, &id, context);
+            self.send_sync_response(requester, &id, context);
             self.restart_session(&id, context);
             return Ok(());
         }
-        self.member_mut(&id).expect("the membership was checked above").syncs = Some(asker);
+        self.member_mut(&id).expect("the membership was checked above").syncs = Some(requester);
         if self.is_leader(&id) {
             let mut assignments: BTreeMap<Name, Bytes> = request.assignments.into_iter().collect();
             for member in &self.members {
@@ -100,14 +100,14 @@ impl Group {
         Ok(())
     }
 
-    fn send_sync_response(&self, asker: Asker, id: &Name, context: &mut GroupContext<'_, '_>) {
+    fn send_sync_response(&self, requester: Requester, id: &Name, context: &mut GroupContext<'_, '_>) {
         let response = SyncGroupResponse {
             error: None,
             protocol_type: self.protocol_type.clone(),
             protocol: self.protocol.clone(),
             assignment: self.member(id).map(|member| member.assignment.clone()).unwrap_or_default(),
         };
-        Group::respond(context, asker, response.for_version(asker.version));
+        Group::respond(context, requester, response.for_version(requester.version));
     }
 
     /// Handles the result of appending a generation's assignment. The result is ignored if another rebalance has
@@ -132,8 +132,8 @@ impl Group {
         self.changes.shares += 1;
         for index in 0..self.members.len() {
             let id = self.members[index].id.clone();
-            if let Some(asker) = self.members[index].syncs.take() {
-                self.send_sync_response(asker, &id, context);
+            if let Some(requester) = self.members[index].syncs.take() {
+                self.send_sync_response(requester, &id, context);
                 self.restart_session(&id, context);
             }
         }

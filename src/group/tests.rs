@@ -6,7 +6,7 @@ mod loading;
 mod sessions;
 mod static_members;
 
-use super::coordinator::{Asker, GroupCoordinator, Store};
+use super::coordinator::{GroupCoordinator, Requester, Store};
 use super::loading::{End, Reading};
 use super::metadata::GroupState;
 use super::partition_for;
@@ -77,22 +77,31 @@ impl Bench {
     fn ask_in(&mut self, version: i16, request: Request) -> u32 {
         self.asked += 1;
         let to = ReplyTo { connection: ConnectionId(1), ordinal: self.asked };
-        let asker = Asker { to, version };
+        let requester = Requester { to, version };
         let mut env = self.env.env();
         match request {
-            Request::JoinGroup(join) => self.coordinator.on_join(asker, join.for_version(version), &mut env),
-            Request::SyncGroup(sync) => self.coordinator.on_sync(asker, sync.for_version(version), &mut env),
+            Request::JoinGroup(join) => {
+                self.coordinator.on_join(requester, join.for_version(version), &mut env)
+            }
+            Request::SyncGroup(sync) => {
+                self.coordinator.on_sync(requester, sync.for_version(version), &mut env)
+            }
             Request::Heartbeat(beat) => {
-                self.coordinator.on_heartbeat(asker, &beat.for_version(version), &mut env)
+                self.coordinator.on_heartbeat(requester, &beat.for_version(version), &mut env)
             }
             Request::LeaveGroup(leave) => {
-                self.coordinator.on_leave(asker, leave.for_version(version), &mut env)
+                self.coordinator.on_leave(requester, leave.for_version(version), &mut env)
             }
             Request::OffsetCommit(commit) => {
-                self.coordinator.on_offset_commit(asker, commit.for_version(version), Vec::new(), &mut env);
+                self.coordinator.on_offset_commit(
+                    requester,
+                    commit.for_version(version),
+                    Vec::new(),
+                    &mut env,
+                );
             }
             Request::OffsetFetch(fetch) => {
-                self.coordinator.on_offset_fetch(asker, &fetch.for_version(version), &mut env);
+                self.coordinator.on_offset_fetch(requester, &fetch.for_version(version), &mut env);
             }
             other => unreachable!("{other:?}"),
         }

@@ -11,7 +11,7 @@
 //! Some releases apply the marker on the thread that also loads groups, after the WriteTxnMarkers response
 //! (KAFKA-17507). Here it is applied in the same step that writes the marker.
 
-use super::coordinator::{Asker, GroupCoordinator, OnAppend};
+use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{CommittedRecord, Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use super::{Name, offsets};
@@ -30,7 +30,7 @@ const INSTANCE_NAMES_MEMBER: &[(Release, bool)] = &[(Release::FIRST, false), (Re
 /// A transactional offset commit whose append has not completed.
 #[derive(Clone, Debug)]
 pub(super) struct TxnCommit {
-    asker: Asker,
+    requester: Requester,
     producer_id: i64,
     offsets: Vec<(TopicPartition, OffsetAndMetadata)>,
     /// The other partitions of the request, each with its error.
@@ -42,30 +42,30 @@ impl GroupCoordinator {
     /// response is sent at once, or when the append completes.
     pub fn on_txn_offset_commit(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: TxnOffsetCommitRequest,
         refused: Option<KafkaError>,
         env: &mut Env<'_>,
     ) {
-        self.commit_txn_offsets(asker, request, Vec::new(), refused, env);
+        self.commit_txn_offsets(requester, request, Vec::new(), refused, env);
     }
 
     /// Handles TxnOffsetCommit. `refused` has the partitions that were removed from the request because they do not
     /// exist; `unverified` is the error with which the verification of the transaction has failed.
     pub(crate) fn commit_txn_offsets(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: TxnOffsetCommitRequest,
         mut refused: Vec<(TopicPartition, KafkaError)>,
         unverified: Option<KafkaError>,
         env: &mut Env<'_>,
     ) {
         if request.partitions.is_empty() {
-            return send_txn_commit_response(asker, &[], None, refused, env);
+            return send_txn_commit_response(requester, &[], None, refused, env);
         }
         let accepted = unverified.map_or_else(|| self.accept_txn_commit(&request.group, env), Err);
         let accepted = accepted.map_err(|error| {
-            env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, asker.version))
+            env.decide(self.era.rules.offsets_while_loading, |rule| rule.told(error, requester.version))
         });
         let mut offsets = Vec::with_capacity(request.partitions.len());
         for committed in request.partitions {
@@ -79,7 +79,7 @@ impl GroupCoordinator {
             }
         }
         if offsets.is_empty() {
-            return send_txn_commit_response(asker, &[], None, refused, env);
+            return send_txn_commit_response(requester, &[], None, refused, env);
         }
         let (group, producer) = (request.group.group, request.producer);
         let key = |partition| Key::Offset { group: group.clone(), partition }.write();
@@ -92,7 +92,8 @@ impl GroupCoordinator {
             let record = CommittedRecord { appended_at: Offset::NONE, committed: committed.clone() };
             pending.insert(*partition, record);
         }
-        let on_append = OnAppend::TxnCommit(TxnCommit { asker, producer_id: producer.0, offsets, refused });
+        let on_append =
+            OnAppend::TxnCommit(TxnCommit { requester, producer_id: producer.0, offsets, refused });
         context.store_in_transaction(&group, records, producer, on_append);
     }
 
@@ -142,7 +143,7 @@ impl GroupCoordinator {
         stored: Result<Offset, KafkaError>,
         env: &mut Env<'_>,
     ) {
-        let TxnCommit { asker, producer_id, offsets, refused } = commit;
+        let TxnCommit { requester, producer_id, offsets, refused } = commit;
         if let Some(group) = self.groups.get_mut(name)
             && let Some(pending) = group.pending_txn_offsets.get_mut(&producer_id)
         {
@@ -159,7 +160,7 @@ impl GroupCoordinator {
         }
         let partitions: Vec<TopicPartition> = offsets.iter().map(|(partition, _)| *partition).collect();
         let error = stored.err().map(|error| offsets::commit_error(error, &self.era));
-        send_txn_commit_response(asker, &partitions, error, refused, env);
+        send_txn_commit_response(requester, &partitions, error, refused, env);
     }
 
     /// Applies or drops a producer's pending offsets after its marker is written to a partition of
@@ -209,12 +210,12 @@ impl Group {
 }
 
 fn send_txn_commit_response(
-    asker: Asker,
+    requester: Requester,
     stored: &[TopicPartition],
     error: Option<KafkaError>,
     refused: Vec<(TopicPartition, KafkaError)>,
     env: &mut Env<'_>,
 ) {
     let partitions = offsets::commit_errors(stored, error, refused);
-    env.reply(asker.to, TxnOffsetCommitResponse { partitions }.into());
+    env.reply(requester.to, TxnOffsetCommitResponse { partitions }.into());
 }

@@ -30,7 +30,7 @@ pub enum Election {
 }
 
 /// The cluster state and rules that a partition change depends on.
-pub struct Circumstances<'a> {
+pub struct ElectionContext<'a> {
     /// Returns whether a broker is acceptable as the leader.
     pub can_lead: &'a dyn Fn(BrokerId) -> bool,
     /// Returns the log directory for a new replica on a broker.
@@ -105,7 +105,7 @@ impl<'a> PartitionChange<'a> {
         mut self,
         topic_id: TopicId,
         partition_id: i32,
-        of: &Circumstances<'_>,
+        of: &ElectionContext<'_>,
     ) -> Option<PartitionChangeRecord> {
         let mut record = PartitionChangeRecord { topic_id, partition_id, ..PartitionChangeRecord::default() };
         self.complete_reassignment(of);
@@ -138,7 +138,7 @@ impl<'a> PartitionChange<'a> {
         (record != nothing).then_some(record)
     }
 
-    fn complete_reassignment(&mut self, of: &Circumstances<'_>) {
+    fn complete_reassignment(&mut self, of: &ElectionContext<'_>) {
         if self.removing.is_empty() && self.adding.is_empty() {
             return;
         }
@@ -155,7 +155,7 @@ impl<'a> PartitionChange<'a> {
     }
 
     /// Updates the ELR. A replica that leaves an ISR below `min.insync.replicas` still has all committed records.
-    fn update_elr(&mut self, of: &Circumstances<'_>) {
+    fn update_elr(&mut self, of: &ElectionContext<'_>) {
         if !of.elr {
             return;
         }
@@ -172,13 +172,13 @@ impl<'a> PartitionChange<'a> {
         self.elr = eligible;
     }
 
-    fn can_lead(&self, replica: BrokerId, of: &Circumstances<'_>) -> bool {
+    fn can_lead(&self, replica: BrokerId, of: &ElectionContext<'_>) -> bool {
         let is_in_sync = self.isr.contains(&replica) || (self.isr.is_empty() && self.elr.contains(&replica));
         (is_in_sync || of.planted.elects_laggards())
             && ((of.can_lead)(replica) || of.planted.elects_the_fenced())
     }
 
-    fn choose(&self, of: &Circumstances<'_>) -> Elected {
+    fn choose(&self, of: &ElectionContext<'_>) -> Elected {
         let clean = |leader| Elected { leader, unclean: false };
         let prefers = of.election == Election::Preferred;
         if let Some(first) = self.replicas.first().filter(|first| prefers && self.can_lead(**first, of)) {
@@ -203,7 +203,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    fn elect(&mut self, record: &mut PartitionChangeRecord, of: &Circumstances<'_>) {
+    fn elect(&mut self, record: &mut PartitionChangeRecord, of: &ElectionContext<'_>) {
         let Elected { leader, unclean } = self.choose(of);
         if leader == self.now.leader {
             return;
@@ -222,7 +222,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    fn remember_last_leader(&self, record: &mut PartitionChangeRecord, of: &Circumstances<'_>) {
+    fn remember_last_leader(&self, record: &mut PartitionChangeRecord, of: &ElectionContext<'_>) {
         if of.elr {
             let known = &self.now.last_known_elr;
             let leaves_none_in_sync = record.isr.as_ref().is_some_and(Vec::is_empty);
@@ -231,7 +231,7 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    fn write_assignment(&self, record: &mut PartitionChangeRecord, of: &Circumstances<'_>) {
+    fn write_assignment(&self, record: &mut PartitionChangeRecord, of: &ElectionContext<'_>) {
         if of.version.is_directory_assignment_supported() {
             let directory = |replica: &BrokerId| match self.placed {
                 Some((broker, directory)) if broker == *replica => directory,
@@ -250,6 +250,10 @@ impl<'a> PartitionChange<'a> {
         record.adding_replicas = changed(&self.adding, &self.now.adding);
     }
 }
+
+/// The former name of [`ElectionContext`].
+#[doc(hidden)]
+pub use ElectionContext as Circumstances;
 
 #[cfg(test)]
 mod tests {
@@ -284,7 +288,7 @@ mod tests {
         elr: bool,
         min_isr: usize,
     ) -> PartitionRegistration {
-        let of = Circumstances {
+        let of = ElectionContext {
             can_lead: &|broker: BrokerId| alive.contains(&broker.0),
             directory_of: &|_| DirectoryId::UNASSIGNED,
             version: MetadataVersion::IBP_4_1_IV1,

@@ -1,6 +1,6 @@
 //! Leader elections and ISR changes in the KRaft controller (`ReplicationControlManager`).
 
-use super::partition_change::{Circumstances, Election, PartitionChange};
+use super::partition_change::{Election, ElectionContext, PartitionChange};
 use super::{ControllerResult, QuorumController};
 use crate::config::{parse_boolean, parse_number};
 use crate::error::KafkaError;
@@ -52,7 +52,7 @@ impl QuorumController {
         let default_election =
             if self.allows_unclean(partition.topic) { Election::Unclean } else { Election::Online };
         let state = change.state();
-        let circumstances = Circumstances {
+        let circumstances = ElectionContext {
             can_lead: &|replica| can_lead(replica) && self.is_replica_directory_online(state, replica),
             directory_of: &|broker| self.directory(broker),
             version: self.state.metadata_version(),

@@ -14,7 +14,9 @@ use super::records::{TransactionState, write_key};
 use super::timers::Task;
 use super::{TRANSACTION_STATE_TOPIC, requests};
 use crate::config::BrokerConfig;
-use crate::coordinator::{Asker, LoadState, OwnedPartitions, Store, WriteQueue, is_valid_id, partition_for};
+use crate::coordinator::{
+    LoadState, OwnedPartitions, Requester, Store, WriteQueue, is_valid_id, partition_for,
+};
 use crate::era::Era;
 use crate::error::KafkaError;
 use crate::hash_order::HashOrder;
@@ -34,13 +36,13 @@ pub(super) type Name = Arc<str>;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum PendingResponse {
     /// The response to InitProducerId, with the producer id and epoch.
-    Init(Asker),
+    Init(Requester),
     /// The response to AddPartitionsToTxn (from a producer or a partition leader) or to AddOffsetsToTxn.
-    Add(Asker, requests::Adds),
+    Add(Requester, requests::Adds),
     /// The response to EndTxn.
-    End(Asker),
+    End(Requester),
     /// The response to an InitProducerId that found the previous producer's transaction open. The client must retry.
-    Successor(Asker),
+    Successor(Requester),
     /// No request waits for the append.
     NoResponse,
 }
@@ -75,7 +77,7 @@ pub struct TransactionCoordinator {
     /// CompleteCommit and CompleteAbort records whose append failed and must be retried.
     failed_completions: Vec<(Name, LeaderEpoch, TransitMetadata)>,
     /// InitProducerId requests that wait for a producer id, by ticket.
-    pub(super) awaiting_producer_id: BTreeMap<u64, (Asker, InitProducerIdRequest)>,
+    pub(super) awaiting_producer_id: BTreeMap<u64, (Requester, InitProducerIdRequest)>,
     pub(super) timers: Timers<Task>,
 }
 
@@ -340,14 +342,16 @@ impl TransactionCoordinator {
     ) {
         match response {
             PendingResponse::NoResponse => {}
-            PendingResponse::Init(asker) => requests::send_init_response(asker, result, env),
+            PendingResponse::Init(requester) => requests::send_init_response(requester, result, env),
             // The previous producer's transaction is being aborted, so the new producer must retry.
-            PendingResponse::Successor(asker) => {
+            PendingResponse::Successor(requester) => {
                 let error = result.err().unwrap_or(KafkaError::ConcurrentTransactions);
-                requests::send_init_response(asker, Err(error), env);
+                requests::send_init_response(requester, Err(error), env);
             }
-            PendingResponse::Add(asker, adds) => requests::send_add_response(asker, adds, result.err(), env),
-            PendingResponse::End(asker) => requests::send_end_response(asker, result, env),
+            PendingResponse::Add(requester, adds) => {
+                requests::send_add_response(requester, adds, result.err(), env)
+            }
+            PendingResponse::End(requester) => requests::send_end_response(requester, result, env),
         }
     }
 

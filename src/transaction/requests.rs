@@ -11,8 +11,8 @@ use super::coordinator::{Name, PendingResponse, TransactionCoordinator};
 use super::metadata::{Ended, Ending, NO_EPOCH, TransactionMetadata, TransitMetadata};
 use super::producer_ids::{ProducerIds, Wanted};
 use super::records::TransactionState;
-use crate::coordinator::Asker;
 use crate::coordinator::LoadState;
+use crate::coordinator::Requester;
 use crate::era::Release;
 use crate::error::KafkaError;
 use crate::ids::{ProducerIdAndEpoch, TopicPartition};
@@ -51,7 +51,7 @@ impl TransactionCoordinator {
     /// Handles InitProducerId for a producer with a transactional id.
     pub(crate) fn on_init(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: InitProducerIdRequest,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
@@ -66,13 +66,13 @@ impl TransactionCoordinator {
             other => other,
         };
         if let Err(error) = accepted {
-            return send_init_response(asker, Err(error), env);
+            return send_init_response(requester, Err(error), env);
         }
-        if self.ids.contains_key(&id) && self.init(asker, &request, None, ids, env) {
+        if self.ids.contains_key(&id) && self.init(requester, &request, None, ids, env) {
             return;
         }
         let ticket = self.ticket();
-        self.awaiting_producer_id.insert(ticket, (asker, request));
+        self.awaiting_producer_id.insert(ticket, (requester, request));
         ids.on_request(Wanted::ByCoordinator(ticket), self.config.request_timeout, env);
     }
 
@@ -84,14 +84,14 @@ impl TransactionCoordinator {
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
     ) {
-        let Some((asker, request)) = self.awaiting_producer_id.remove(&ticket) else { return };
+        let Some((requester, request)) = self.awaiting_producer_id.remove(&ticket) else { return };
         let id = request.transactional_id.clone().unwrap_or_default();
         match given.and_then(|given| self.epoch_for(&id).map(|_| given)) {
-            Err(error) => send_init_response(asker, Err(error), env),
+            Err(error) => send_init_response(requester, Err(error), env),
             Ok(given) => {
                 let new = || TransactionMetadata::new(given, request.timeout, env.wall);
                 self.ids.entry(id).or_insert_with(new);
-                self.init(asker, &request, Some(given), ids, env);
+                self.init(requester, &request, Some(given), ids, env);
             }
         }
     }
@@ -100,7 +100,7 @@ impl TransactionCoordinator {
     /// exhausted and there is no `new_id`.
     fn init(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: &InitProducerIdRequest,
         new_id: Option<i64>,
         ids: &mut ProducerIds,
@@ -114,14 +114,14 @@ impl TransactionCoordinator {
         }
         match (next, self.epoch_for(&id)) {
             (Err(KafkaError::CoordinatorLoadInProgress), _) => return false,
-            (Err(error), _) | (_, Err(error)) => send_init_response(asker, Err(error), env),
+            (Err(error), _) | (_, Err(error)) => send_init_response(requester, Err(error), env),
             (Ok(next), _) if next.state == TransactionState::PrepareEpochFence => {
                 env.note(|| Note::Transaction(id.clone(), TransactionNote::TakenOver));
-                if let Err(error) = self.abort(&id, true, PendingResponse::Successor(asker), ids, env) {
-                    send_init_response(asker, Err(error), env);
+                if let Err(error) = self.abort(&id, true, PendingResponse::Successor(requester), ids, env) {
+                    send_init_response(requester, Err(error), env);
                 }
             }
-            (Ok(next), Ok(epoch)) => self.store(&id, epoch, next, PendingResponse::Init(asker)),
+            (Ok(next), Ok(epoch)) => self.store(&id, epoch, next, PendingResponse::Init(requester)),
         }
         true
     }
@@ -168,37 +168,37 @@ impl TransactionCoordinator {
     /// Handles AddPartitionsToTxn: adds partitions to a transaction, or only verifies that they are in it.
     pub fn on_add_partitions(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: &AddPartitionsToTxnRequest,
         env: &mut Env<'_>,
     ) {
         let id = &request.transactional_id;
         if request.verify_only {
-            let answer = self.verify(asker, request);
-            return env.reply(asker.to, answer.into());
+            let answer = self.verify(requester, request);
+            return env.reply(requester.to, answer.into());
         }
         // Partition leaders add partitions only for producers that use `transaction.version` 2.
-        let client_version = if asker.version > LAST_OF_PRODUCERS { 2 } else { 0 };
+        let client_version = if requester.version > LAST_OF_PRODUCERS { 2 } else { 0 };
         let adds = Adds::Partitions(request.partitions.clone());
-        self.add(asker, id, request.producer, &request.partitions, client_version, adds, env);
+        self.add(requester, id, request.producer, &request.partitions, client_version, adds, env);
     }
 
     /// Handles AddOffsetsToTxn: adds the group's partition of `__consumer_offsets` to the transaction.
     pub fn on_add_offsets(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         id: &Name,
         producer: ProducerIdAndEpoch,
         partition: TopicPartition,
         env: &mut Env<'_>,
     ) {
-        self.add(asker, id, producer, &[partition], 0, Adds::Offsets, env);
+        self.add(requester, id, producer, &[partition], 0, Adds::Offsets, env);
     }
 
     #[allow(clippy::too_many_arguments, reason = "the fields of two request types, and the response to send")]
     fn add(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         id: &Name,
         producer: ProducerIdAndEpoch,
         partitions: &[TopicPartition],
@@ -213,17 +213,21 @@ impl TransactionCoordinator {
             Ok(next.map(|next| (epoch, next)))
         });
         match next {
-            Ok(Some((epoch, next))) => self.store(id, epoch, next, PendingResponse::Add(asker, adds)),
-            Ok(None) => send_add_response(asker, adds, None, env),
-            Err(error) => send_add_response(asker, adds, Some(error), env),
+            Ok(Some((epoch, next))) => self.store(id, epoch, next, PendingResponse::Add(requester, adds)),
+            Ok(None) => send_add_response(requester, adds, None, env),
+            Err(error) => send_add_response(requester, adds, Some(error), env),
         }
     }
 
-    fn verify(&self, asker: Asker, request: &AddPartitionsToTxnRequest) -> AddPartitionsToTxnResponse {
+    fn verify(
+        &self,
+        requester: Requester,
+        request: &AddPartitionsToTxnRequest,
+    ) -> AddPartitionsToTxnResponse {
         let metadata = self.epoch_for(&request.transactional_id).and_then(|_| {
             self.ids.get(&request.transactional_id).ok_or(KafkaError::InvalidProducerIdMapping)
         });
-        let missing = match asker.version >= ABORTABLE_SINCE {
+        let missing = match requester.version >= ABORTABLE_SINCE {
             true => KafkaError::TransactionAbortable,
             false => KafkaError::InvalidTxnState,
         };
@@ -265,13 +269,13 @@ impl TransactionCoordinator {
     /// Handles EndTxn: a producer commits or aborts its transaction.
     pub(crate) fn on_end(
         &mut self,
-        asker: Asker,
+        requester: Requester,
         request: &EndTxnRequest,
         ids: &mut ProducerIds,
         env: &mut Env<'_>,
     ) {
         let EndTxnRequest { transactional_id: id, producer, committed } = request;
-        let bumps = asker.version >= BUMPS_EPOCH;
+        let bumps = requester.version >= BUMPS_EPOCH;
         let ending = Ending { producer: *producer, committed: *committed, by_producer: true, bumps };
         let ended = self.epoch_for(id).and_then(|epoch| {
             let metadata = self.ids.get(id).ok_or(KafkaError::InvalidProducerIdMapping)?;
@@ -283,9 +287,9 @@ impl TransactionCoordinator {
             }
         });
         match ended {
-            Ok((epoch, Ended::Prepare(next))) => self.store(id, epoch, next, PendingResponse::End(asker)),
-            Ok((_, Ended::Already(producer))) => send_end_response(asker, Ok(producer), env),
-            Err(error) => send_end_response(asker, Err(error), env),
+            Ok((epoch, Ended::Prepare(next))) => self.store(id, epoch, next, PendingResponse::End(requester)),
+            Ok((_, Ended::Already(producer))) => send_end_response(requester, Ok(producer), env),
+            Err(error) => send_end_response(requester, Err(error), env),
         }
     }
 }
@@ -299,18 +303,23 @@ fn error_for_version(version: i16, since: i16, error: KafkaError) -> KafkaError 
 }
 
 pub(super) fn send_init_response(
-    asker: Asker,
+    requester: Requester,
     producer: Result<ProducerIdAndEpoch, KafkaError>,
     env: &mut Env<'_>,
 ) {
-    let producer = producer.map_err(|error| error_for_version(asker.version, INIT_FENCED_SINCE, error));
-    env.reply(asker.to, InitProducerIdResponse { producer }.into());
+    let producer = producer.map_err(|error| error_for_version(requester.version, INIT_FENCED_SINCE, error));
+    env.reply(requester.to, InitProducerIdResponse { producer }.into());
 }
 
-pub(super) fn send_add_response(asker: Asker, adds: Adds, error: Option<KafkaError>, env: &mut Env<'_>) {
-    let error = error.map(|error| error_for_version(asker.version, OTHERS_FENCED_SINCE, error));
+pub(super) fn send_add_response(
+    requester: Requester,
+    adds: Adds,
+    error: Option<KafkaError>,
+    env: &mut Env<'_>,
+) {
+    let error = error.map(|error| error_for_version(requester.version, OTHERS_FENCED_SINCE, error));
     env.reply(
-        asker.to,
+        requester.to,
         match adds {
             Adds::Partitions(partitions) => {
                 let partitions = partitions.into_iter().map(|partition| (partition, error)).collect();
@@ -322,11 +331,11 @@ pub(super) fn send_add_response(asker: Asker, adds: Adds, error: Option<KafkaErr
 }
 
 pub(super) fn send_end_response(
-    asker: Asker,
+    requester: Requester,
     result: Result<ProducerIdAndEpoch, KafkaError>,
     env: &mut Env<'_>,
 ) {
-    let result = result.map_err(|error| error_for_version(asker.version, OTHERS_FENCED_SINCE, error));
-    let result = result.map(|next| (asker.version >= BUMPS_EPOCH).then_some(next));
-    env.reply(asker.to, EndTxnResponse { result }.into());
+    let result = result.map_err(|error| error_for_version(requester.version, OTHERS_FENCED_SINCE, error));
+    let result = result.map(|next| (requester.version >= BUMPS_EPOCH).then_some(next));
+    env.reply(requester.to, EndTxnResponse { result }.into());
 }

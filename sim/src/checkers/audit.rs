@@ -19,7 +19,7 @@
 //! outcome for consecutive sends of a partition that ended the same way. [`Records`] builds an [`Audited`] from both on
 //! demand.
 
-use super::history::{Deletion, Ghost, History, Seen, duplicate, find};
+use super::history::{CommittedLog, Deletion, History, Seen, duplicate, find};
 use super::ledger::{Ledger, Names, Outcome, Send, acks_name};
 use super::shared_list::SharedList;
 use super::transactions::{Decided, End, Written, decided, written};
@@ -360,7 +360,7 @@ impl Disks<'_> {
     }
 
     /// Adjusts the `fate` of a transactional record that the leader has, according to how its transaction ended.
-    fn in_transaction(&mut self, ghost: &Ghost, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
+    fn in_transaction(&mut self, ghost: &CommittedLog, send: &Send, fate: Fate, ledger: &Ledger) -> Fate {
         let (Some(transaction), Some(batch)) = (ledger.transactions.of(send.id), send.batch) else {
             return fate;
         };
@@ -388,7 +388,7 @@ impl Disks<'_> {
     }
 
     /// Searches the logs for a send whose producer received no offset. Prefers the current leader's batch.
-    fn find(&mut self, ghost: &Ghost, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
+    fn find(&mut self, ghost: &CommittedLog, send: &Send, ledger: &Ledger) -> Option<BatchInfo> {
         // Unnamed records cannot be told apart, so they are only counted.
         if send.batch.is_some() || !send.is_named() {
             return None;
@@ -423,7 +423,7 @@ fn names_in(batch: &RecordBatch) -> Vec<RecordName> {
 
 /// Returns the nodes that have a copy of a batch. `place` is a hint for the batch's index in a log, and is updated.
 fn holders<'a>(
-    ghost: &'a Ghost,
+    ghost: &'a CommittedLog,
     batch: BatchInfo,
     nodes: &'a Nodes,
     place: &'a mut usize,
@@ -447,14 +447,14 @@ fn holders<'a>(
     ghost.replicas.iter().filter(holds).map(|seen| seen.node)
 }
 
-fn has_damaged_copy(ghost: &Ghost, seen: &Seen, batch: &BatchInfo) -> bool {
+fn has_damaged_copy(ghost: &CommittedLog, seen: &Seen, batch: &BatchInfo) -> bool {
     ghost.damaged.contains(&seen.node) && find(&seen.batches, batch.base_offset) == Some(batch)
 }
 
 /// Returns the number of records in a partition whose sender is unknown, and whether they were counted in the current
 /// leader's log. Without a leader, returns the highest count of any replica. The count is 0 if leaders append batches
 /// unchanged, because every `acks=0` batch is then identified by its CRC.
-fn count_unmatched_records(ghost: &Ghost, ledger: &Ledger) -> (u64, bool) {
+fn count_unmatched_records(ghost: &CommittedLog, ledger: &Ledger) -> (u64, bool) {
     if ledger.keeps_bytes(ghost.partition) {
         return (0, false);
     }
@@ -480,7 +480,13 @@ fn fate_of_unmatched_send(send: &Send, (unmatched, are_kept): &mut (u64, bool)) 
     Fate::Lost { declared: Some("acks=0"), how: "no leader ever appended it".to_owned() }
 }
 
-fn fate(ghost: &Ghost, send: &Send, batch: Option<BatchInfo>, nodes: &Nodes, copies: &[NodeId]) -> Fate {
+fn fate(
+    ghost: &CommittedLog,
+    send: &Send,
+    batch: Option<BatchInfo>,
+    nodes: &Nodes,
+    copies: &[NodeId],
+) -> Fate {
     if send.is_deleted {
         return Fate::TopicDeleted;
     }

@@ -7,7 +7,7 @@
 //!    that topic and not the log of the new topic. For such a response, only the properties that need no log are
 //!    checked.
 
-use super::history::{Ghost, History, holding};
+use super::history::{CommittedLog, History, holding};
 use super::ledger::{Ledger, Outcome, Send};
 use super::no_silent_gap::is_committed;
 use super::{Checks, Context, Finding, Observed, committed_read, fenced_producer, read_below_high_watermark};
@@ -145,7 +145,7 @@ fn is_of_deleted_topic(
 }
 
 /// Returns whether a broker still leads a deleted partition with this name.
-fn is_still_led(ghost: &Ghost, nodes: &Nodes) -> bool {
+fn is_still_led(ghost: &CommittedLog, nodes: &Nodes) -> bool {
     nodes.brokers().any(|(node, broker)| {
         broker.replica(ghost.partition).is_some_and(|view| view.role == Role::Leader)
             && ghost.replica(node).is_none()

@@ -8,7 +8,7 @@
 //! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
 //! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
 
-use super::ghost::{Deletion, Ghost, Seen};
+use super::ghost::{CommittedLog, Deletion, Seen};
 use super::history::History;
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::ids::{BrokerId, NodeId, TopicPartition};
@@ -47,7 +47,7 @@ pub(crate) fn known_brokers(client: NodeId, nodes: &Nodes) -> Option<&[NodeId]> 
 }
 
 /// Returns the valid reason for which a partition makes no progress, if it has one.
-pub fn excuse(ghost: &Ghost, nodes: &Nodes) -> Option<String> {
+pub fn excuse(ghost: &CommittedLog, nodes: &Nodes) -> Option<String> {
     let state = ghost.state.as_ref()?;
     if ghost.deletion == Deletion::Begun {
         return Some("its topic is being deleted".to_owned());
@@ -69,7 +69,7 @@ pub fn excuse(ghost: &Ghost, nodes: &Nodes) -> Option<String> {
 }
 
 /// Returns whether the current leader's ISR is smaller than `min.insync.replicas`, so that it rejects `acks=all`.
-pub(super) fn is_below_minimum(ghost: &Ghost, nodes: &Nodes) -> bool {
+pub(super) fn is_below_minimum(ghost: &CommittedLog, nodes: &Nodes) -> bool {
     let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { return false };
     let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition));
     view.is_some_and(|view| leader.isr.len() < view.min_insync_replicas)

@@ -14,7 +14,7 @@ mod deprecated;
 pub use deprecated::FirstValue;
 
 use super::Handed;
-use super::history::{Committed, Ghost, History, holding};
+use super::history::{Committed, CommittedLog, History, holding};
 use super::shared_list::SharedList;
 use super::transactions::Transactions;
 use super::unanswered::Unanswered;
@@ -580,7 +580,7 @@ impl Ledger {
 
     /// Returns the start of a report sentence that names a committed batch and says when it was acknowledged or
     /// committed.
-    pub fn promise(&self, ghost: &Ghost, committed: &Committed, nodes: &Nodes) -> String {
+    pub fn promise(&self, ghost: &CommittedLog, committed: &Committed, nodes: &Nodes) -> String {
         let batch = &committed.batch;
         let place = format!("{} offset {}", ghost.partition, batch.base_offset);
         match self.send_of(ghost.partition, batch).map(|send| (send, &send.outcome)) {

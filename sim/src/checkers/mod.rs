@@ -42,7 +42,7 @@ pub use crate::world::facts::{Handed, LifeEvent, Observed};
 use crate::world::facts::EventId;
 use crate::world::nodes::{Nodes, Process};
 use crate::world::spec::{NodeKind, NodeSpec, WorldSpec};
-use history::{Change, Ghost, History};
+use history::{Change, CommittedLog, History};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::{Era, Release};
 use kafka::group::OFFSETS_TOPIC;
@@ -219,14 +219,14 @@ impl Context<'_> {
     fn find(
         &mut self,
         info: &PropertyInfo,
-        ghost: &Ghost,
+        ghost: &CommittedLog,
         offset: Offset,
         report: impl FnOnce() -> Vec<String>,
     ) {
         self.find_in(info, ghost.partition, offset, report);
     }
 
-    /// Like `find`, for a partition that has no `Ghost`, such as the metadata log.
+    /// Like `find`, for a partition that has no `CommittedLog`, such as the metadata log.
     #[cold]
     #[inline(never)]
     fn find_in(
@@ -618,7 +618,12 @@ impl Checks {
     }
 }
 
-fn check_change(change: &Change, view: &ReplicaView<'_>, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn check_change(
+    change: &Change,
+    view: &ReplicaView<'_>,
+    ghost: &mut CommittedLog,
+    context: &mut Context<'_>,
+) {
     bounds::on_change(change, view, ghost, context);
     restart_keeps::on_change(change, ghost, context);
     isr_entry::on_change(change, view, ghost, context);
@@ -644,7 +649,7 @@ fn check_change(change: &Change, view: &ReplicaView<'_>, ghost: &mut Ghost, cont
 
 /// Checks the ISR members again if the committed log has lost records, or if a replica that had lost records is
 /// complete again, so that its loss no longer excuses other replicas.
-fn recheck_isr_members(lost_before: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn recheck_isr_members(lost_before: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let mut healed = false;
     if !ghost.lossy.is_empty() {
         for index in 0..ghost.replicas.len() {

@@ -13,7 +13,7 @@ mod transactions;
 
 use super::audit::{Audit, Fate};
 use super::history::{
-    Change, Committed, Declared, Drop, Ghost, History, Log, Seen, StateSeen, first_disagreement,
+    Change, Committed, CommittedLog, Declared, Drop, History, Log, Seen, StateSeen, first_disagreement,
 };
 use super::*;
 use crate::kernel::entropy::mix;
@@ -125,7 +125,7 @@ impl Small {
         }
     }
 
-    fn ghost(&mut self) -> &mut Ghost {
+    fn ghost(&mut self) -> &mut CommittedLog {
         self.history.ghost_mut(partition())
     }
 

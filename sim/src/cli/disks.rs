@@ -6,7 +6,7 @@
 
 use super::out::Out;
 use crate::scenario::problem::Problem;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::world::World;
 use kafka::era::Era;
 use std::collections::BTreeSet;
@@ -78,7 +78,7 @@ impl Disks {
     ///
     /// # Errors
     /// If a file cannot be written.
-    pub fn write(&self, ready: &Ready, era: &Era, seed: u64, world: &World) -> Result<(), Problem> {
+    pub fn write(&self, ready: &ValidScenario, era: &Era, seed: u64, world: &World) -> Result<(), Problem> {
         let folder = match self.several {
             true => self.folder.join(name_of(ready)).join(era.to_string()).join(format!("seed-{seed}")),
             false => self.folder.clone(),
@@ -96,7 +96,7 @@ impl Disks {
 }
 
 /// Converts a scenario's name to a relative path that cannot leave its parent directory.
-fn name_of(ready: &Ready) -> PathBuf {
+fn name_of(ready: &ValidScenario) -> PathBuf {
     let path = Path::new(&*ready.parsed.source.name).with_extension("");
     let normal = path.components().filter(|component| matches!(component, Component::Normal(_)));
     normal.collect()

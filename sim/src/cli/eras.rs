@@ -11,7 +11,7 @@ use crate::scenario::eras::rule_names;
 use crate::scenario::problem::Problem;
 use crate::scenario::report::era_table;
 use crate::scenario::run::{run as run_trial, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, wrapped};
 use crate::why::known::KNOWN;
 use kafka::era::{RELEASES, Release};
@@ -60,7 +60,7 @@ pub fn eras(arguments: &Eras, out: &mut Out) -> Result<Outcome, Problem> {
 }
 
 /// Runs one scenario in each of its releases, and prints a line for each release.
-fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
+fn single(ready: &ValidScenario, out: &mut Out) -> Result<Outcome, Problem> {
     let mut results = Vec::new();
     let mut failed = None;
     jobs::in_order(
@@ -99,7 +99,7 @@ fn single(ready: &Ready, out: &mut Out) -> Result<Outcome, Problem> {
 }
 
 /// Runs many scenarios, and prints the verdicts of each scenario with the releases that produce them.
-fn matrix(arguments: &Eras, all: &[Ready], out: &mut Out) -> Result<Outcome, Problem> {
+fn matrix(arguments: &Eras, all: &[ValidScenario], out: &mut Out) -> Result<Outcome, Problem> {
     let directory = match &arguments.files[..] {
         // A single argument that yields many scenarios is a directory.
         [one] => builtin::locate(one).display().to_string(),

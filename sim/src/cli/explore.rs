@@ -5,7 +5,7 @@ use super::jobs::{Jobs, in_parallel};
 use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::explore::found::Found;
-use crate::explore::ground::{Ground, Own};
+use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::parts::{Finished, Part, Search, finished_before};
 use crate::explore::report;
 use crate::explore::search::{Mismatch, Summary, twice};
@@ -39,7 +39,7 @@ fn question(arguments: &Explore) -> Result<Question, Problem> {
     let question = Question::read(&era, &arguments.overrides.rule, profile, property)?;
     let own = own.zip(arguments.cluster.as_ref());
     let cluster = own.map(|(parsed, file)| Own::of(parsed, file, &question.era)).transpose()?;
-    question.on(Ground { cluster, set: arguments.settings.set.clone() })
+    question.on(BaseCluster { cluster, set: arguments.settings.set.clone() })
 }
 
 /// Runs `trial explore`.

@@ -6,7 +6,7 @@ use super::out::Out;
 use super::{Outcome, interrupt};
 use crate::builtin;
 use crate::explore::found::is_stream;
-use crate::museum::book::{Book, Catch, Mutation, Shrunk};
+use crate::museum::book::{Catch, Mutation, ResultsFile, Shrunk};
 use crate::museum::fingerprint::fingerprint;
 use crate::museum::flaws::{FLAWS, Flaw};
 use crate::museum::planted::{found_by, mutations, wing_of};
@@ -18,7 +18,7 @@ use crate::scenario::eras;
 use crate::scenario::problem::Problem;
 use crate::shrink::{Order, shrink};
 use crate::why::case::Case;
-use crate::why::cure::Cure;
+use crate::why::cure::FixingChanges;
 use crate::why::failure::Failure;
 use kafka::era::{Era, Release};
 use std::collections::BTreeMap;
@@ -51,10 +51,10 @@ pub fn museum(arguments: &Arguments, out: &mut Out) -> Result<Outcome, Problem> 
     }
     let file = arguments.file.as_deref().unwrap_or(Path::new(builtin::MUSEUM));
     let mut book = match file.exists() {
-        false if arguments.file.is_none() => Book::carried(),
-        false if works => Book::default(),
-        true if works && is_stream(file) => Book::default(),
-        _ => Book::read(file)?,
+        false if arguments.file.is_none() => ResultsFile::carried(),
+        false if works => ResultsFile::default(),
+        true if works && is_stream(file) => ResultsFile::default(),
+        _ => ResultsFile::read(file)?,
     };
     let mut session =
         Session { arguments, file, stop: interrupt::flag()?, fingerprints: BTreeMap::new(), done: 0 };
@@ -137,7 +137,7 @@ impl Session<'_> {
     }
 
     /// Saves the counts so far. A pipe or a device cannot be rewritten, so it gets only the final counts.
-    fn save(&self, book: &Book) -> Result<(), Problem> {
+    fn save(&self, book: &ResultsFile) -> Result<(), Problem> {
         if is_stream(self.file) { Ok(()) } else { book.write(self.file) }
     }
 
@@ -152,7 +152,7 @@ impl Session<'_> {
     /// If the stale counts have more trials, and `--anew` is not given.
     fn check_no_trials_are_lost(
         &mut self,
-        book: &Book,
+        book: &ResultsFile,
         wanted: &[(Wing, Release)],
         trials: u64,
     ) -> Result<(), Problem> {
@@ -196,7 +196,7 @@ impl Session<'_> {
     /// Runs `trials` more trials of a release, and adds them to the results.
     fn explore(
         &mut self,
-        book: &mut Book,
+        book: &mut ResultsFile,
         (wing, release): (Wing, Release),
         trials: usize,
         out: &mut Out,
@@ -241,17 +241,17 @@ impl Session<'_> {
     /// Shrinks one trial of each bug that was found and has no shrunk scenario yet.
     fn shrink(
         &mut self,
-        book: &mut Book,
+        book: &mut ResultsFile,
         rungs: &[(Wing, Release)],
         budget: Duration,
     ) -> Result<(), Problem> {
         for flaw in FLAWS {
             let ((with, _), wing) = (flaw.seen_in(book), flaw.wing());
-            let is_new = |book: &Book| {
+            let is_new = |book: &ResultsFile| {
                 let found = book.rung(wing, with).and_then(|rung| rung.find(&flaw.key()));
                 found.is_some_and(|found| found.shrunk.is_none())
             };
-            let is_fresh = |session: &mut Self, book: &Book| {
+            let is_fresh = |session: &mut Self, book: &ResultsFile| {
                 let fingerprint = session.fingerprint(wing, with);
                 book.rung(wing, with).is_some_and(|rung| rung.fingerprint == fingerprint)
             };
@@ -266,7 +266,7 @@ impl Session<'_> {
         Ok(())
     }
 
-    fn shrunk(&self, book: &Book, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
+    fn shrunk(&self, book: &ResultsFile, flaw: &Flaw, with: Release, budget: Duration) -> Option<Shrunk> {
         let wing = flaw.wing();
         let found = book
             .rung(wing, with)
@@ -298,7 +298,7 @@ impl Session<'_> {
             let shrunk = shrink(order, &Processors);
             meter.finish();
             let shrunk = shrunk.ok()?;
-            let causes = shrunk.reason.cure().map(Cure::causes).unwrap_or_default();
+            let causes = shrunk.reason.cure().map(FixingChanges::causes).unwrap_or_default();
             let same = causes.iter().any(|cause| flaw.is(cause));
             let before = failing.scenario.steps.len() as u64;
             let steps = shrunk.scenario.steps.len() as u64;
@@ -307,7 +307,7 @@ impl Session<'_> {
     }
 
     /// Runs trials of each planted bug until one trial finds it, up to `trials` trials each.
-    fn plant(&mut self, book: &mut Book, trials: usize) -> Result<(), Problem> {
+    fn plant(&mut self, book: &mut ResultsFile, trials: usize) -> Result<(), Problem> {
         let asked = self.arguments.wing;
         for planted in mutations().into_iter().filter(|planted| asked.is_none_or(|wing| wing == planted.wing))
         {

@@ -4,7 +4,7 @@
 use super::args::When;
 use crate::explore::found::is_stream;
 use crate::scenario::problem::Problem;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::harmless_page;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
@@ -80,7 +80,7 @@ impl Out {
 
     /// Writes the notes of a scenario to standard error: what has no effect, and which values Trial chose for the
     /// author.
-    pub fn notes(&self, ready: &Ready) {
+    pub fn notes(&self, ready: &ValidScenario) {
         ready
             .notes()
             .iter()

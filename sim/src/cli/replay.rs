@@ -15,7 +15,7 @@ use crate::scenario::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, first_era, run_watched, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::Zoom;
 use crate::world::World;
 use std::path::Path;
@@ -41,7 +41,7 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
     };
     out.warnings(&ready.warnings());
     let (ready, expected, recorded) = match arguments.seed.filter(|seed| *seed != seed_of(&ready, None)) {
-        Some(seed) => (Ready::of(with_seed(&ready, seed)?.1, &ready.parsed.source.name)?, None, None),
+        Some(seed) => (ValidScenario::of(with_seed(&ready, seed)?.1, &ready.parsed.source.name)?, None, None),
         None => (ready, expected, recorded),
     };
     let (era, seed) = (first_era(&ready), seed_of(&ready, None));
@@ -106,14 +106,14 @@ pub fn replay(arguments: &Replay, out: &mut Out) -> Result<Outcome, Problem> {
 }
 
 /// Returns the realised plan of a replay line (the steps that actually ran), and the hash that running it must give.
-pub fn from_line(asked: &Asked) -> Result<(Ready, Option<u64>), Problem> {
+pub fn from_line(asked: &Asked) -> Result<(ValidScenario, Option<u64>), Problem> {
     let (drawn, ready) = asked.plan_of_its_time();
     asked.check_plan(plan::hash(&drawn.scenario))?;
     let (result, realised) = realise_to_its_end(&ready, asked.seed, &mut || (), &mut |_: &World| true);
     // A plan that exhausted its budget has no expected hash: the realised plan has no budget and runs longer.
     let expected = result.unmet.is_none().then_some(result.hash);
     let name = format!("{}-{}-{}", asked.question.era, asked.question.profile, asked.seed);
-    Ok((Ready::of(realised, &name)?, expected))
+    Ok((ValidScenario::of(realised, &name)?, expected))
 }
 
 /// Prints the last lines of a story, or the whole story if it is short enough.

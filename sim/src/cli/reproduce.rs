@@ -11,7 +11,7 @@ use crate::explore::trial::{NEVER_ENDS, UNDECLARED_LOSS, realise_to_its_end};
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{RunResult, first_era, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, wrapped};
 use crate::world::World;
 use std::collections::BTreeMap;
@@ -38,7 +38,7 @@ impl Recorded {
     }
 
     /// A file records the violations in the verdict of the release that is replayed.
-    pub fn of_file(ready: &Ready) -> Option<Recorded> {
+    pub fn of_file(ready: &ValidScenario) -> Option<Recorded> {
         let properties = ready.verdict(first_era(ready))?.violates.clone();
         (!properties.is_empty()).then_some(Recorded { properties })
     }
@@ -58,7 +58,13 @@ impl Recorded {
 
     /// If the run has none of the recorded failures, reports that, lists other seeds that have one, and returns true.
     /// `what` is the replay line or file name from the command line.
-    pub fn report_if_lost(&self, ready: &Ready, result: &RunResult, what: &[String], out: &mut Out) -> bool {
+    pub fn report_if_lost(
+        &self,
+        ready: &ValidScenario,
+        result: &RunResult,
+        what: &[String],
+        out: &mut Out,
+    ) -> bool {
         if !self.found_in(result).is_empty() {
             return false;
         }
@@ -90,7 +96,7 @@ impl Recorded {
     }
 
     /// Runs the plan with other seeds. Returns the last seed that was tried, and the failing seeds of each property.
-    fn other_seeds(&self, ready: &Ready) -> (u64, BTreeMap<String, Vec<u64>>) {
+    fn other_seeds(&self, ready: &ValidScenario) -> (u64, BTreeMap<String, Vec<u64>>) {
         let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
         let (mut tried, mut count) = (0, 0);
         let found = |index: usize| match index as u64 + 1 {
@@ -109,9 +115,9 @@ impl Recorded {
 
 /// Runs a plan with another seed, skipping steps that cannot be carried out then. Returns the result and the
 /// steps that ran.
-pub fn with_seed(ready: &Ready, seed: u64) -> Result<(RunResult, Scenario), Problem> {
+pub fn with_seed(ready: &ValidScenario, seed: u64) -> Result<(RunResult, Scenario), Problem> {
     let plan = ready.scenario();
     let plan = Scenario { seed: Some(seed), phases: plan.phases_from(seed), ..plan.clone() };
-    let ready = Ready::of(plan, &ready.parsed.source.name)?;
+    let ready = ValidScenario::of(plan, &ready.parsed.source.name)?;
     Ok(realise_to_its_end(&ready, seed, &mut || (), &mut |_: &World| true))
 }

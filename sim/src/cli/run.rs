@@ -16,7 +16,7 @@ use crate::scenario::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::report::{self, ELSEWHERE};
 use crate::scenario::run::{Aborted, RunResult, first_era, run as run_trial, run_measured, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::what_if;
 use crate::trace::Zoom;
 use crate::trace::layout::{PAGE, table, wrapped};
@@ -52,7 +52,7 @@ pub fn read_all(
     asked: Option<&Era>,
     overrides: &[eras::Override],
     set: &[Given],
-) -> Result<Vec<Ready>, Problem> {
+) -> Result<Vec<ValidScenario>, Problem> {
     let paths = files_of(files, "scenario")?;
     paths.iter().map(|path| parse::read_with(path, asked, overrides, set)).collect()
 }
@@ -103,7 +103,7 @@ fn walk(directory: &Path, paths: &mut Vec<PathBuf>) -> Result<(), Problem> {
 }
 
 /// Returns the releases to check: the one of `--era`; with `--rule`, only the story's release; otherwise all.
-pub fn eras_of<'a>(arguments: &Run, ready: &'a Ready) -> Vec<&'a Era> {
+pub fn eras_of<'a>(arguments: &Run, ready: &'a ValidScenario) -> Vec<&'a Era> {
     match &ready.asked {
         Some(era) => vec![era],
         None if !arguments.overrides.rule.is_empty() => vec![first_era(ready)],
@@ -112,7 +112,7 @@ pub fn eras_of<'a>(arguments: &Run, ready: &'a Ready) -> Vec<&'a Era> {
 }
 
 /// Returns the verdict that a run must match, or `None` if the user overrode a rule or a setting.
-pub fn demanded<'a>(arguments: &Run, ready: &'a Ready, era: &Era) -> Option<&'a Verdict> {
+pub fn demanded<'a>(arguments: &Run, ready: &'a ValidScenario, era: &Era) -> Option<&'a Verdict> {
     if arguments.overrides.rule.is_empty() && arguments.settings.set.is_empty() {
         ready.verdict(era)
     } else {
@@ -130,13 +130,13 @@ pub fn outcome(demanded: Option<&Verdict>, result: &RunResult) -> Outcome {
 }
 
 /// Returns the file's explanation of why the scenario cannot happen in this release, if the run did not complete.
-fn why_not<'a>(ready: &'a Ready, demanded: Option<&Verdict>, result: &RunResult) -> Option<&'a str> {
+fn why_not<'a>(ready: &'a ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Option<&'a str> {
     let why = eras::why_not(ready.scenario(), &result.era);
     why.filter(|_| demanded.is_none() && result.unmet.is_some())
 }
 
 /// Returns the header line that identifies a run: Trial version, scenario, release and seed.
-pub fn identity(ready: &Ready, era: &Era, seed: u64) -> String {
+pub fn identity(ready: &ValidScenario, era: &Era, seed: u64) -> String {
     let source = &ready.parsed.source;
     let version = env!("CARGO_PKG_VERSION");
     // A generated plan has no source text to hash.
@@ -145,7 +145,12 @@ pub fn identity(ready: &Ready, era: &Era, seed: u64) -> String {
 }
 
 /// Runs one file: prints the story of one release, and a line for each verdict.
-fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -> Result<Outcome, Problem> {
+fn story(
+    arguments: &Run,
+    ready: &ValidScenario,
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<Outcome, Problem> {
     let (era, seed) = (first_era(ready), seed_of(ready, arguments.which.seed));
     let run = if arguments.metrics { run_measured } else { run_trial };
     let result = match run(ready, era, seed, true) {
@@ -219,7 +224,7 @@ fn story(arguments: &Run, ready: &Ready, disks: Option<&Disks>, out: &mut Out) -
 }
 
 /// Returns the `trial run` command that prints the story of one run.
-pub fn again(arguments: &Run, ready: &Ready, era: &Era, seed: u64) -> String {
+pub fn again(arguments: &Run, ready: &ValidScenario, era: &Era, seed: u64) -> String {
     let mut call = format!("trial run {} --era {era}", ready.parsed.source.name);
     if seed != seed_of(ready, None) {
         call += &format!(" --seed {seed}");
@@ -231,7 +236,7 @@ pub fn again(arguments: &Run, ready: &Ready, era: &Era, seed: u64) -> String {
 }
 
 /// Prints the story of an aborted run up to the abort, and returns the error.
-fn report_abort(arguments: &Run, ready: &Ready, aborted: Aborted, out: &mut Out) -> Problem {
+fn report_abort(arguments: &Run, ready: &ValidScenario, aborted: Aborted, out: &mut Out) -> Problem {
     out.line(&identity(ready, &aborted.era, aborted.seed));
     out.text(&report::story_so_far(ready, &aborted, arguments.zoom.unwrap_or(Zoom::Story), out.color()));
     Problem::from(Box::new(aborted))
@@ -248,7 +253,7 @@ pub fn difference_lines(demanded: Option<&Verdict>, result: &RunResult) -> Vec<S
 /// The label of a run that matches the file's verdict.
 const AS_WRITTEN: &str = "as written";
 
-fn verdict_row(ready: &Ready, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
+fn verdict_row(ready: &ValidScenario, demanded: Option<&Verdict>, result: &RunResult) -> Vec<String> {
     let as_written = match (demanded, outcome(demanded, result), ready.verdict(&result.era)) {
         (Some(_), Outcome::AsExpected, _) => AS_WRITTEN.to_owned(),
         (Some(_), _, _) => "NOT AS WRITTEN".to_owned(),
@@ -269,8 +274,13 @@ fn steps_without_effect(result: &RunResult) -> String {
 }
 
 /// Checks every verdict without printing stories. Used for many files, and for JSON output.
-fn list(arguments: &Run, all: &[Ready], disks: Option<&Disks>, out: &mut Out) -> Result<Outcome, Problem> {
-    let jobs: Vec<(&Ready, &Era)> = all
+fn list(
+    arguments: &Run,
+    all: &[ValidScenario],
+    disks: Option<&Disks>,
+    out: &mut Out,
+) -> Result<Outcome, Problem> {
+    let jobs: Vec<(&ValidScenario, &Era)> = all
         .iter()
         .flat_map(|ready| eras_of(arguments, ready).into_iter().map(move |era| (ready, era)))
         .collect();
@@ -361,7 +371,7 @@ struct RunReport {
 
 impl RunReport {
     /// Creates the report of an aborted run from its error message.
-    fn aborted(arguments: &Run, ready: &Ready, era: &Era, message: &str) -> RunReport {
+    fn aborted(arguments: &Run, ready: &ValidScenario, era: &Era, message: &str) -> RunReport {
         let text = match arguments.format {
             Format::Json => serde_json::json!({
                 "version": env!("CARGO_PKG_VERSION"),
@@ -393,7 +403,7 @@ impl Listing {
     fn take(
         &mut self,
         arguments: &Run,
-        ready: &Ready,
+        ready: &ValidScenario,
         era: &Era,
         run_report: RunReport,
         is_last: bool,

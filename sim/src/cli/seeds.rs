@@ -11,7 +11,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::range::Range;
 use crate::scenario::report;
 use crate::scenario::run::run as run_trial;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, table, wrapped};
 use kafka::era::Era;
 use std::collections::BTreeSet;
@@ -45,7 +45,7 @@ struct Count {
 /// Runs every release of every scenario with every seed.
 pub fn run(
     arguments: &Run,
-    all: &[Ready],
+    all: &[ValidScenario],
     seeds: Seeds,
     disks: Option<&Disks>,
     out: &mut Out,
@@ -98,7 +98,7 @@ pub fn run(
 
 fn one_era(
     arguments: &Run,
-    ready: &Ready,
+    ready: &ValidScenario,
     era: &Era,
     seeds: Seeds,
     disks: Option<&Disks>,

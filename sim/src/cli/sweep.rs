@@ -13,7 +13,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{first_era, run_measured, seed_of};
 use crate::scenario::sweep::{Row, Sample, Spread, example, grid, text, text_of_seeds};
-use crate::scenario::validate::{Ready, validate_with};
+use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::trace::layout::{PAGE, wrapped};
 use crate::view::bars;
 use std::ops::Range;
@@ -31,7 +31,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
     let read = |point: &Vec<given::Given>| {
         validate_with(as_written.parsed.clone(), era.as_ref(), &arguments.overrides.rule, point)
     };
-    let all: Vec<Ready> = points.iter().map(read).collect::<Result<_, _>>()?;
+    let all: Vec<ValidScenario> = points.iter().map(read).collect::<Result<_, _>>()?;
     let first = &all[0];
     for (name, _) in &arguments.set {
         given::belongs_to_somebody(&first.names, name, first_era(first))?;
@@ -75,7 +75,7 @@ pub fn sweep(arguments: &Sweep, out: &mut Out) -> Result<Outcome, Problem> {
 }
 
 /// Prints the notes, header line and title above the table.
-fn heading(first: &Ready, identity: &str, out: &mut Out) {
+fn heading(first: &ValidScenario, identity: &str, out: &mut Out) {
     out.notes(first);
     out.line(identity);
     wrapped(&first.scenario().title, PAGE).iter().for_each(|line| out.line(line));
@@ -85,7 +85,7 @@ fn heading(first: &Ready, identity: &str, out: &mut Out) {
 /// Runs each value with every seed, and prints the range of the results.
 fn from_seeds(
     arguments: &Sweep,
-    all: &[Ready],
+    all: &[ValidScenario],
     points: &[Vec<given::Given>],
     seeds: Range<u64>,
     out: &mut Out,

@@ -13,7 +13,7 @@ use crate::kernel::probe::{Activity, Probe};
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, first_era, run_probed, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::table;
 use serde_json::{Value, json};
 use std::cmp::Reverse;
@@ -36,7 +36,7 @@ struct Timings {
 }
 
 /// Times one run of each scenario.
-pub fn run(arguments: &Run, all: &[Ready], out: &mut Out) -> Result<Outcome, Problem> {
+pub fn run(arguments: &Run, all: &[ValidScenario], out: &mut Out) -> Result<Outcome, Problem> {
     let mut worst = Outcome::AsExpected;
     for ready in all {
         let (result, timings) = measure(ready, seed_of(ready, arguments.which.seed))?;
@@ -59,7 +59,7 @@ pub fn run(arguments: &Run, all: &[Ready], out: &mut Out) -> Result<Outcome, Pro
     Ok(worst)
 }
 
-fn measure(ready: &Ready, seed: u64) -> Result<(RunResult, Timings), Problem> {
+fn measure(ready: &ValidScenario, seed: u64) -> Result<(RunResult, Timings), Problem> {
     let (probe, watch, mut runs) = (Arc::new(Probe::default()), Watch::start(), 0);
     let repeat = || loop {
         let result = run_probed(ready, first_era(ready), seed, &probe);

@@ -13,10 +13,10 @@ use crate::scenario::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{first_era, run_kept, seed_of};
 use crate::scenario::source::Source;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::harmless;
 use crate::view::beside::side_by_side;
-use crate::view::{Picture, mermaid, page, perfetto, trace};
+use crate::view::{ViewModel, mermaid, page, perfetto, trace};
 use clap::{Args, ValueEnum};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -86,7 +86,7 @@ impl Format {
     }
 
     /// Renders a run in this format, optionally with a second run for comparison.
-    fn write(self, picture: &Picture<'_>, beside: Option<&Picture<'_>>) -> String {
+    fn write(self, picture: &ViewModel<'_>, beside: Option<&ViewModel<'_>>) -> String {
         let data = || {
             let mut data = trace::trace(picture);
             if let Some(other) = beside {
@@ -134,7 +134,7 @@ pub fn view(arguments: &View, out: &mut Out) -> Result<Outcome, Problem> {
         }
         let (ready, _) = from_line(&line::read(what)?)?;
         let result = run_kept(&ready, first_era(&ready), seed_of(&ready, None), None)?;
-        format.write(&Picture::of_run(&ready, &result), None)
+        format.write(&ViewModel::of_run(&ready, &result), None)
     } else {
         // Read the file only once, because it may be a pipe.
         let source = Source::read(Path::new(&what[0]))?;
@@ -171,7 +171,7 @@ fn of_recording(arguments: &View, recording: &Recording, is_plain: bool) -> Resu
         )));
     }
     let played = play_kept(recording)?;
-    Ok(arguments.format.write(&Picture::of_recording(recording, &played), None))
+    Ok(arguments.format.write(&ViewModel::of_recording(recording, &played), None))
 }
 
 fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<String, Problem> {
@@ -180,14 +180,14 @@ fn of_scenario(arguments: &View, source: Arc<Source>, out: &Out) -> Result<Strin
     let asked = era.as_deref().map(eras::read).transpose()?;
     let (ready, other) =
         side_by_side(parsed, asked.as_ref(), &overrides.rule, &settings.set, beside.as_deref())?;
-    let run = |ready: &Ready| run_kept(ready, first_era(ready), seed_of(ready, *seed), None);
+    let run = |ready: &ValidScenario| run_kept(ready, first_era(ready), seed_of(ready, *seed), None);
     out.notes(&ready);
     out.warnings(&ready.warnings());
     let result = run(&ready)?;
     out.warnings(&result.warnings());
     let beside = other.as_ref().map(run).transpose()?;
-    let beside = other.as_ref().zip(beside.as_ref()).map(|(ready, result)| Picture::of_run(ready, result));
-    Ok(format.write(&Picture::of_run(&ready, &result), beside.as_ref()))
+    let beside = other.as_ref().zip(beside.as_ref()).map(|(ready, result)| ViewModel::of_run(ready, result));
+    Ok(format.write(&ViewModel::of_run(&ready, &result), beside.as_ref()))
 }
 
 /// Returns the default file name of a page, derived from the scenario's name.

@@ -20,7 +20,7 @@ use crate::scenario::parse::{Parsed, parse};
 use crate::scenario::problem::Problem;
 use crate::scenario::source::Source;
 use crate::scenario::step::Step;
-use crate::scenario::validate::{Ready, validate};
+use crate::scenario::validate::{ValidScenario, validate};
 use crate::scenario::words::{Many, Partition, Setting, Span, Table};
 use kafka::admin::placement::{BrokerMetadata, Start, assign_replicas};
 use kafka::config::{ConfigKind, DefaultValue, default_of};
@@ -33,7 +33,7 @@ use std::path::Path;
 
 /// The user's cluster and settings on which plans are based. By default there are none and everything is generated.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub struct Ground {
+pub struct BaseCluster {
     /// The user's cluster, from `--cluster`.
     pub cluster: Option<Own>,
     /// The user's settings, from `--set`.
@@ -213,7 +213,7 @@ fn place(spec: &mut TopicSpec, brokers: u32, start: u64, era: &Era) {
     (spec.partitions, spec.replication_factor) = (None, None);
 }
 
-impl Ground {
+impl BaseCluster {
     /// Returns whether everything is generated, because the user gave neither a cluster nor settings.
     pub fn is_drawn(&self) -> bool {
         self.cluster.is_none() && self.set.is_empty()
@@ -226,7 +226,7 @@ impl Ground {
     pub fn check(&self, era: &Era, profile: Profile) -> Result<(), Problem> {
         profile.check(era)?;
         let can = |set: &[Given]| {
-            let ground = Ground { set: set.to_vec(), ..self.clone() };
+            let ground = BaseCluster { set: set.to_vec(), ..self.clone() };
             let mut first = None;
             for seed in 1..=SAMPLED_PLANS {
                 match ground.try_build(&Draws::new(seed), era, profile) {
@@ -276,7 +276,7 @@ impl Ground {
             match left.try_build(draws, era, profile) {
                 Ok(built) => return built,
                 Err(_) => {
-                    let alone = |given: &Given| Ground { set: vec![given.clone()], ..self.clone() };
+                    let alone = |given: &Given| BaseCluster { set: vec![given.clone()], ..self.clone() };
                     let known = left.set.len();
                     left.set.retain(|given| alone(given).try_build(draws, era, profile).is_ok());
                     if left.set.len() == known {
@@ -320,7 +320,7 @@ impl Ground {
 
     /// Removes generated client settings until they no longer conflict with the user's: timeouts first, then the rest.
     fn remove_conflicting_settings(&self, mut built: Cluster, era: &Era) -> Result<Cluster, Problem> {
-        let valid = |built: &Cluster| Ready::of(bare(built.clone(), era), "the cluster");
+        let valid = |built: &Cluster| ValidScenario::of(bare(built.clone(), era), "the cluster");
         let is_given = |name: &str| {
             let mut given = self.set.iter().map(|(known, _)| known.as_str());
             given.any(|known| {
@@ -446,6 +446,10 @@ fn update_shape(built: &Cluster, era: &Era, shape: &mut Shape) {
     shape.producers = producers.map(|(name, spec)| (name.clone(), waits(spec))).collect();
 }
 
+/// The former name of [`BaseCluster`].
+#[doc(hidden)]
+pub use BaseCluster as Ground;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -455,7 +459,7 @@ mod tests {
         settings.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
     }
 
-    fn question(era: &str, profile: Profile, ground: Ground) -> Result<Question, Problem> {
+    fn question(era: &str, profile: Profile, ground: BaseCluster) -> Result<Question, Problem> {
         Question::read(era, &[], profile.name(), &[])?.on(ground)
     }
 
@@ -468,7 +472,7 @@ mod tests {
             ("u.retention.ms", "1000"),
         ]);
         for profile in Profile::ALL {
-            let question = question("3.9", profile, Ground { cluster: None, set: set.clone() }).unwrap();
+            let question = question("3.9", profile, BaseCluster { cluster: None, set: set.clone() }).unwrap();
             for seed in 0..25 {
                 let cluster = question.plan(seed).0.scenario.cluster;
                 let is = |settings: &Table<Setting>, name: &str, value: &str| {
@@ -511,7 +515,7 @@ mod tests {
         }"#;
         std::fs::write(&file, text).unwrap();
         let own = Own::read(&file, &Era::parse("3.9").unwrap()).unwrap();
-        let ground = || Ground { cluster: Some(own.clone()), set: Vec::new() };
+        let ground = || BaseCluster { cluster: Some(own.clone()), set: Vec::new() };
         assert!(question("3.9", Profile::Quorum, ground()).is_err(), "it has ZooKeeper");
         for profile in Profile::ALL.into_iter().filter(|profile| *profile != Profile::Quorum) {
             let question = question("3.9", profile, ground()).unwrap();
@@ -528,14 +532,15 @@ mod tests {
             }
         }
         let question =
-            question("3.9", Profile::Elections, Ground { cluster: Some(own), set: Vec::new() }).unwrap();
+            question("3.9", Profile::Elections, BaseCluster { cluster: Some(own), set: Vec::new() }).unwrap();
         assert!(!question.trial(1).fails_by.contains(&crate::explore::trial::NEVER_ENDS));
     }
 
     #[test]
     fn invalid_settings_are_rejected_before_the_search() {
         let refused = |settings: &[(&str, &str)]| {
-            let asked = question("3.9", Profile::Elections, Ground { cluster: None, set: given(settings) });
+            let asked =
+                question("3.9", Profile::Elections, BaseCluster { cluster: None, set: given(settings) });
             asked.unwrap_err().to_string()
         };
         assert!(refused(&[("min.insync.replica", "2")]).contains("did you mean `min.insync.replicas`?"));

@@ -4,7 +4,7 @@
 //! One version of Trial generates the same plans on every machine. The line includes the version and the plan hash. A
 //! version that generates a different plan refuses to run it, and points to the file in `found/`, which still runs.
 
-use super::ground::{Ground, Own};
+use super::ground::{BaseCluster, Own};
 use super::plan::{self, Drawn, Generation};
 use super::profile::Profile;
 use super::trial::{Question, check_properties};
@@ -12,7 +12,7 @@ use crate::scenario::eras::{self, Override};
 use crate::scenario::file::Phases;
 use crate::scenario::given::Given;
 use crate::scenario::problem::{Problem, list, near};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::era::Release;
 use std::fmt;
 use std::path::Path;
@@ -172,8 +172,8 @@ pub fn read(words: &[String]) -> Result<Asked, Problem> {
     let profile = profile.ok_or_else(|| missing("profile"))?;
     let cluster = cluster.map(|file| Own::read(&file, &era)).transpose()?;
     let question =
-        Question { era, rules, profile, properties, ground: Ground::default(), phases: Phases::Drawn };
-    let question = question.on(Ground { cluster, set })?;
+        Question { era, rules, profile, properties, ground: BaseCluster::default(), phases: Phases::Drawn };
+    let question = question.on(BaseCluster { cluster, set })?;
     Ok(Asked { question, seed: seed.ok_or_else(|| missing("seed"))?, version, plan })
 }
 
@@ -185,7 +185,7 @@ impl Asked {
 
     /// Returns the plan, ready to run. If the line has a plan hash, this is the plan with that hash from any generation
     /// of the plan generator. Otherwise it is the plan of the newest generation.
-    pub fn plan_of_its_time(&self) -> (Drawn, Ready) {
+    pub fn plan_of_its_time(&self) -> (Drawn, ValidScenario) {
         let named = self.plan.and_then(|wanted| {
             let phases = |generation| [Phases::Drawn, Phases::Fixed].map(|phases| (generation, phases));
             let mut plans = Generation::ALL.into_iter().flat_map(phases).map(|(generation, phases)| {

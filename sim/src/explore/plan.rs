@@ -17,7 +17,7 @@ use super::bursts::Bursts;
 use super::draw::{Draws, Purpose};
 use super::extras::Plan;
 use super::faults::{About, Faults, PATIENCE};
-use super::ground::Ground;
+use super::ground::BaseCluster;
 use super::profile::{FaultKind, Profile};
 use super::workload::{Planned, workload};
 use super::{controllers, faults, metadata, quorum, settle, transactions};
@@ -43,11 +43,11 @@ pub struct Drawn {
 
 /// Generates the plan of a seed, for an era with the given rule overrides.
 pub fn draw(era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
-    draw_on(&Ground::default(), era, rules, profile, seed)
+    draw_on(&BaseCluster::default(), era, rules, profile, seed)
 }
 
 /// Like [`draw`], but based on the user's cluster or settings.
-pub fn draw_on(ground: &Ground, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
+pub fn draw_on(ground: &BaseCluster, era: &Era, rules: &[Override], profile: Profile, seed: u64) -> Drawn {
     draw_as(ground, era, rules, profile, Generation::NEWEST, seed)
 }
 
@@ -85,7 +85,7 @@ impl Generation {
 }
 
 pub(super) fn draw_as(
-    ground: &Ground,
+    ground: &BaseCluster,
     era: &Era,
     rules: &[Override],
     profile: Profile,

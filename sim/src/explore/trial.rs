@@ -7,7 +7,7 @@
 pub use crate::why::failure::{BUDGET, NEVER_ENDS, UNDECLARED_LOSS};
 
 use super::coverage::{Coverage, Moves};
-use super::ground::Ground;
+use super::ground::BaseCluster;
 use super::line::{self, Line, read_profile};
 use super::plan::{self, Drawn, Generation};
 use super::profile::{FaultKind, Profile};
@@ -19,10 +19,10 @@ use crate::scenario::eras::{self, Override};
 use crate::scenario::file::{Phases, Scenario, Verdict};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Onlooker, RunResult, realise};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::why::case::Case;
 use crate::why::causes::{Attribution, causes};
-use crate::why::only_known::unless_mended;
+use crate::why::only_known::unless_fixed;
 use crate::why::search::Judge;
 use crate::world::World;
 use kafka::era::Era;
@@ -45,7 +45,7 @@ pub struct Question {
     /// The properties whose violation fails a trial. Empty means all properties.
     pub properties: Vec<String>,
     /// The user's cluster and settings, if any.
-    pub ground: Ground,
+    pub ground: BaseCluster,
     /// Whether the seed also shifts timer phases. Replay lines of older versions name plans with fixed phases.
     pub phases: Phases,
 }
@@ -92,7 +92,7 @@ pub struct Failure {
 
 /// Runs a plan, and reruns it with a larger budget if it runs out of events. `begins` is called before each run.
 pub fn realise_to_its_end(
-    ready: &Ready,
+    ready: &ValidScenario,
     seed: u64,
     begins: &mut dyn FnMut(),
     onlooker: &mut dyn FnMut(&World) -> bool,
@@ -101,7 +101,7 @@ pub fn realise_to_its_end(
 }
 
 fn run_with_retry(
-    ready: &Ready,
+    ready: &ValidScenario,
     seed: u64,
     [first, last]: [Budget; 2],
     begins: &mut dyn FnMut(),
@@ -160,14 +160,21 @@ impl Question {
         let original =
             |(rule, value): &(String, String)| (kafka::rules::original_name(rule).to_owned(), value.clone());
         let (rules, properties) = (rules.iter().map(original).collect(), properties.to_vec());
-        Ok(Question { era, rules, profile, properties, ground: Ground::default(), phases: Phases::Drawn })
+        Ok(Question {
+            era,
+            rules,
+            profile,
+            properties,
+            ground: BaseCluster::default(),
+            phases: Phases::Drawn,
+        })
     }
 
     /// Returns this search based on the user's cluster or settings.
     ///
     /// # Errors
     /// If no valid plan can be generated from that cluster and those settings.
-    pub fn on(self, ground: Ground) -> Result<Question, Problem> {
+    pub fn on(self, ground: BaseCluster) -> Result<Question, Problem> {
         ground.check(&self.era, self.profile)?;
         Ok(Question { ground, ..self })
     }
@@ -181,15 +188,15 @@ impl Question {
     }
 
     /// Generates the plan of a seed, ready to run.
-    pub fn plan(&self, seed: u64) -> (Drawn, Ready) {
+    pub fn plan(&self, seed: u64) -> (Drawn, ValidScenario) {
         self.plan_as(Generation::NEWEST, seed)
     }
 
-    pub(super) fn plan_as(&self, generation: Generation, seed: u64) -> (Drawn, Ready) {
+    pub(super) fn plan_as(&self, generation: Generation, seed: u64) -> (Drawn, ValidScenario) {
         let mut drawn = plan::draw_as(&self.ground, &self.era, &self.rules, self.profile, generation, seed);
         drawn.scenario.phases = self.phases;
         let name = format!("{} {} {seed}", self.era, self.profile);
-        let ready = Ready::of(drawn.scenario.clone(), &name);
+        let ready = ValidScenario::of(drawn.scenario.clone(), &name);
         (
             drawn,
             ready.unwrap_or_else(|problem| panic!("a generated plan must be a valid scenario: {problem}")),
@@ -230,7 +237,7 @@ impl Question {
 
     /// Like [`Question::attributed_trial`], but skips the search for causes if later rule changes fix the failure.
     pub fn judged_trial(&self, seed: u64) -> Outcome {
-        self.explained(seed, unless_mended)
+        self.explained(seed, unless_fixed)
     }
 
     fn explained(
@@ -343,7 +350,7 @@ mod tests {
     fn a_search_in_which_nothing_is_written_says_so() {
         let question = Question::read("3.9", &[], "elections", &[]).unwrap();
         let set = vec![("max.message.bytes".to_owned(), "5".to_owned())];
-        let question = question.on(Ground { cluster: None, set }).unwrap();
+        let question = question.on(BaseCluster { cluster: None, set }).unwrap();
         let mut summary = super::super::search::Summary::default();
         for seed in 1..4 {
             summary.take(&question.trial(seed));

@@ -14,7 +14,7 @@ use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{run_watched, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::shrink::{Order, Shrunk, shrink};
 use crate::trace::Zoom;
 use crate::trace::layout::{PAGE, wrapped};
@@ -226,7 +226,7 @@ impl Aftermath {
 
 /// Returns the last lines of the story up to the first violation, or an empty string if the scenario cannot be rerun.
 fn last_moments(scenario: &Scenario, era: &Era) -> String {
-    let Ok(ready) = Ready::of(scenario.clone(), "found") else { return String::new() };
+    let Ok(ready) = ValidScenario::of(scenario.clone(), "found") else { return String::new() };
     let Some(era) = ready.eras.iter().find(|known| known.release == era.release) else {
         return String::new();
     };

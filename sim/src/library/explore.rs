@@ -3,14 +3,14 @@
 use super::aftermath::{Aftermath, Failed, FailedRun, Finding, PanicGuard, failing};
 use super::seeds;
 use crate::explore::found::{name, replay_line, titled};
-use crate::explore::ground::{Ground, Own};
+use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::search::{FIRST_SEED, Summary};
 use crate::explore::trial::{Outcome, Question};
 use crate::processors::Processors;
 use crate::scenario::eras::{self, Override};
 use crate::scenario::given::Given;
 use crate::scenario::problem::Problem;
-use crate::shrink::Crew;
+use crate::shrink::Executor;
 use crate::why::failure::Failure;
 use std::ops::RangeInclusive;
 use std::panic::Location;
@@ -178,7 +178,7 @@ impl ExploreCheck {
         let question = Question::read(era, &self.rules, &self.profile, &self.properties)?;
         let file = self.cluster.as_ref().map(|file| file.display().to_string());
         let cluster = file.map(|file| Own::read(&file, &eras::read(era)?)).transpose()?;
-        question.on(Ground { cluster, set: self.settings.clone() })
+        question.on(BaseCluster { cluster, set: self.settings.clone() })
     }
 
     /// Runs trials in parallel, and passes their outcomes to `take` in seed order until `take` returns false.

@@ -10,7 +10,7 @@ use crate::scenario::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, run, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::Table;
 use crate::trace::layout::harmless;
 use crate::why::failure::Failure;
@@ -114,7 +114,7 @@ impl ScenarioCheck {
         Ok(runs)
     }
 
-    fn each(&self, take: &mut dyn FnMut(&Ready, ScenarioRun) -> bool) -> Result<u64, Problem> {
+    fn each(&self, take: &mut dyn FnMut(&ValidScenario, ScenarioRun) -> bool) -> Result<u64, Problem> {
         let asked = self.era.as_deref().map(eras::read).transpose();
         let asked = asked.map_err(|problem| self.aftermath.bad_input(problem))?;
         let ready = parse::read_with(&self.file, asked.as_ref(), &self.rules, &self.settings)
@@ -151,7 +151,7 @@ impl ScenarioCheck {
         Ok(runs)
     }
 
-    fn differences(&self, ready: &Ready, era: &Era, result: &RunResult) -> Vec<String> {
+    fn differences(&self, ready: &ValidScenario, era: &Era, result: &RunResult) -> Vec<String> {
         let is_own = !self.holds && self.rules.is_empty() && self.settings.is_empty();
         match ready.verdict(era).filter(|_| is_own) {
             Some(verdict) => differences(Some(verdict), result),
@@ -169,7 +169,7 @@ impl ScenarioCheck {
         line
     }
 
-    fn finding(&self, ready: &Ready, one: &ScenarioRun) -> Finding {
+    fn finding(&self, ready: &ValidScenario, one: &ScenarioRun) -> Finding {
         let ScenarioRun { differences, result } = one;
         let (era, seed) = (&result.era, result.seed);
         let demanded = ready.verdict(era).filter(|_| !self.holds);

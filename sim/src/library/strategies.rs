@@ -29,7 +29,7 @@ use crate::scenario::eras::Override;
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{RunResult, first_era, realise, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::write::write;
 use crate::shrink::{cluster, records, steps, waits};
 use crate::world::World;
@@ -109,7 +109,7 @@ impl Plan {
     /// # Errors
     /// If the scenario is not valid.
     pub fn of(scenario: Scenario) -> Result<Plan, Problem> {
-        Ready::of(scenario.clone(), "plan")?;
+        ValidScenario::of(scenario.clone(), "plan")?;
         Ok(Plan { scenario })
     }
 
@@ -135,8 +135,8 @@ impl Plan {
         realise(&ready, first_era(&ready), seed_of(&ready, None), false, BUDGET, Some(&mut look)).0
     }
 
-    fn ready(&self) -> Ready {
-        Ready::of(self.scenario.clone(), "plan").expect("a plan is validated when it is created")
+    fn ready(&self) -> ValidScenario {
+        ValidScenario::of(self.scenario.clone(), "plan").expect("a plan is validated when it is created")
     }
 }
 

@@ -20,13 +20,13 @@ pub const GRAMMAR: u32 = 1;
 /// The contents of a results file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Book {
+pub struct ResultsFile {
     /// The version of the file format.
     pub grammar: u32,
     /// The version of Trial that last wrote the file.
     pub version: String,
     /// The counts of each category and release, in order.
-    pub rungs: Vec<Rung>,
+    pub rungs: Vec<ReleaseResults>,
     /// The results for the bugs planted in Trial's own rules.
     pub planted: Vec<Mutation>,
 }
@@ -34,7 +34,7 @@ pub struct Book {
 /// The counts of one release in one category.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Rung {
+pub struct ReleaseResults {
     /// The Kafka release.
     pub era: String,
     /// The category of bugs.
@@ -121,17 +121,17 @@ pub struct Catch {
     pub fails_by: Vec<String>,
 }
 
-impl Default for Book {
-    fn default() -> Book {
+impl Default for ResultsFile {
+    fn default() -> ResultsFile {
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        Book { grammar: GRAMMAR, version, rungs: Vec::new(), planted: Vec::new() }
+        ResultsFile { grammar: GRAMMAR, version, rungs: Vec::new(), planted: Vec::new() }
     }
 }
 
-impl Rung {
+impl ReleaseResults {
     /// Creates empty counts for a release.
-    pub fn new(wing: Wing, release: Release, fingerprint: &str) -> Rung {
-        Rung {
+    pub fn new(wing: Wing, release: Release, fingerprint: &str) -> ReleaseResults {
+        ReleaseResults {
             era: release.to_string(),
             wing,
             fingerprint: fingerprint.to_owned(),
@@ -162,36 +162,41 @@ impl Rung {
     }
 }
 
-impl Book {
+impl ResultsFile {
     /// Returns the counts of a release in a category.
-    pub fn rung(&self, wing: Wing, release: Release) -> Option<&Rung> {
+    pub fn rung(&self, wing: Wing, release: Release) -> Option<&ReleaseResults> {
         let name = release.to_string();
         self.rungs.iter().find(|rung| rung.wing == wing && rung.era == name)
     }
 
     /// Returns the counts of all releases in a category.
-    pub fn of_wing(&self, wing: Wing) -> impl Iterator<Item = &Rung> {
+    pub fn of_wing(&self, wing: Wing) -> impl Iterator<Item = &ReleaseResults> {
         self.rungs.iter().filter(move |rung| rung.wing == wing)
     }
 
     /// Returns the counts of a release for adding trials, and whether they were stale. Missing counts are created, and
     /// stale counts are reset.
-    pub fn continued(&mut self, wing: Wing, release: Release, fingerprint: &str) -> (&mut Rung, bool) {
+    pub fn continued(
+        &mut self,
+        wing: Wing,
+        release: Release,
+        fingerprint: &str,
+    ) -> (&mut ReleaseResults, bool) {
         let name = release.to_string();
         let place = match self.rungs.iter().position(|rung| rung.wing == wing && rung.era == name) {
             Some(place) => place,
             None => {
                 let after = |name: &str| RELEASES.iter().position(|release| release.to_string() == name);
-                let is_later = |rung: &Rung| (rung.wing, after(&rung.era)) > (wing, after(&name));
+                let is_later = |rung: &ReleaseResults| (rung.wing, after(&rung.era)) > (wing, after(&name));
                 let place = self.rungs.iter().position(is_later).unwrap_or(self.rungs.len());
-                self.rungs.insert(place, Rung::new(wing, release, fingerprint));
+                self.rungs.insert(place, ReleaseResults::new(wing, release, fingerprint));
                 place
             }
         };
         let rung = &mut self.rungs[place];
         let was_stale = rung.fingerprint != fingerprint;
         if was_stale {
-            *rung = Rung::new(wing, release, fingerprint);
+            *rung = ReleaseResults::new(wing, release, fingerprint);
         }
         (rung, was_stale)
     }
@@ -200,16 +205,16 @@ impl Book {
     ///
     /// # Panics
     /// If the built-in file is invalid. A test checks that it is valid.
-    pub fn carried() -> Book {
+    pub fn carried() -> ResultsFile {
         let text = builtin::text(Path::new(builtin::MUSEUM)).expect("the results file is built in");
-        Book::parse(text).unwrap_or_else(|what| panic!("{}: {what}", builtin::MUSEUM))
+        ResultsFile::parse(text).unwrap_or_else(|what| panic!("{}: {what}", builtin::MUSEUM))
     }
 
     /// Reads a results file.
     ///
     /// # Errors
     /// If the file cannot be read, or is not a results file of this format version.
-    pub fn read(path: &Path) -> Result<Book, Problem> {
+    pub fn read(path: &Path) -> Result<ResultsFile, Problem> {
         let place = path.display();
         let text = std::fs::read_to_string(path).map_err(|error| match error.kind() {
             ErrorKind::NotFound => Problem::new(format!("{place} cannot be read: there is no such file"))
@@ -225,7 +230,7 @@ impl Book {
             _ => Problem::new(format!("{place} cannot be read: {error}"))
                 .help("`--file FILE` selects another file"),
         })?;
-        Book::parse(&text).map_err(|what| {
+        ResultsFile::parse(&text).map_err(|what| {
             Problem::new(format!("{place} is not a results file of `trial museum`: {what}"))
                 .help("move the file away; `trial museum --trials N` then creates a new one")
         })
@@ -235,7 +240,7 @@ impl Book {
     ///
     /// # Errors
     /// A description of why the text is not a valid results file.
-    pub fn parse(text: &str) -> Result<Book, String> {
+    pub fn parse(text: &str) -> Result<ResultsFile, String> {
         #[derive(Deserialize)]
         struct Head {
             grammar: u32,
@@ -247,7 +252,7 @@ impl Book {
                 head.grammar
             ));
         }
-        let book: Book = serde_json::from_str(text).map_err(|error| not_read(&error))?;
+        let book: ResultsFile = serde_json::from_str(text).map_err(|error| not_read(&error))?;
         for rung in &book.rungs {
             kafka::era::Era::parse(&rung.era).map_err(|unknown| unknown.to_string())?;
             let profiles = rung.wing.profiles().len();
@@ -268,7 +273,17 @@ impl Book {
             self.grammar, self.version
         );
         for (index, rung) in self.rungs.iter().enumerate() {
-            let Rung { era, wing, fingerprint, trials, failing, unattributed, named, micros, found } = rung;
+            let ReleaseResults {
+                era,
+                wing,
+                fingerprint,
+                trials,
+                failing,
+                unattributed,
+                named,
+                micros,
+                found,
+            } = rung;
             let wing = if is_default(wing) { String::new() } else { format!(" \"wing\": {},", json(wing)) };
             let apart = if index > 0 { "," } else { "" };
             text += &format!(
@@ -313,13 +328,21 @@ fn lines<T: Serialize>(all: &[T], indent: usize) -> String {
     format!("[\n{}\n{:2$}]", all.join(",\n"), "", indent - 2)
 }
 
+/// The former name of [`ResultsFile`].
+#[doc(hidden)]
+pub use ResultsFile as Book;
+
+/// The former name of [`ReleaseResults`].
+#[doc(hidden)]
+pub use ReleaseResults as Rung;
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_results_file_round_trips() {
-        let mut book = Book::default();
+        let mut book = ResultsFile::default();
         for release in [RELEASES[9], RELEASES[3]] {
             let (rung, was_stale) = book.continued(Wing::Replication, release, "0123");
             assert!(!was_stale);
@@ -335,27 +358,27 @@ mod tests {
             trials: 3,
             found: Some(Catch { line: "l".to_owned(), fails_by: vec!["p".to_owned()] }),
         });
-        assert_eq!(Book::parse(&book.text()), Ok(book.clone()), "{}", book.text());
+        assert_eq!(ResultsFile::parse(&book.text()), Ok(book.clone()), "{}", book.text());
         assert!(book.rungs[0].era < book.rungs[1].era);
         assert_eq!(book.rungs[0].found[0].cause, "a=b");
         let (rung, was_stale) = book.continued(Wing::Replication, RELEASES[3], "4567");
         assert!(was_stale && rung.trials == 0);
         book.continued(Wing::Clients, RELEASES[3], "4567").0.trials = 5;
-        assert_eq!(Book::parse(&book.text()), Ok(book.clone()), "{}", book.text());
+        assert_eq!(ResultsFile::parse(&book.text()), Ok(book.clone()), "{}", book.text());
         assert_eq!(book.rung(Wing::Clients, RELEASES[3]).map(|rung| rung.trials), Some(5));
         assert_eq!(book.of_wing(Wing::Replication).count(), 2);
     }
 
     #[test]
     fn an_invalid_results_file_is_rejected() {
-        let good = Book::default().text();
+        let good = ResultsFile::default().text();
         for (bad, said) in [
             (String::new(), "it ends too early"),
             (good[..good.len() / 2].to_owned(), "it ends too early, in line "),
             (good.replace("\"grammar\": 1", "\"grammar\": 2"), "(`grammar`) is 2"),
             (good.replace("planted", "plated"), "unknown field `plated`"),
         ] {
-            let problem = Book::parse(&bad).unwrap_err();
+            let problem = ResultsFile::parse(&bad).unwrap_err();
             assert!(problem.contains(said), "{problem}");
         }
     }

@@ -4,7 +4,7 @@
 //! from the rule, the description and steps from the scenario, and the releases from the rule's ranges. A test checks
 //! that the rule decides the scenario's result, and that no scenario is missing from the list.
 
-use super::book::Book;
+use super::book::ResultsFile;
 use super::wing::Wing;
 use crate::builtin;
 use crate::scenario::file::Scenario;
@@ -23,14 +23,14 @@ pub struct Flaw {
     /// The scenario that shows the bug: its path below `scenarios/`, without `.json`.
     pub scenario: &'static str,
     /// The change that fixes the bug.
-    pub mended_by: Mender,
+    pub mended_by: FixedBy,
     /// Why random trials do not find the bug, and what would have to change. Empty if they find it.
     pub unfound: &'static str,
 }
 
 /// The change that fixes a bug.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum Mender {
+pub enum FixedBy {
     /// The name of a rule, and the value that fixes the bug.
     Rule(&'static str, &'static str),
     /// The name of a known flaw: no rule of the bug's category fixes it.
@@ -46,7 +46,7 @@ macro_rules! flaw {
     };
 }
 
-use Mender::{Never, Rule};
+use FixedBy::{Never, Rule};
 
 /// All bugs of the catalogue, in the order of the course.
 pub const FLAWS: &[Flaw] = &[
@@ -66,7 +66,7 @@ pub const FLAWS: &[Flaw] = &[
         Rule("position-validation", "end-offset"),
         "Only one plan in five allows unclean leader election. The election must happen between two \
              fetches of a consumer, and the new leader's log must grow past the consumer's position \
-             before the second fetch. More plans would have to allow unclean election."
+             before the second fetch."
     ),
     flaw!(
         "consumer/read-replica-unreachable",
@@ -84,7 +84,7 @@ pub const FLAWS: &[Flaw] = &[
         Rule("stale-epoch-answer", "dropped"),
         "An OffsetsForLeaderEpoch response must be in flight while leadership moves away and back, \
              on a connection that another partition keeps open, and must arrive before the follower \
-             sends a new request. More plans would need two partitions on the same brokers."
+             sends a new request."
     ),
     flaw!("log/recovery-skips-epoch-zero", Rule("recovered-epochs", "newer")),
     flaw!("isr/admitted-below-epoch-start", Rule("isr-admission", "at-epoch-start")),
@@ -110,7 +110,7 @@ pub const FLAWS: &[Flaw] = &[
         Never("missed-deletion"),
         "The controller's znode must be deleted in the milliseconds between the notification of a \
              new controller and the other brokers setting their watches again, and a leader must fail \
-             afterwards. More plans would have to make ZooKeeper slow for all brokers."
+             afterwards."
     ),
     flaw!("failover/late-shutdown-request", Rule("broker-epoch", "exact")),
     flaw!("failover/broker-bounce", Rule("broker-bounce", "detected")),
@@ -264,7 +264,7 @@ impl Flaw {
 
     /// Like [`Flaw::releases`], but prefers a release in which trials found the bug. If several release lines have the
     /// fix, the bug may be indistinguishable from another bug in the newest line.
-    pub fn seen_in(&self, book: &Book) -> (Release, Option<Release>) {
+    pub fn seen_in(&self, book: &ResultsFile) -> (Release, Option<Release>) {
         let is_seen =
             |with: Release| book.rung(self.wing(), with).is_some_and(|rung| rung.find(&self.key()).is_some());
         let fix_boundaries = self.fix_boundaries();
@@ -296,6 +296,10 @@ pub fn key_of(cause: &Cause) -> String {
         Cause::Known(name) => (*name).to_owned(),
     }
 }
+
+/// The former name of [`FixedBy`].
+#[doc(hidden)]
+pub use FixedBy as Mender;
 
 #[cfg(test)]
 mod tests {

@@ -1,6 +1,6 @@
 //! Formats the results of the bug catalogue as text, Markdown or JSON: tables of bugs, releases and planted bugs.
 
-use super::book::{Book, Found, Rung};
+use super::book::{Found, ReleaseResults, ResultsFile};
 use super::flaws::{FLAWS, Flaw};
 use super::planted::mutations;
 use super::wing::Wing;
@@ -35,7 +35,7 @@ impl Search {
 
 /// Returns the profile that finds a cause fastest, or `None` if none found it. Profiles are compared by their median,
 /// then by how many base seeds found the cause, then by the slowest base seed. The first profile wins a tie.
-pub fn search(rung: &Rung, found: &Found) -> Option<Search> {
+pub fn search(rung: &ReleaseResults, found: &Found) -> Option<Search> {
     let of_profile = |profile: usize| {
         let mut trials = found.first[profile];
         trials.sort_by_key(|first| first.unwrap_or(u64::MAX));
@@ -55,7 +55,7 @@ pub fn search(rung: &Rung, found: &Found) -> Option<Search> {
 /// The results of the bug catalogue, with the list of stale counts.
 pub struct Museum<'a> {
     /// The contents of the results file.
-    pub book: &'a Book,
+    pub book: &'a ResultsFile,
     /// Releases whose counts are stale.
     pub stale: BTreeSet<(Wing, Release)>,
 }
@@ -65,7 +65,7 @@ struct Row<'a> {
     flaw: &'a Flaw,
     with: Release,
     without: Option<Release>,
-    rung: Option<&'a Rung>,
+    rung: Option<&'a ReleaseResults>,
     found: Option<&'a Found>,
     search: Option<Search>,
     /// The total and the unattributed number of trials in the next counted release without the bug.
@@ -206,7 +206,7 @@ impl Museum<'_> {
     /// Returns a summary line for each category that has counts.
     fn totals(&self) -> Vec<String> {
         let of_wing = |wing: Wing| {
-            let sum = |of: fn(&Rung) -> u64| self.book.of_wing(wing).map(of).sum::<u64>();
+            let sum = |of: fn(&ReleaseResults) -> u64| self.book.of_wing(wing).map(of).sum::<u64>();
             let (trials, unattributed) = (sum(|rung| rung.trials), sum(|rung| rung.unattributed));
             let least = self.book.of_wing(wing).map(|rung| rung.trials).min()?;
             let on = match self.book.of_wing(wing).count() {
@@ -317,11 +317,11 @@ fn markdown(rows: &[Vec<String>]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::museum::book::Rung;
+    use crate::museum::book::ReleaseResults;
 
     #[test]
     fn the_fastest_profile_has_the_lowest_median() {
-        let mut rung = Rung::new(Wing::Replication, kafka::era::RELEASES[0], "f");
+        let mut rung = ReleaseResults::new(Wing::Replication, kafka::era::RELEASES[0], "f");
         rung.trials = 100 * round(Wing::Replication);
         rung.micros = vec![90_000, 1, 1, 1];
         assert_eq!(search(&rung, rung.clone().find_mut("a")), None);

@@ -4,10 +4,10 @@
 //! `t / 36` of that pair, and its seed counts up from the base seed. A release's trial count therefore identifies
 //! exactly which trials were run, even if the search was interrupted and resumed.
 
-use super::book::{Rung, Unattributed};
+use super::book::{ReleaseResults, Unattributed};
 use super::flaws::key_of;
 use super::wing::Wing;
-use crate::explore::ground::Ground;
+use crate::explore::ground::BaseCluster;
 use crate::explore::line::read;
 use crate::explore::profile::Profile;
 use crate::explore::trial::{Outcome, Question};
@@ -71,7 +71,7 @@ pub fn question(release: Release, profile: Profile) -> Question {
         rules: Vec::new(),
         profile,
         properties: Vec::new(),
-        ground: Ground::default(),
+        ground: BaseCluster::default(),
         phases,
     }
 }
@@ -83,7 +83,7 @@ pub fn trial(wing: Wing, release: Release, trial: u64) -> Outcome {
 }
 
 /// Adds the outcome of a release's next trial to the counts. `micros` is the trial's processor time.
-pub fn take(rung: &mut Rung, outcome: &Outcome, micros: u64) {
+pub fn take(rung: &mut ReleaseResults, outcome: &Outcome, micros: u64) {
     let place = Place::of(rung.wing, rung.trials);
     assert_eq!(place.seed(), outcome.seed, "trials must be counted in order");
     rung.trials += 1;
@@ -103,7 +103,7 @@ pub fn take(rung: &mut Rung, outcome: &Outcome, micros: u64) {
 
 /// Reruns the stored unattributed trials of a release. A newer version of Trial may know their cause, or may not report
 /// them as failures.
-pub fn try_again(rung: &mut Rung, release: Release) {
+pub fn try_again(rung: &mut ReleaseResults, release: Release) {
     for known in std::mem::take(&mut rung.named) {
         let words: Vec<String> = known.line.split(' ').map(str::to_owned).collect();
         let place = read(&words).ok();
@@ -126,7 +126,7 @@ pub fn try_again(rung: &mut Rung, release: Release) {
 }
 
 /// Counts a failing trial for each of its causes.
-fn enter_causes(rung: &mut Rung, place: Place, attribution: &Attribution) {
+fn enter_causes(rung: &mut ReleaseResults, place: Place, attribution: &Attribution) {
     for cause in attribution.causes() {
         let explains = |names: &Explained| names.causes.contains(cause);
         let explained = attribution

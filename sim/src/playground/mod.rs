@@ -22,9 +22,9 @@ use crate::scenario::problem::Problem;
 use crate::scenario::report;
 use crate::scenario::run::{RunResult, first_era, run, run_kept};
 use crate::scenario::source::Source;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::Zoom;
-use crate::view::{Picture, page, trace};
+use crate::view::{ViewModel, page, trace};
 use kafka::config::{ConfigKind, Definition, has_an_effect};
 use kafka::era::Era;
 use kafka::rules::Rules;
@@ -141,12 +141,12 @@ fn dispatch(question: Question, tell: Tell<'_>) -> Result<Value, Problem> {
 
 /// Runs a scenario, and returns its result, story and trace. The world is dropped on return to save the browser's
 /// memory.
-fn run_with_trace(ready: &Ready, seed: u64) -> Result<Value, Problem> {
+fn run_with_trace(ready: &ValidScenario, seed: u64) -> Result<Value, Problem> {
     let result = run_kept(ready, first_era(ready), seed, None)?;
     Ok(json!({
         "came": came(ready, &result),
         "story": report::story(ready, &result, Zoom::Story, false),
-        "trace": trace::trace(&Picture::of_run(ready, &result)),
+        "trace": trace::trace(&ViewModel::of_run(ready, &result)),
     }))
 }
 
@@ -180,12 +180,12 @@ fn about() -> Value {
 
 fn matrix() -> Result<Value, Problem> {
     let read = |(name, text): (&str, &str)| read_text(Source::of(name, text), None, &[], &[]);
-    let all: Vec<Ready> = builtin::scenarios().map(read).collect::<Result<_, _>>()?;
+    let all: Vec<ValidScenario> = builtin::scenarios().map(read).collect::<Result<_, _>>()?;
     Ok(matrix_json(&demanded(&all, "")))
 }
 
 /// Returns the result of a run as in `trial run --format json`, with a text summary added.
-fn came(ready: &Ready, result: &RunResult) -> Value {
+fn came(ready: &ValidScenario, result: &RunResult) -> Value {
     let wanted = ready.verdict(&result.era).filter(|_| !ready.is_changed);
     let mut came = report::json(ready, result, wanted);
     came["in_words"] = report::in_full(result).into();

@@ -2,7 +2,7 @@
 
 use super::{Subject, Tell};
 use crate::explore::found::titled;
-use crate::explore::ground::{Ground, Own};
+use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::report::{failing, failing_json};
 use crate::explore::trial::Question;
 use crate::scenario::parse::parse;
@@ -25,7 +25,7 @@ pub fn explore(
     let era = first_era(&subject.read()?).release;
     let question = Question::read(&era.to_string(), &subject.overrides()?, profile, &[])?;
     let cluster = Own::of(parse(subject.source())?, &subject.name, &question.era)?;
-    let question = question.on(Ground { cluster: Some(cluster), set: subject.given()? })?;
+    let question = question.on(BaseCluster { cluster: Some(cluster), set: subject.given()? })?;
     let Question { era, profile, ground, .. } = &question;
     let notes = ground.notes(era, *profile);
     if !tell(&json!({ "era": era.to_string(), "profile": profile.name(), "notes": notes })) {

@@ -7,7 +7,7 @@ use crate::scenario::parse::{read_text, to_run};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::seed_of;
 use crate::scenario::source::Source;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::view::beside::side_by_side;
 use kafka::era::Era;
 use serde::Deserialize;
@@ -38,7 +38,7 @@ impl Subject {
     ///
     /// # Errors
     /// The first problem in the scenario or the options.
-    pub fn read(&self) -> Result<Ready, Problem> {
+    pub fn read(&self) -> Result<ValidScenario, Problem> {
         read_text(self.source(), self.asked()?.as_ref(), &self.overrides()?, &self.given()?)
     }
 
@@ -46,7 +46,7 @@ impl Subject {
     ///
     /// # Errors
     /// The first problem in the scenario or the options.
-    pub fn side_by_side(&self) -> Result<(Ready, Option<Ready>), Problem> {
+    pub fn side_by_side(&self) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
         let beside = Some(self.beside.trim()).filter(|beside| !beside.is_empty());
         let parsed = to_run(self.source())?;
         side_by_side(parsed, self.asked()?.as_ref(), &self.overrides()?, &self.given()?, beside)
@@ -87,7 +87,7 @@ impl Subject {
     ///
     /// # Errors
     /// If the selected seed is not a number.
-    pub fn seed_of(&self, ready: &Ready) -> Result<u64, Problem> {
+    pub fn seed_of(&self, ready: &ValidScenario) -> Result<u64, Problem> {
         let asked = (!self.seed.is_empty()).then(|| read_seed(&self.seed)).transpose()?;
         Ok(seed_of(ready, asked))
     }

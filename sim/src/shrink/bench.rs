@@ -14,12 +14,12 @@
 //! 5. it still fails for every seed in [`Bench::seeds`], in the last passes with the same verdict, so that the plan
 //!    does not become less reproducible.
 
-use super::{Crew, Progress};
+use super::{Executor, Progress};
 use crate::scenario::file::{Scenario, Verdict};
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Fork, Going, Gone, Keep, go};
 use crate::scenario::step::Step;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::why::case::{Case, era_of};
 use crate::why::change::{Change, later};
 use crate::why::cure::Reason;
@@ -83,7 +83,7 @@ struct Current {
 
 /// A validated plan, and forks from its run.
 struct ForkedRun {
-    ready: Ready,
+    ready: ValidScenario,
     forks: Vec<Fork>,
 }
 
@@ -93,7 +93,7 @@ const AT_ONCE: usize = 16;
 /// The maximum number of forks that are kept from a run with the fix.
 const MOST_FORKS: usize = 64;
 
-impl<'a, C: Crew> Bench<'a, C> {
+impl<'a, C: Executor> Bench<'a, C> {
     /// Prepares to shrink a failing case.
     ///
     /// # Errors
@@ -191,7 +191,7 @@ impl<'a, C: Crew> Bench<'a, C> {
     }
 
     /// Returns the validated form of the current plan.
-    pub fn ready(&self) -> &Ready {
+    pub fn ready(&self) -> &ValidScenario {
         &self.held.unfixed.ready
     }
 

@@ -5,7 +5,7 @@
 //! and for no fewer seeds. The condition that fails for the most seeds is chosen, and among equals the most readable
 //! one.
 
-use super::Crew;
+use super::Executor;
 use super::bench::Bench;
 use super::waits::best;
 use crate::scenario::condition::{
@@ -21,7 +21,7 @@ use kafka::broker::view::Role as ReplicaRole;
 use kafka::ids::TopicPartition;
 
 /// Tries to replace every timed wait of the plan with a condition.
-pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
         match &bench.plan().steps[index] {
@@ -100,7 +100,7 @@ fn less(condition: &Condition) -> Vec<Condition> {
     }
 }
 
-fn wait<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
+fn wait<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
     let (Some(before), Some(after)) = (before, after) else { return };
     let era = era_of(bench.ready());
@@ -134,7 +134,7 @@ fn counts(condition: &Condition) -> bool {
 }
 
 /// Tries to replace a wait for a number of records with a wait for the acknowledgement of one record.
-fn acknowledged<C: Crew>(bench: &mut Bench<'_, C>, index: usize) {
+fn acknowledged<C: Executor>(bench: &mut Bench<'_, C>, index: usize) {
     let [before, after] = [index, index + 1].map(|step| bench.forks().iter().find(|fork| fork.step == step));
     let (Some(before), Some(after)) = (before, after) else { return };
     let era = era_of(bench.ready());

@@ -4,7 +4,7 @@
 //! A scenario's verdicts should show the effect of the rule that the failure depends on. Otherwise they would also show
 //! changes of defaults: an unconfigured producer has `acks=1` up to 2.8 and `acks=all` from 3.0 on.
 
-use super::Crew;
+use super::Executor;
 use super::tell::outcomes;
 use crate::scenario::eras::can_run;
 use crate::scenario::file::Scenario;
@@ -21,7 +21,7 @@ struct Default {
 
 /// Returns the scenario with the defaults that affect a verdict set explicitly. Its result in the failing release is
 /// unchanged.
-pub fn written_down<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
+pub fn written_down<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Scenario {
     let mut chosen = changing(scenario, failing);
     let all: Vec<Release> = can_run().collect();
     let verdicts = |chosen: &[Default], among: &[Release]| outcomes(&with(scenario, chosen), among, crew);

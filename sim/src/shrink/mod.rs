@@ -27,7 +27,7 @@ pub mod tell;
 pub mod waits;
 
 pub use crate::scenario::edit;
-pub use crate::why::crew::{Alone, Crew};
+pub use crate::why::crew::{Alone, Executor};
 
 use crate::scenario::file::Scenario;
 use crate::scenario::problem::Problem;
@@ -176,7 +176,7 @@ fn names(result: &RunResult) -> Vec<&'static str> {
 ///
 /// # Errors
 /// If the case does not fail, or does not have the requested failure.
-pub fn shrink<C: Crew>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
+pub fn shrink<C: Executor>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
     let Order { case, failure, most_tries, go_on } = order;
     let (failure, reason, events) = diagnose(&case, failure.as_ref())?;
     let mut bench = Bench::new(case, failure, reason, events, crew, most_tries, go_on)?;
@@ -188,3 +188,7 @@ pub fn shrink<C: Crew>(order: Order<'_>, crew: &C) -> Result<Shrunk, Problem> {
     bench.say("all releases and other seeds");
     Ok(tell::tell(bench))
 }
+
+/// The former name of [`Executor`].
+#[doc(hidden)]
+pub use Executor as Crew;

@@ -4,14 +4,14 @@
 //! that one seed. Then conditions make it fail for more seeds, and those seeds are preserved.
 
 use super::bench::Bench;
-use super::{Crew, cluster, conditions, records, roles, steps, waits};
+use super::{Executor, cluster, conditions, records, roles, steps, waits};
 use crate::scenario::file::Scenario;
 
 /// The number of seeds used to measure how reliably a plan fails.
 pub const ROBUST: u64 = 20;
 
 /// Runs all passes of the shrinker.
-pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     bench.seeds = failing(bench);
     let is_robust = bench.seeds.len() as u64 == ROBUST;
     if !is_robust {
@@ -43,7 +43,7 @@ pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
 
 /// Removes steps, cluster parts and records, but keeps what makes the failure reproducible: settings, holds and wait
 /// durations.
-fn fewer<C: Crew>(bench: &mut Bench<'_, C>) {
+fn fewer<C: Executor>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
         each(bench, "records", records::fewer);
@@ -51,7 +51,7 @@ fn fewer<C: Crew>(bench: &mut Bench<'_, C>) {
 }
 
 /// Runs the passes that only make a plan smaller, until none of them changes it.
-fn smaller<C: Crew>(bench: &mut Bench<'_, C>) {
+fn smaller<C: Executor>(bench: &mut Bench<'_, C>) {
     to_a_fixpoint(bench, |bench| {
         big_pieces(bench);
         each(bench, "replicas", cluster::fewer_replicas);
@@ -65,7 +65,7 @@ fn smaller<C: Crew>(bench: &mut Bench<'_, C>) {
     });
 }
 
-fn big_pieces<C: Crew>(bench: &mut Bench<'_, C>) {
+fn big_pieces<C: Executor>(bench: &mut Bench<'_, C>) {
     steps::drop_chunks(bench);
     each(bench, "clients", cluster::fewer_clients);
     each(bench, "topics", cluster::fewer_topics);
@@ -74,7 +74,7 @@ fn big_pieces<C: Crew>(bench: &mut Bench<'_, C>) {
 }
 
 /// Repeats `passes` until they leave the plan unchanged or shrinking is stopped.
-fn to_a_fixpoint<'b, C: Crew>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Bench<'b, C>)) {
+fn to_a_fixpoint<'b, C: Executor>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Bench<'b, C>)) {
     loop {
         let before = bench.plan().clone();
         passes(bench);
@@ -85,12 +85,12 @@ fn to_a_fixpoint<'b, C: Crew>(bench: &mut Bench<'b, C>, passes: impl Fn(&mut Ben
 }
 
 /// Switches to seed 0 and no random tie-breaks if the plan still fails, so that the failure does not depend on chance.
-fn remove_randomness<C: Crew>(bench: &mut Bench<'_, C>) {
+fn remove_randomness<C: Executor>(bench: &mut Bench<'_, C>) {
     each(bench, "seed", cluster::calmer);
 }
 
 /// Returns the seeds below [`ROBUST`] for which the current plan fails.
-pub fn failing<C: Crew>(bench: &mut Bench<'_, C>) -> Vec<u64> {
+pub fn failing<C: Executor>(bench: &mut Bench<'_, C>) -> Vec<u64> {
     let (case, held) = (bench.case(), &*bench);
     let verdict = held.verdict();
     let all = bench.crew.all(ROBUST as usize, &|seed| held.fails_from(&case, seed as u64, verdict));
@@ -99,7 +99,7 @@ pub fn failing<C: Crew>(bench: &mut Bench<'_, C>) -> Vec<u64> {
 }
 
 /// Adopts the first accepted candidate and generates new candidates from it, until none is accepted.
-pub fn each<C: Crew>(
+pub fn each<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,
     candidates: impl Fn(&Scenario) -> Vec<Scenario>,

@@ -1,6 +1,6 @@
 //! Shrinker pass that replaces node names with roles: a broker that is killed because it leads becomes "the leader".
 
-use super::Crew;
+use super::Executor;
 use super::bench::Bench;
 use super::waits::best;
 use crate::scenario::file::Scenario;
@@ -10,7 +10,7 @@ use crate::scenario::step::Step;
 use crate::scenario::words::Role;
 
 /// Tries to replace the node name with a role in every step that acts on a node.
-pub fn all<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn all<C: Executor>(bench: &mut Bench<'_, C>) {
     for index in 0..bench.plan().steps.len() {
         let mut step = bench.plan().steps[index].clone();
         let Some(role) = role_of(&mut step) else { continue };

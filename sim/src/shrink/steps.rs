@@ -1,14 +1,14 @@
 //! Shrinker passes for steps: drop the steps after the failure, chunks of steps (ddmin) and single steps, also inside
 //! triggers, and simplify the rest.
 
-use super::Crew;
+use super::Executor;
 use super::bench::Bench;
 use crate::scenario::file::Scenario;
 use crate::scenario::step::{Messages, RunUntil, Step, SurvivesWord, When};
 
 /// Drops the steps after the failure: finds the shortest prefix that still fails, by bisection. Each try starts from a
 /// fork, so it runs only the remaining part.
-pub fn cut_the_end<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn cut_the_end<C: Executor>(bench: &mut Bench<'_, C>) {
     let (mut fails, mut holds) = (bench.plan().steps.len(), 0);
     while holds + 1 < fails && !bench.stopped {
         let middle = holds + (fails - holds) / 2;
@@ -25,7 +25,7 @@ fn prefix(plan: &Scenario, length: usize) -> Scenario {
 }
 
 /// Drops chunks of steps, starting with halves of the plan.
-pub fn drop_chunks<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn drop_chunks<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut size = bench.plan().steps.len() / 2;
     while size > 0 && !bench.stopped {
         let mut from = 0;

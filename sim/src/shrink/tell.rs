@@ -11,7 +11,7 @@
 
 use super::bench::Bench;
 use super::defaults::written_down;
-use super::{Crew, FEW_SEEDS, SEEDS, Shrunk};
+use super::{Executor, FEW_SEEDS, SEEDS, Shrunk};
 use crate::checkers::PROPERTIES;
 use crate::scenario::compare::differences;
 use crate::scenario::edit::renamed;
@@ -21,7 +21,7 @@ use crate::scenario::parse::parse;
 use crate::scenario::run::run;
 use crate::scenario::source::Source;
 use crate::scenario::step::{Sentence, Step};
-use crate::scenario::validate::{Ready, validate};
+use crate::scenario::validate::{ValidScenario, validate};
 use crate::scenario::words::Table;
 use crate::scenario::write::write;
 use crate::why::case::Case;
@@ -32,7 +32,7 @@ use crate::why::slice::{Part, Slice, slice};
 use kafka::era::{Era, Release};
 
 /// Turns the shrinker's final plan into a complete scenario.
-pub fn tell<C: Crew>(bench: Bench<'_, C>) -> Shrunk {
+pub fn tell<C: Executor>(bench: Bench<'_, C>) -> Shrunk {
     let case = bench.case();
     let release = case.release;
     let mut scenario = with_short_record_names(&case.plan);
@@ -196,7 +196,7 @@ fn name_of(release: Release) -> String {
 }
 
 /// Writes the scenario as a file would hold it, parses it again, and validates it for one release.
-fn ready(scenario: &Scenario, release: Release) -> Option<Ready> {
+fn ready(scenario: &Scenario, release: Release) -> Option<ValidScenario> {
     let mut scenario = scenario.clone();
     if scenario.verdicts.0.is_empty() || scenario.verdicts.0.len() == 1 {
         scenario.verdicts = Table(vec![(name_of(release), Verdict::default())]);
@@ -215,14 +215,18 @@ fn verdict(scenario: &Scenario, release: Release, seed: u64) -> Option<Verdict> 
 }
 
 /// Returns the verdict of the scenario in each of `releases`.
-pub(super) fn outcomes<C: Crew>(scenario: &Scenario, releases: &[Release], crew: &C) -> Vec<Option<Verdict>> {
+pub(super) fn outcomes<C: Executor>(
+    scenario: &Scenario,
+    releases: &[Release],
+    crew: &C,
+) -> Vec<Option<Verdict>> {
     let seed = scenario.seed.unwrap_or(0);
     crew.all(releases.len(), &|index| verdict(scenario, releases[index], seed))
 }
 
 /// Returns the verdicts to list: those of the failing release, the newest release, and both sides of every change of
 /// verdict.
-fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
+fn verdicts<C: Executor>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(String, Verdict)> {
     let all: Vec<Release> = can_run().collect();
     let outcomes = outcomes(scenario, &all, crew);
     let known: Vec<(Release, Verdict)> =
@@ -242,7 +246,7 @@ fn verdicts<C: Crew>(scenario: &Scenario, failing: Release, crew: &C) -> Vec<(St
 
 /// Returns the number of seeds for which the failing release has its verdict. Removes the verdicts of other releases
 /// that hold for fewer seeds.
-fn count_reproducing_seeds<C: Crew>(
+fn count_reproducing_seeds<C: Executor>(
     scenario: &mut Scenario,
     failing: Release,
     of_seeds: u64,

@@ -1,6 +1,6 @@
 //! Shrinker passes for waits: merge, shorten and round them, or lengthen them if the plan then fails for more seeds.
 
-use super::Crew;
+use super::Executor;
 use super::bench::Bench;
 use super::reduce::{ROBUST, failing};
 use crate::scenario::file::Scenario;
@@ -40,7 +40,7 @@ pub fn give_up_on(plan: &mut Scenario, original: &Scenario, unmet: &BTreeSet<Str
 
 /// Replaces each wait whose condition is not met with the fix by a `run_for` of at least the time it took. A release
 /// that has the fix could not run the original wait.
-pub fn not_met<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn not_met<C: Executor>(bench: &mut Bench<'_, C>) {
     let path = Path::default().key("steps");
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped {
@@ -94,7 +94,7 @@ pub fn shorter(plan: &Scenario) -> Vec<Scenario> {
 }
 
 /// Lengthens waits if the plan then fails for more seeds.
-pub fn longer<C: Crew>(bench: &mut Bench<'_, C>) {
+pub fn longer<C: Executor>(bench: &mut Bench<'_, C>) {
     let mut index = 0;
     while index < bench.plan().steps.len() && !bench.stopped && (bench.seeds.len() as u64) < ROBUST {
         if let Step::RunFor(own) = bench.plan().steps[index] {
@@ -116,7 +116,7 @@ pub fn longer<C: Crew>(bench: &mut Bench<'_, C>) {
 
 /// Adopts the candidate that fails for the most seeds, if it fails for at least as many as the current plan (more, with
 /// `only_more`). Returns whether a candidate was adopted.
-pub fn best<C: Crew>(
+pub fn best<C: Executor>(
     bench: &mut Bench<'_, C>,
     pass: &'static str,
     candidates: &[Scenario],

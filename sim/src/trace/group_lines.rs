@@ -11,7 +11,7 @@ use kafka::consumer::application::Doing;
 use kafka::consumer::member::Member;
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::consumer::protocol;
-use kafka::consumer::work::Portion;
+use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
 use kafka::error::KafkaError;
 use kafka::group::rebalance::Reason;
@@ -91,10 +91,10 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
 
 /// Returns the line for records that an application has processed. The story zoom shows only records that were
 /// processed before.
-pub(super) fn worked(portion: &Portion, scene: &Scene<'_>) -> (Zoom, String) {
+pub(super) fn worked(portion: &RecordRange, scene: &Scene<'_>) -> (Zoom, String) {
     let again = scene.names.done_again();
     if again.is_empty() {
-        let Portion { partition, from, to } = portion;
+        let RecordRange { partition, from, to } = portion;
         return (Zoom::Messages, format!("has processed {partition} up to offset {}, from {from}", to.0 - 1));
     }
     let names = match again {

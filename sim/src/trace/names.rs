@@ -6,7 +6,7 @@
 
 use crate::checkers::ledger::{Ledger, Outcome};
 use crate::record_name;
-use kafka::consumer::work::Portion;
+use kafka::consumer::work::RecordRange;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
 use kafka::log::partition_log::BatchInfo;
@@ -66,8 +66,8 @@ impl Names {
     }
 
     /// Records that an application in `group` has processed the records of `portion`.
-    pub fn on_work(&mut self, group: &Arc<str>, portion: &Portion) {
-        let Portion { partition, from, to } = *portion;
+    pub fn on_work(&mut self, group: &Arc<str>, portion: &RecordRange) {
+        let RecordRange { partition, from, to } = *portion;
         self.done_again.clear();
         let before =
             self.batches.range((partition, Offset::ZERO, 0)..=(partition, from, u32::MAX)).next_back();

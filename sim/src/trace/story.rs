@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
 /// The inputs for printing a story.
-pub struct Telling<'a> {
+pub struct StoryInput<'a> {
     /// The scenario's title.
     pub title: &'a str,
     /// The scenario's description.
@@ -65,7 +65,7 @@ const MOST_TABLES: usize = 8;
 const LONG_WAIT: Micros = Micros(1_000_000);
 
 /// Formats a story as text.
-pub fn tell(telling: &Telling<'_>) -> String {
+pub fn tell(telling: &StoryInput<'_>) -> String {
     let paint = Paint { color: telling.color };
     let mut out = String::new();
     let shown = Shown::of(telling);
@@ -158,7 +158,7 @@ struct Shown {
 impl Shown {
     /// Selects the tables to print. From each group of consecutive tables it takes those with named records and, if
     /// there are any, also those with unnamed records.
-    fn of(telling: &Telling<'_>) -> Shown {
+    fn of(telling: &StoryInput<'_>) -> Shown {
         let many = telling.nodes.control_plane().partitions().len() > 1;
         // Lines that are not printed at this zoom level do not separate consecutive tables.
         let entries = telling.recorder.entries().iter().enumerate().filter(|(_, entry)| match entry {
@@ -224,18 +224,18 @@ fn headings(steps: &[&str], paint: &Paint, out: &mut String) {
 
 /// Returns whether the story asks the reader a question. The description is then printed last, so that it does not
 /// reveal the answer.
-fn asks(telling: &Telling<'_>) -> bool {
+fn asks(telling: &StoryInput<'_>) -> bool {
     let entries = telling.recorder.entries().iter();
     entries.into_iter().any(|entry| matches!(entry, Entry::Words { voice: Voice::Asks, .. }))
 }
 
-fn about(telling: &Telling<'_>, out: &mut String) {
+fn about(telling: &StoryInput<'_>, out: &mut String) {
     for part in telling.about.iter().flat_map(|line| balanced(line, width())) {
         let _ = writeln!(out, "  {part}");
     }
 }
 
-fn heading(telling: &Telling<'_>, shown: &Shown, paint: &Paint, out: &mut String) {
+fn heading(telling: &StoryInput<'_>, shown: &Shown, paint: &Paint, out: &mut String) {
     for part in wrapped(telling.title, width()) {
         let _ = writeln!(out, "{}", paint.bold(&part));
     }
@@ -287,7 +287,7 @@ fn heading(telling: &Telling<'_>, shown: &Shown, paint: &Paint, out: &mut String
 }
 
 /// Returns the legend for the marks that occur in the printed tables.
-fn marks(telling: &Telling<'_>, shown: &Shown) -> Vec<&'static str> {
+fn marks(telling: &StoryInput<'_>, shown: &Shown) -> Vec<&'static str> {
     let entries = telling.recorder.entries();
     let cells = shown.tables.iter().flat_map(|place| match &entries[*place] {
         Entry::Table { rows, .. } => rows.iter().flat_map(|row| row[3].split_whitespace()).collect(),
@@ -370,3 +370,7 @@ fn violated(at: Time, property: &str, report: &[String], columns: &Columns, pain
         }
     }
 }
+
+/// The former name of [`StoryInput`].
+#[doc(hidden)]
+pub use StoryInput as Telling;

@@ -12,7 +12,7 @@ use crate::scenario::find::{Story, what_is_read};
 use crate::scenario::parse;
 use crate::scenario::report;
 use crate::scenario::run::{Budget, first_era, run_regardless_within, seed_of};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::era::{Era, Release};
 use kafka::fixes::Fix;
 use kafka::rules::Rules;
@@ -48,14 +48,19 @@ const MOST_EVENTS: u64 = 300_000;
 impl RunSummary {
     /// Runs a story in `release`, with the values that `rules` have in `old`. Returns `None` if the run does not
     /// finish, or if the story overrides rules itself and so does not represent the release.
-    fn of(ready: &Ready, release: Release, rules: &[&'static str], old: Release) -> Option<RunSummary> {
+    fn of(
+        ready: &ValidScenario,
+        release: Release,
+        rules: &[&'static str],
+        old: Release,
+    ) -> Option<RunSummary> {
         RunSummary::within(MOST_EVENTS, ready, release, rules, old)
     }
 
     /// Like `of`, with a limit of `events` events.
     fn within(
         events: u64,
-        ready: &Ready,
+        ready: &ValidScenario,
         release: Release,
         rules: &[&'static str],
         old: Release,
@@ -103,7 +108,7 @@ const WAIT_UNIT: Micros = Micros(5_000_000);
 
 /// A story that ends differently in the two releases, with both results.
 struct DifferingStory {
-    ready: [Ready; 2],
+    ready: [ValidScenario; 2],
     came: [RunSummary; 2],
 }
 
@@ -128,7 +133,7 @@ pub(crate) struct Effect {
 
 /// Returns the effect of an upgrade on a scenario that was validated for both releases and takes about `events` events.
 /// Returns `None` if the result for clients is the same.
-pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&Ready; 2], events: u64) -> Option<Effect> {
+pub(crate) fn effect(upgrade: &Upgrade, [old, new]: [&ValidScenario; 2], events: u64) -> Option<Effect> {
     let events = MOST_EVENTS + 4 * events;
     let damage = |ready, release, rules: &[&'static str], other| {
         Some(RunSummary::within(events, ready, release, rules, other)?.damage)

@@ -5,7 +5,7 @@ use crate::scenario::given::{self, Given};
 use crate::scenario::parse::Parsed;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::first_era;
-use crate::scenario::validate::{Ready, validate_with};
+use crate::scenario::validate::{ValidScenario, validate_with};
 use kafka::era::Era;
 
 /// Validates a scenario for the requested run, and for the second run that `beside` describes: `2.8.1`, or
@@ -19,7 +19,7 @@ pub fn side_by_side(
     overrides: &[Override],
     set: &[Given],
     beside: Option<&str>,
-) -> Result<(Ready, Option<Ready>), Problem> {
+) -> Result<(ValidScenario, Option<ValidScenario>), Problem> {
     let first = validate_with(parsed.clone(), asked, overrides, set)?;
     let second = beside.map(|beside| match given::read(beside) {
         // The value in `beside` replaces a `--set` value of the same setting.

@@ -1,6 +1,6 @@
 //! Renders a run as a Mermaid sequence diagram: the story, and the messages that caused its events.
 
-use super::{Kind, Picture};
+use super::{Kind, ViewModel};
 use crate::moments::{Fate, Message};
 use crate::trace::layout::harmless;
 use crate::world::EventId;
@@ -26,8 +26,8 @@ pub(crate) fn size_warning(diagram: &str) -> Option<String> {
 }
 
 /// Renders a run as a Mermaid sequence diagram.
-pub fn mermaid(picture: &Picture<'_>) -> String {
-    let Picture { head, world, moments, story, .. } = picture;
+pub fn mermaid(picture: &ViewModel<'_>) -> String {
+    let ViewModel { head, world, moments, story, .. } = picture;
     let facts: BTreeSet<EventId> =
         story.iter().filter(|told| told.node.is_some()).map(|told| told.event).collect();
     let mut arrows: BTreeMap<EventId, Vec<&Message>> = BTreeMap::new();

@@ -1,6 +1,6 @@
 //! Renders a finished run as a self-contained HTML page, or as data for other programs.
 //!
-//! 1. A [`Picture`] is the view model: the timeline that the world recorded, the story, and the result.
+//! 1. A [`ViewModel`] is the view model: the timeline that the world recorded, the story, and the result.
 //! 2. [`trace`] writes the view model as JSON, in the format of `docs/trace.md`. [`page`] combines that JSON with the
 //!    files of `sim/page/` into one page.
 //! 3. [`perfetto`] and [`mermaid`] write the view model for those tools.
@@ -22,7 +22,7 @@ use crate::recording::compare::Played;
 use crate::recording::file::Recording;
 use crate::scenario::report::{in_full, is_broken, judged};
 use crate::scenario::run::RunResult;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::audit_lines;
 use crate::trace::recorder::Recorder;
 use crate::why::failure::Failure;
@@ -78,7 +78,7 @@ pub struct Causes {
 }
 
 /// The view model of a run: everything that the output formats show.
-pub struct Picture<'a> {
+pub struct ViewModel<'a> {
     /// The page header.
     pub head: Head,
     /// The world at the end of the run.
@@ -93,12 +93,12 @@ pub struct Picture<'a> {
     pub causes: Vec<Causes>,
 }
 
-impl<'a> Picture<'a> {
+impl<'a> ViewModel<'a> {
     /// Builds the view model of a scenario run.
     ///
     /// # Panics
     /// If the run did not record its timeline (`World::keep_moments`).
-    pub fn of_run(ready: &Ready, result: &'a RunResult) -> Picture<'a> {
+    pub fn of_run(ready: &ValidScenario, result: &'a RunResult) -> ViewModel<'a> {
         let moments = kept(&result.world);
         let (story, places) =
             story::told(&result.world.recorder, &result.world.nodes, moments, &result.violations);
@@ -136,14 +136,14 @@ impl<'a> Picture<'a> {
             places: led_to(result, &failure, &chain).iter().filter_map(|told| places[told.entry]).collect(),
         });
         let causes = causes.filter(|causes| !causes.places.is_empty()).collect();
-        Picture { head, world: &result.world, moments, story, end: Some(end), causes }
+        ViewModel { head, world: &result.world, moments, story, end: Some(end), causes }
     }
 
     /// Builds the view model of a real cluster's recording, as replayed in the simulator.
     ///
     /// # Panics
     /// If the replay did not record its timeline (`World::keep_moments`).
-    pub fn of_recording(recording: &Recording, played: &'a Played) -> Picture<'a> {
+    pub fn of_recording(recording: &Recording, played: &'a Played) -> ViewModel<'a> {
         let moments = kept(&played.world);
         let violations: &[Violation] = &[];
         let (story, _) = story::told(&played.world.recorder, &played.world.nodes, moments, violations);
@@ -155,7 +155,7 @@ impl<'a> Picture<'a> {
             rules: decided(&played.world.recorder, &[]),
             ..Head::default()
         };
-        Picture { head, world: &played.world, moments, story, end: None, causes: Vec::new() }
+        ViewModel { head, world: &played.world, moments, story, end: None, causes: Vec::new() }
     }
 }
 
@@ -168,3 +168,7 @@ fn decided(recorder: &Recorder, named: &[(String, String)]) -> Vec<(String, Stri
     let decided = recorder.decided().iter().map(|one| (one.rule.to_owned(), one.value.to_owned()));
     decided.filter(|(rule, _)| named.iter().all(|(name, _)| name != rule)).collect()
 }
+
+/// The former name of [`ViewModel`].
+#[doc(hidden)]
+pub use ViewModel as Picture;

@@ -4,7 +4,7 @@
 //! messages. Flow arrows connect each message to its arrival. Metrics are counters. Idle messages, such as empty
 //! fetches, are left out.
 
-use super::{Kind, Picture};
+use super::{Kind, ViewModel};
 use crate::moments::{Fate, Part, Series, is_own};
 use crate::world::EventId;
 use crate::world::nodes::Status;
@@ -21,8 +21,8 @@ const MESSAGES: usize = 2;
 const REPLICAS: usize = 3;
 
 /// Converts a run to a Perfetto trace.
-pub fn perfetto(picture: &Picture<'_>) -> Value {
-    let Picture { head, world, moments, story, .. } = picture;
+pub fn perfetto(picture: &ViewModel<'_>) -> Value {
+    let ViewModel { head, world, moments, story, .. } = picture;
     let at = |event: EventId| moments.time(event).0;
     let end = world.now();
     let mut events = Vec::new();

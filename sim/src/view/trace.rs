@@ -2,7 +2,7 @@
 //!
 //! All state is stored as lists of changes: `[event, new value]`. Events are numbered from the start of the story.
 
-use super::{Causes, Head, Picture, Told};
+use super::{Causes, Head, Told, ViewModel};
 use crate::metrics::Value as Metric;
 use crate::moments::{Agreed, Cell, Fate, Message, Part, Replica, Series, is_own};
 use crate::trace::json::time;
@@ -20,8 +20,8 @@ const HELD: u8 = 2;
 const LOST: u8 = 4;
 
 /// Converts a run to a JSON trace.
-pub fn trace(picture: &Picture<'_>) -> Value {
-    let Picture { head, world, moments, story, end, causes } = picture;
+pub fn trace(picture: &ViewModel<'_>) -> Value {
+    let ViewModel { head, world, moments, story, end, causes } = picture;
     let first = moments.first.0;
     let event = |event: EventId| event.0.saturating_sub(first);
     let mut before = moments.events[0].0;
@@ -96,7 +96,7 @@ pub fn trace(picture: &Picture<'_>) -> Value {
     })
 }
 
-fn head(head: &Head, picture: &Picture<'_>) -> Value {
+fn head(head: &Head, picture: &ViewModel<'_>) -> Value {
     json!({
         "trial": env!("CARGO_PKG_VERSION"),
         "file": head.file,
@@ -113,7 +113,7 @@ fn head(head: &Head, picture: &Picture<'_>) -> Value {
 }
 
 /// Lists the injected faults. In a recording every operation uses a new client, so a client's exit is not a fault.
-fn faults(picture: &Picture<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
+fn faults(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64) -> Vec<Value> {
     let own = picture.moments.done.iter().filter(|done| done.event > picture.moments.first);
     let own = own.filter(|done| picture.end.is_some() || !is_client(picture.world, done.node));
     own.map(|done| {
@@ -163,7 +163,7 @@ fn node(slot: &NodeSlot, lives: &Series<Status>, event: impl Fn(EventId) -> u64)
 }
 
 /// Lists the scenario's partitions, without those of Kafka's internal topics.
-fn partitions(picture: &Picture<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
+fn partitions(picture: &ViewModel<'_>, event: impl Fn(EventId) -> u64 + Copy) -> Vec<Value> {
     let places = |nodes: &[NodeId]| nodes.iter().map(|node| node.0).collect::<Vec<_>>();
     let agreed = |agreed: &Option<Agreed>| match agreed {
         Some(Agreed { leader, epoch, isr, assigned }) => json!({

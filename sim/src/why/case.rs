@@ -13,7 +13,7 @@ use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Going, Gone, Keep, Onlooker, go};
 use crate::scenario::source::{Positions, Source};
 use crate::scenario::step::{Kind, Step};
-use crate::scenario::validate::{Ready, validate};
+use crate::scenario::validate::{ValidScenario, validate};
 use crate::scenario::words::Table;
 use kafka::era::{Era, Release};
 use std::sync::Arc;
@@ -71,7 +71,7 @@ impl Case {
     ///
     /// # Errors
     /// If the plan is not valid with the case's release and rule overrides.
-    pub fn ready(&self) -> Result<Ready, Problem> {
+    pub fn ready(&self) -> Result<ValidScenario, Problem> {
         let source = Source::of("plan", "");
         let positions = Arc::new(Positions::of(""));
         let parsed = Parsed { scenario: Arc::new(self.plan.clone()), source, positions };
@@ -136,7 +136,7 @@ impl Case {
 }
 
 /// Returns the era for which a case was validated.
-pub fn era_of(ready: &Ready) -> &Era {
+pub fn era_of(ready: &ValidScenario) -> &Era {
     ready.asked.as_ref().expect("a case is validated with its era")
 }
 

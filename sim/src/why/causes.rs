@@ -9,7 +9,7 @@
 //! The result is a pure function of the trial: no state is kept from one trial to the next.
 
 use super::case::Case;
-use super::cure::{Cause, Cure};
+use super::cure::{Cause, FixingChanges};
 use super::failure::BUDGET;
 use super::failure::strongest_first;
 use super::scope::Scope;
@@ -104,7 +104,7 @@ pub fn causes(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Attri
 fn consequences(
     case: &Case,
     strongest: &str,
-    cure: &Cure,
+    cure: &FixingChanges,
     gone: Vec<&'static str>,
 ) -> (Vec<&'static str>, Vec<&'static str>) {
     let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();

@@ -6,7 +6,7 @@
 //! in the probability shows where the outcome was decided.
 
 use super::case::{Case, era_of};
-use super::crew::Crew;
+use super::crew::Executor;
 use super::failure::Failure;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{Budget, Fork, Going, Keep, go};
@@ -38,7 +38,7 @@ impl Chance {
 ///
 /// # Errors
 /// If the case is invalid.
-pub fn chances<C: Crew>(
+pub fn chances<C: Executor>(
     case: &Case,
     failure: &Failure,
     budget: Budget,

@@ -17,7 +17,7 @@
 
 use super::case::Case;
 use super::change::has_quorum;
-use super::cure::Cure;
+use super::cure::FixingChanges;
 use super::search::Search;
 use crate::scenario::run::{Fork, Going, Keep};
 use crate::scenario::words::Span;
@@ -119,7 +119,7 @@ impl Search<'_> {
     }
 
     /// Tests a fix that makes the failing run pass. `all_fixes` returns the case with every known fix applied.
-    pub(super) fn test(&self, cure: &Cure, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
+    pub(super) fn test(&self, cure: &FixingChanges, all_fixes: &dyn Fn() -> Option<Case>) -> Option<Support> {
         let evidence: Vec<_> = cure.known.iter().map(|known| self.evidence(known)).collect::<Option<_>>()?;
         let fixed = cure.given_to(self.base)?;
         let common = self.common_schedule(&fixed);

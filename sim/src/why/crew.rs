@@ -1,7 +1,7 @@
 //! Executors for candidate runs: sequential or parallel, with identical results.
 
 /// An executor that runs jobs sequentially or in parallel. The results do not depend on which.
-pub trait Crew: Sync {
+pub trait Executor: Sync {
     /// Returns the index and result of the lowest-numbered of `count` jobs that returns `Some`.
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)>;
     /// Returns the results of all `count` jobs, in order.
@@ -11,7 +11,7 @@ pub trait Crew: Sync {
 /// An executor that runs jobs sequentially on the calling thread.
 pub struct Alone;
 
-impl Crew for Alone {
+impl Executor for Alone {
     fn first<T: Send>(&self, count: usize, job: &(dyn Fn(usize) -> Option<T> + Sync)) -> Option<(usize, T)> {
         (0..count).find_map(|index| Some((index, job(index)?)))
     }
@@ -20,3 +20,7 @@ impl Crew for Alone {
         (0..count).map(job).collect()
     }
 }
+
+/// The former name of [`Executor`].
+#[doc(hidden)]
+pub use Executor as Crew;

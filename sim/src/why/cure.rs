@@ -60,7 +60,7 @@ impl fmt::Display for Cause {
 
 /// The changes that prevent the failure of a case.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct Cure {
+pub struct FixingChanges {
     /// The rules that take their values from a later release.
     pub rules: Vec<Change>,
     /// The known flaws that are prevented.
@@ -70,15 +70,15 @@ pub struct Cure {
     pub release: Option<Release>,
 }
 
-impl Cure {
+impl FixingChanges {
     /// Returns a fix that changes only `rule`.
-    pub fn rule(rule: &Change) -> Cure {
-        Cure { rules: vec![rule.clone()], ..Cure::default() }
+    pub fn rule(rule: &Change) -> FixingChanges {
+        FixingChanges { rules: vec![rule.clone()], ..FixingChanges::default() }
     }
 
     /// Returns a fix that changes all of `rules`.
-    pub fn rules(rules: &[Change]) -> Cure {
-        Cure { rules: rules.to_vec(), ..Cure::default() }
+    pub fn rules(rules: &[Change]) -> FixingChanges {
+        FixingChanges { rules: rules.to_vec(), ..FixingChanges::default() }
     }
 
     /// Returns the case with this fix applied, or `None` if the case contains nothing that one of the known flaws
@@ -107,9 +107,9 @@ impl Cure {
     }
 }
 
-impl fmt::Display for Cure {
+impl fmt::Display for FixingChanges {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Cure { rules, known, release } = self;
+        let FixingChanges { rules, known, release } = self;
         let mut parts: Vec<String> = rules.iter().map(Change::to_string).collect();
         if let (Some(release), true) = (release, rules.is_empty()) {
             parts.push(format!("a change in {release} that is not a rule"));
@@ -129,14 +129,14 @@ impl fmt::Display for Cure {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Reason {
     /// This fix prevents the failure.
-    MendedBy(Cure),
+    MendedBy(FixingChanges),
     /// No cause was found. The text says what removed the last copy of the record, if the failure is about one.
     Unattributed(Option<Arc<str>>),
 }
 
 impl Reason {
     /// Returns the fix, if one was found.
-    pub fn cure(&self) -> Option<&Cure> {
+    pub fn cure(&self) -> Option<&FixingChanges> {
         match self {
             Reason::MendedBy(cure) => Some(cure),
             Reason::Unattributed(_) => None,
@@ -146,7 +146,7 @@ impl Reason {
     /// Returns the rule change if the fix consists of exactly one rule.
     pub fn one_rule(&self) -> Option<&Change> {
         match self.cure() {
-            Some(Cure { rules, known, release: None }) if known.is_empty() => match &rules[..] {
+            Some(FixingChanges { rules, known, release: None }) if known.is_empty() => match &rules[..] {
                 [change] => Some(change),
                 _ => None,
             },
@@ -175,3 +175,7 @@ impl fmt::Display for Reason {
         }
     }
 }
+
+/// The former name of [`FixingChanges`].
+#[doc(hidden)]
+pub use FixingChanges as Cure;

@@ -6,7 +6,7 @@
 
 use super::case::Case;
 use crate::checkers::Violation;
-use crate::checkers::ghost::{Declared, Drop, Ghost};
+use crate::checkers::ghost::{CommittedLog, Declared, Drop};
 use crate::checkers::properties::KEPT_POSITION;
 use crate::scenario::cluster::JournalWord;
 use crate::scenario::run::{Budget, Going};
@@ -113,7 +113,7 @@ impl Run<'_> {
 
 fn committed_record_lost(world: &World, violation: Option<&Violation>, until: Time) -> Option<String> {
     let missing = violation.filter(|violation| OF_A_MISSING_RECORD.contains(&violation.property));
-    let is_evidence = |ghost: &Ghost, drop: &Drop| {
+    let is_evidence = |ghost: &CommittedLog, drop: &Drop| {
         let batch = drop.batch;
         let was_committed = ghost.committed_at(batch.base_offset).is_some_and(|kept| kept.batch == batch)
             || ghost.lost.iter().any(|(lost, _)| lost.batch == batch);

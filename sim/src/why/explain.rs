@@ -1,7 +1,7 @@
 //! The cause of a failure in sentences, for `trial why`, shrunk files and `trial eras --list`.
 
 use super::change::Change;
-use super::cure::{Cure, Reason};
+use super::cure::{FixingChanges, Reason};
 use super::failure::Failure;
 use super::known::{End, Known};
 
@@ -50,7 +50,7 @@ pub(crate) fn sentences(failure: &Failure, reason: &Reason, here: &str) -> Vec<S
     }
 }
 
-fn of_cure(cure: &Cure, here: &str) -> Vec<String> {
+fn of_cure(cure: &FixingChanges, here: &str) -> Vec<String> {
     let mut all = Vec::new();
     for change in &cure.rules {
         let Change { rule, from, to, source, since } = change;

@@ -20,12 +20,18 @@ impl Attribution {
 
 /// Returns the causes of a trial whose failures are named in `fails_by`, to distinguish known flaws from other causes.
 /// Returns `None` without searching if the rules of the newest release fix the trial.
-pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
+pub fn unless_fixed(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
     let changes = later(case);
     if !changes.is_empty() && holds(&case.with(&overrides(&up_to_date(case, &changes))), fails_by, judge) {
         return None;
     }
     Some(causes(case, fails_by, judge))
+}
+
+/// The former name of `unless_fixed`.
+#[deprecated(note = "renamed to `unless_fixed`")]
+pub fn unless_mended(case: &Case, fails_by: &[&'static str], judge: Judge<'_>) -> Option<Attribution> {
+    unless_fixed(case, fails_by, judge)
 }
 
 /// Returns whether a case runs to its end without any of the failures in `fails_by`.

@@ -6,7 +6,7 @@
 
 use super::case::Case;
 use super::change::{Change, later};
-use super::crew::Crew;
+use super::crew::Executor;
 use super::failure::Failure;
 use crate::scenario::edit::without;
 use crate::scenario::run::Budget;
@@ -34,7 +34,7 @@ pub struct Spared {
 }
 
 /// Reruns the case once with each rule value of a later release.
-pub fn rules<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
+pub fn rules<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Ruled> {
     let changes = later(case);
     let breaks =
         crew.all(changes.len(), &|index| case.with(&[changes[index].as_override()]).fails(failure, budget));
@@ -42,7 +42,7 @@ pub fn rules<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) 
 }
 
 /// Reruns the case once without each step, except for steps that let time pass.
-pub fn steps<C: Crew>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
+pub fn steps<C: Executor>(case: &Case, failure: &Failure, budget: Budget, crew: &C) -> Vec<Spared> {
     let all: Vec<(usize, &Step)> = case.plan.steps.iter().enumerate().collect();
     let left_out: Vec<&(usize, &Step)> = all.iter().filter(|(_, step)| step.kind() != Kind::Time).collect();
     let breaks = crew.all(left_out.len(), &|place| {

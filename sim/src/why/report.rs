@@ -4,7 +4,7 @@ use super::case::Case;
 use super::chances::{Chance, jump};
 use super::change::Change;
 use super::confirm::Support;
-use super::cure::{Cure, Reason};
+use super::cure::{FixingChanges, Reason};
 use super::explain::sentences;
 use super::failure::Failure;
 use super::otherwise::{Ruled, Spared};
@@ -300,7 +300,7 @@ pub(crate) fn supported_data(why: &Why, support: Option<&Support>) -> Value {
         rules.collect::<Vec<_>>()
     };
     let reason = match &why.reason {
-        Reason::MendedBy(Cure { rules: changes, known, release }) => {
+        Reason::MendedBy(FixingChanges { rules: changes, known, release }) => {
             let known: Vec<&str> = known.iter().map(|known| known.name).collect();
             let mut reason = json!({ "rules": rules(changes) });
             if !known.is_empty() {

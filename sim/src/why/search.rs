@@ -13,7 +13,7 @@
 use super::case::Case;
 use super::change::{Change, has_quorum, later, rungs, up_to_date};
 use super::confirm::{Schedule, Support, Variation};
-use super::cure::Cure;
+use super::cure::FixingChanges;
 use super::evidence::Evidence;
 use super::failure::NEVER_ENDS;
 use super::known::{KNOWN, Known};
@@ -66,7 +66,7 @@ pub struct Search<'a> {
     /// Whether the failure recurs without any fix, for each change of timing that was tried.
     pub(super) recurrences: RefCell<BTreeMap<Variation, bool>>,
     /// The fixes that were tested, with their results.
-    tested: RefCell<Vec<(Cure, Option<Support>)>>,
+    tested: RefCell<Vec<(FixingChanges, Option<Support>)>>,
 }
 
 impl<'a> Search<'a> {
@@ -165,12 +165,12 @@ impl<'a> Search<'a> {
     }
 
     /// Returns whether the failing run passes with a fix.
-    fn holds(&self, cure: &Cure) -> bool {
+    fn holds(&self, cure: &FixingChanges) -> bool {
         cure.given_to(self.base).is_some_and(|case| self.is_gone(&case))
     }
 
     /// Returns whether a fix prevents the failure for the original seed and for the other seeds that have it.
-    fn holds_from_other_seeds(&self, cure: &Cure) -> bool {
+    fn holds_from_other_seeds(&self, cure: &FixingChanges) -> bool {
         let Some(case) = cure.given_to(self.base) else { return false };
         self.is_gone(&case) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.from_seed(*seed)))
     }
@@ -186,7 +186,7 @@ impl<'a> Search<'a> {
 
     /// Tests a fix that makes the failing run pass. Returns the evidence that it removes the cause, or `None` if the
     /// test fails.
-    pub(crate) fn support(&self, cure: &Cure) -> Option<Support> {
+    pub(crate) fn support(&self, cure: &FixingChanges) -> Option<Support> {
         if let Some((_, support)) = self.tested.borrow().iter().find(|(tested, _)| tested == cure) {
             return support.clone();
         }
@@ -194,7 +194,7 @@ impl<'a> Search<'a> {
             let fixed = cure.given_to(self.base)?;
             let mut rules = up_to_date(&fixed, &later(&fixed));
             rules.retain(|change| Scope::Everything.depends_on(change.subject()));
-            let fixed = Cure::rules(&rules).given_to(&fixed)?;
+            let fixed = FixingChanges::rules(&rules).given_to(&fixed)?;
             Some(KNOWN.iter().fold(fixed, |fixed, known| known.without(&fixed).unwrap_or(fixed)))
         };
         let support = self.test(cure, &all_fixes);
@@ -202,18 +202,18 @@ impl<'a> Search<'a> {
         support
     }
 
-    fn is_confirmed(&self, cure: &Cure) -> bool {
+    fn is_confirmed(&self, cure: &FixingChanges) -> bool {
         self.support(cure).is_some()
     }
 
     /// Returns the fix that removes the cause of the failure, or `None` if no cause was found.
-    pub fn cure(&self) -> Option<Cure> {
+    pub fn cure(&self) -> Option<FixingChanges> {
         let scope = Scope::of(self.left[0]);
         let mut changes = later(self.base);
         changes.retain(|change| scope.depends_on(change.subject()));
         let applies = |known: &&Known| scope.depends_on(known.subject) && known.without(self.base).is_some();
         let known: Vec<&'static Known> = KNOWN.iter().filter(applies).collect();
-        let newest = Cure::rules(&up_to_date(self.base, &changes));
+        let newest = FixingChanges::rules(&up_to_date(self.base, &changes));
         self.by_kip_447(&changes)
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
             .or_else(|| self.by_several_flaws(&changes, newest, known))
@@ -224,17 +224,19 @@ impl<'a> Search<'a> {
         &self,
         scope: Scope,
         changes: &[Change],
-        newest: &Cure,
+        newest: &FixingChanges,
         known: &[&'static Known],
-    ) -> Option<Cure> {
+    ) -> Option<FixingChanges> {
         let one_known = || {
-            let cures = known.iter().map(|known| Cure { known: vec![*known], ..Cure::default() });
+            let cures =
+                known.iter().map(|known| FixingChanges { known: vec![*known], ..FixingChanges::default() });
             cures.filter(|cure| self.holds(cure)).collect::<Vec<_>>()
         };
         let one_rule = |changes: &[Change]| self.alone(changes, &|cure| cure);
         if changes.is_empty() || !self.holds(newest) {
             // A later rule may bring back a failure that an earlier one prevents.
-            let each_rule = || changes.iter().map(Cure::rule).filter(|cure| self.holds(cure)).collect();
+            let each_rule =
+                || changes.iter().map(FixingChanges::rule).filter(|cure| self.holds(cure)).collect();
             return self.best(one_known()).or_else(|| self.best(each_rule()));
         }
         // With KRaft, many rules change the timing of the whole run, so it means little which release is the first to
@@ -255,7 +257,7 @@ impl<'a> Search<'a> {
         let of_first_release = self.turning_point(changes).and_then(|first| {
             let rest = changes.iter().skip_while(|change| *change != first);
             let own: Vec<Change> = rest.take_while(|change| change.since == first.since).cloned().collect();
-            let first = Some(Cure::rule(first)).filter(|cure| self.holds(cure))?;
+            let first = Some(FixingChanges::rule(first)).filter(|cure| self.holds(cure))?;
             self.best([vec![first], one_rule(&own[1..])].concat())
         });
         of_first_release
@@ -264,7 +266,7 @@ impl<'a> Search<'a> {
     }
 
     /// Searches for a fix that needs several rules, none of which is enough alone.
-    fn by_rules(&self, changes: &[Change], newest: &Cure) -> Option<Cure> {
+    fn by_rules(&self, changes: &[Change], newest: &FixingChanges) -> Option<FixingChanges> {
         let several = self.needed(newest.clone())?;
         Some(self.of_an_earlier_release(&several, changes).unwrap_or(several))
     }
@@ -274,11 +276,11 @@ impl<'a> Search<'a> {
     fn by_several_flaws(
         &self,
         changes: &[Change],
-        newest: Cure,
+        newest: FixingChanges,
         mut known: Vec<&'static Known>,
-    ) -> Option<Cure> {
+    ) -> Option<FixingChanges> {
         known.retain(|known| self.evidence(known).is_some());
-        let with_known = |cure: Cure| Cure { known: known.clone(), ..cure };
+        let with_known = |cure: FixingChanges| FixingChanges { known: known.clone(), ..cure };
         let all = with_known(newest);
         if !known.is_empty() && self.holds(&all) {
             let mut cures = self.alone(changes, &with_known).into_iter().take(MOST_TESTED).chain([all]);
@@ -287,10 +289,11 @@ impl<'a> Search<'a> {
             }
         }
         // A rule may need message fields that only a later release has.
-        let releases =
-            rungs(self.base).skip(1).map(|release| Cure { release: Some(release), ..Cure::default() });
+        let releases = rungs(self.base)
+            .skip(1)
+            .map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
         let with_known = releases.clone().filter(|_| !known.is_empty()).map(with_known);
-        let holds = |cure: &Cure| self.holds(cure);
+        let holds = |cure: &FixingChanges| self.holds(cure);
         let mut cures =
             releases.filter(holds).take(MOST_TESTED).chain(with_known.filter(holds).take(MOST_TESTED));
         let cure = cures.find_map(|cure| self.needed(cure))?;
@@ -299,10 +302,10 @@ impl<'a> Search<'a> {
 
     /// Attributes a result that is committed twice to KIP-447, if the failure ends with the release that introduced
     /// that KIP. No rule override prevents the failure by itself, because the fix needs new messages.
-    fn by_kip_447(&self, changes: &[Change]) -> Option<Cure> {
+    fn by_kip_447(&self, changes: &[Change]) -> Option<FixingChanges> {
         let change = changes.iter().find(|change| change.rule == OffsetsOfMembers::NAME);
         let change = change.filter(|_| self.left[0] == "exactly-one-result")?;
-        let cure = |release| Cure { release: Some(release), ..Cure::default() };
+        let cure = |release| FixingChanges { release: Some(release), ..FixingChanges::default() };
         let before = rungs(self.base).take_while(|release| *release != change.since).last()?;
         let fixed = cure(change.since);
         (!self.holds(&cure(before)) && self.holds(&fixed) && self.is_confirmed(&fixed))
@@ -325,10 +328,12 @@ impl<'a> Search<'a> {
 
     /// Returns the changes that each make the failing run pass alone, in release order. `with` adds other fixes to
     /// each. A group of changes with which the run still fails is not searched further.
-    fn alone(&self, changes: &[Change], with: &dyn Fn(Cure) -> Cure) -> Vec<Cure> {
+    fn alone(&self, changes: &[Change], with: &dyn Fn(FixingChanges) -> FixingChanges) -> Vec<FixingChanges> {
         match changes {
             [] => Vec::new(),
-            [change] => Vec::from_iter(Some(with(Cure::rule(change))).filter(|cure| self.holds(cure))),
+            [change] => {
+                Vec::from_iter(Some(with(FixingChanges::rule(change))).filter(|cure| self.holds(cure)))
+            }
             [_, _, _, ..] if !self.holds(&with(together(changes))) => Vec::new(),
             _ => {
                 let (earlier, later) = changes.split_at(changes.len() / 2);
@@ -339,26 +344,27 @@ impl<'a> Search<'a> {
 
     /// Returns the confirmed fix that leaves the run unchanged for longest. Every fix in `cures` makes the failing run
     /// pass.
-    fn best(&self, mut cures: Vec<Cure>) -> Option<Cure> {
+    fn best(&self, mut cures: Vec<FixingChanges>) -> Option<FixingChanges> {
         let unchanged =
-            |cure: &Cure| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+            |cure: &FixingChanges| cure.given_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
         cures.sort_by_cached_key(|cure| Reverse(unchanged(cure)));
         cures.into_iter().find(|cure| self.is_confirmed(cure))
     }
 
     /// Searches for a release that prevents the failure before the last rule of `several` was introduced. That happens
     /// if one of the release's rules needs its messages.
-    fn of_an_earlier_release(&self, several: &Cure, changes: &[Change]) -> Option<Cure> {
+    fn of_an_earlier_release(&self, several: &FixingChanges, changes: &[Change]) -> Option<FixingChanges> {
         let last = several.rules.iter().map(|change| change.since).max()?;
         let earlier = rungs(self.base).skip(1).take_while(|release| *release != last);
-        let mut earlier = earlier.map(|release| Cure { release: Some(release), ..Cure::default() });
+        let mut earlier =
+            earlier.map(|release| FixingChanges { release: Some(release), ..FixingChanges::default() });
         let cure = self
             .with_deciding_rules(earlier.find(|cure| self.holds(cure) && self.is_confirmed(cure))?, changes);
         (!cure.rules.is_empty() && cure.rules.len() < several.rules.len()).then_some(cure)
     }
 
     /// Reduces a fix to the parts that are needed. Returns `None` unless those parts are confirmed together.
-    fn needed(&self, cure: Cure) -> Option<Cure> {
+    fn needed(&self, cure: FixingChanges) -> Option<FixingChanges> {
         if !self.holds(&cure) {
             return None;
         }
@@ -372,14 +378,15 @@ impl<'a> Search<'a> {
 
     /// Adds the deciding rules to a fix that is a whole release: the rules whose old value makes the case fail in that
     /// release too.
-    fn with_deciding_rules(&self, cure: Cure, changes: &[Change]) -> Cure {
+    fn with_deciding_rules(&self, cure: FixingChanges, changes: &[Change]) -> FixingChanges {
         let values = Rules::of(cure.release.expect("the fix is a release")).values();
         let fixed = cure.given_to(self.base).expect("the fix was tested");
         let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
         let decides = |change: &&Change| {
             self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
         };
-        let with_rules = Cure { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
+        let with_rules =
+            FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..cure.clone() };
         // The rules of a release add nothing to it, so both fixes are the same case.
         let support = self.support(&cure);
         self.tested.borrow_mut().push((with_rules.clone(), support));
@@ -388,7 +395,7 @@ impl<'a> Search<'a> {
 }
 
 /// Removes parts of a fix for as long as the rest is enough.
-fn fewest(mut cure: Cure, is_enough: &dyn Fn(&Cure) -> bool) -> Cure {
+fn fewest(mut cure: FixingChanges, is_enough: &dyn Fn(&FixingChanges) -> bool) -> FixingChanges {
     let mut size = cure.rules.len().div_ceil(2).max(1);
     loop {
         let mut from = 0;
@@ -416,11 +423,11 @@ fn fewest(mut cure: Cure, is_enough: &dyn Fn(&Cure) -> bool) -> Cure {
 }
 
 /// Combines changes, given in release order, into one fix. If a rule changes several times, its last value is used.
-fn together(changes: &[Change]) -> Cure {
+fn together(changes: &[Change]) -> FixingChanges {
     let mut rules: Vec<Change> = Vec::new();
     for change in changes {
         rules.retain(|known| known.rule != change.rule);
         rules.push(change.clone());
     }
-    Cure::rules(&rules)
+    FixingChanges::rules(&rules)
 }

@@ -6,6 +6,7 @@
 //!
 //! Documenting both crates takes a minute, so CI asks for the check with `-- --ignored`.
 
+mod renamed;
 mod signature;
 mod surface;
 

@@ -80,6 +80,7 @@ impl Writer<'_> {
     pub fn of_path(self, path: &Value) -> String {
         let defined = items(&self.paths[path["id"].to_string()]["path"]).last();
         let name = defined.map_or_else(|| text(&path["path"]).rsplit("::").next().unwrap_or_default(), text);
+        let name = crate::renamed::recorded_name(name);
         let arguments = match tagged(&path["args"]) {
             ("angle_bracketed", inner) => {
                 let types = items(&inner["args"]).iter().map(|argument| match tagged(argument) {

@@ -23,7 +23,7 @@ mod range;
 mod round_robin;
 mod sticky;
 
-pub use crate::common::{Assignor, CustomAssignor, Deals};
+pub use crate::common::{Assignor, CustomAssignment, CustomAssignor};
 use crate::era::Era;
 use crate::ids::{Topic, TopicPartition};
 #[doc(no_inline)]
@@ -180,11 +180,11 @@ impl CustomAssignor {
         for (member, partitions) in assigned.iter_mut() {
             let subscription = group.subscription(member);
             match &self.deals {
-                Deals::EverythingToEveryone => {
+                CustomAssignment::EverythingToEveryone => {
                     let topics = subscription.topics.iter().copied();
                     partitions.extend(topics.flat_map(|topic| group.partitions(topic)));
                 }
-                Deals::Fixed(fixed) => {
+                CustomAssignment::Fixed(fixed) => {
                     let by_client = || fixed.iter().find(|(name, _)| is_of_client(member, name));
                     let named = match &subscription.instance {
                         Some(instance) => fixed.get_key_value(instance),
@@ -309,6 +309,10 @@ pub fn validate_cooperative(
         false => Err("Assignor supporting the COOPERATIVE protocol violates its requirements".to_owned()),
     }
 }
+
+/// The former name of [`CustomAssignment`].
+#[doc(hidden)]
+pub use CustomAssignment as Deals;
 
 #[cfg(test)]
 mod tests;

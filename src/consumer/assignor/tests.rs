@@ -72,9 +72,9 @@ fn up_to_2_2_sticky_throws_if_a_member_owned_partitions_and_no_member_subscribes
 fn an_application_can_use_a_custom_assignor() {
     let members = [member("one-1f", &["p"], &[]), member("two-2e", &["p"], &[])];
     let custom = |deals| Assignor::Custom(CustomAssignor { name: "own".into(), deals });
-    let everything = custom(Deals::EverythingToEveryone);
+    let everything = custom(CustomAssignment::EverythingToEveryone);
     assert_eq!(assign(&everything, &[("p", 2)], &members), "one-1f: p-0 p-1, two-2e: p-0 p-1");
-    let fixed = custom(Deals::Fixed([("two".into(), vec![p(1), p(0)])].into()));
+    let fixed = custom(CustomAssignment::Fixed([("two".into(), vec![p(1), p(0)])].into()));
     assert_eq!(assign(&fixed, &[("p", 2)], &members), "one-1f: , two-2e: p-1 p-0");
 }
 

@@ -20,7 +20,7 @@ use super::full_clients::ClientResults;
 use super::full_mechanisms::Mechanisms;
 use super::full_quorum::Quorum;
 use super::full_states::States;
-use super::history::{Ghost, Log, Seen};
+use super::history::{CommittedLog, Log, Seen};
 use super::{
     Checks, Context, Finding, Observed, bounds, candidate_completeness, epoch_monotone,
     high_watermark_monotone, leader_completeness, log_matching, min_isr_high_watermark, one_leader_per_epoch,
@@ -165,7 +165,7 @@ impl Full {
     }
 
     /// Checks each replica's transition from its previous state.
-    fn steps(&mut self, ghost: &Ghost, nodes: &Nodes, broken: &mut Broken) {
+    fn steps(&mut self, ghost: &CommittedLog, nodes: &Nodes, broken: &mut Broken) {
         for (node, broker) in nodes.brokers() {
             let Some(view) = nodes.replica(broker, ghost.partition) else { continue };
             let batches = view.log.batches();
@@ -225,7 +225,7 @@ const STATES: [&str; 6] = [
 ];
 
 /// Describes a partition and its replicas for a panic message.
-fn describe(ghost: &Ghost) -> String {
+fn describe(ghost: &CommittedLog) -> String {
     let mut text = format!(
         "\n  {} committed, {} lost, lossy {:?}, excused by {:?}, state {:?}",
         ghost.committed.len(),
@@ -244,7 +244,7 @@ fn describe(ghost: &Ghost) -> String {
 }
 
 /// Panics unless the observed state of a partition equals the real state of the cluster.
-fn assert_matches_cluster(ghost: &Ghost, nodes: &Nodes) {
+fn assert_matches_cluster(ghost: &CommittedLog, nodes: &Nodes) {
     let partition = ghost.partition;
     let state = nodes.control_plane().partition_state(partition).map(|(state, _)| state);
     if let (Some(state), Some(seen)) = (state, &ghost.state) {
@@ -295,7 +295,7 @@ pub(in crate::checkers) fn context_without_event<'a>(
 }
 
 /// Adds the violations that the current logs of one partition show to `broken`.
-fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
+fn broken_now(ghost: &CommittedLog, checks: &Checks, nodes: &Nodes, broken: &mut Broken) {
     let mut findings = Vec::new();
     let context = context_without_event(checks, nodes, &mut findings);
     let alive: Vec<usize> = (0..ghost.replicas.len()).filter(|index| ghost.replicas[*index].alive).collect();
@@ -330,7 +330,7 @@ fn broken_now(ghost: &Ghost, checks: &Checks, nodes: &Nodes, broken: &mut Broken
 }
 
 /// Returns the committed batches that a replica lacks.
-fn lacks<'a>(ghost: &'a Ghost, seen: &'a Seen) -> impl Iterator<Item = BatchInfo> + 'a {
+fn lacks<'a>(ghost: &'a CommittedLog, seen: &'a Seen) -> impl Iterator<Item = BatchInfo> + 'a {
     let mut log = seen.batches.iter().peekable();
     let lacked = move |old: &&BatchInfo| {
         while log.next_if(|batch| batch.base_offset < old.base_offset).is_some() {}
@@ -340,7 +340,7 @@ fn lacks<'a>(ghost: &'a Ghost, seen: &'a Seen) -> impl Iterator<Item = BatchInfo
 }
 
 /// Panics if a leader's high watermark has passed a batch that is not in the committed log.
-fn passed_is_committed(ghost: &Ghost, leader: &Seen) {
+fn passed_is_committed(ghost: &CommittedLog, leader: &Seen) {
     let mut committed = ghost.committed.iter().map(|old| old.batch).peekable();
     for batch in leader.batches.iter().take_while(|batch| batch.last_offset < leader.high_watermark) {
         while committed.next_if(|old| old.base_offset < batch.base_offset).is_some() {}
@@ -354,14 +354,14 @@ fn passed_is_committed(ghost: &Ghost, leader: &Seen) {
 }
 
 /// Returns whether the current leader lacks a committed batch at this offset whose loss was not allowed.
-fn leader_lost(ghost: &Ghost, offset: Offset) -> bool {
+fn leader_lost(ghost: &CommittedLog, offset: Offset) -> bool {
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch.base_offset == offset);
     let (Some(leader), Some((lost, None))) = (leader, lost) else { return false };
     !leader.batches.iter().any(|batch| *batch == lost.batch)
 }
 
-fn pair(ghost: &Ghost, one: usize, two: usize, broken: &mut Broken) {
+fn pair(ghost: &CommittedLog, one: usize, two: usize, broken: &mut Broken) {
     let (left, right) = (&ghost.replicas[one], &ghost.replicas[two]);
     let limit = left.high_watermark.min(right.high_watermark).min(left.end).min(right.end);
     if one < two && log_matching::comparable(ghost, one) && log_matching::comparable(ghost, two) {
@@ -397,7 +397,7 @@ fn overlapping<'a>(
 
 /// Returns the first offset at which two logs have the same epoch but different prefixes. Ignores offsets that were
 /// reused after an allowed loss, and predecessors that were deleted.
-fn first_other_prefix(left: &Seen, right: &Seen, ghost: &Ghost) -> Option<Offset> {
+fn first_other_prefix(left: &Seen, right: &Seen, ghost: &CommittedLog) -> Option<Offset> {
     let mut there = 0;
     for here in 0..left.batches.len() {
         let one = prefix_per_epoch::link(&left.batches, here, left.node);

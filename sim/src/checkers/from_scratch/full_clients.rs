@@ -4,7 +4,7 @@
 //! the checkers may have excused a violation based on what they knew then, so they may find fewer violations, but not
 //! more.
 
-use super::history::{Ghost, Seen};
+use super::history::{CommittedLog, Seen};
 use super::ledger::{Outcome, Send};
 use super::{
     Checks, Handed, LifeEvent, Observed, acked_durable, committed_read, consistent_read, definite_error,
@@ -452,7 +452,7 @@ fn differing(reads: &Reads, of: TopicPartition) -> BTreeSet<Offset> {
 }
 
 /// Returns the offsets of the committed batches that were read and then lost, although the loss was not allowed.
-fn read_and_lost(reads: &Reads, ghost: &Ghost) -> BTreeSet<Offset> {
+fn read_and_lost(reads: &Reads, ghost: &CommittedLog) -> BTreeSet<Offset> {
     let was_read = |batch: &BatchInfo| {
         reads.iter().any(|(partition, base, _, crc)| {
             (*partition, *base, *crc) == (ghost.partition, batch.base_offset, batch.crc)
@@ -463,7 +463,10 @@ fn read_and_lost(reads: &Reads, ghost: &Ghost) -> BTreeSet<Offset> {
 }
 
 /// Returns the acknowledged sends to this partition, each with its batch.
-fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Send, Option<BatchInfo>)> {
+fn acked<'a>(
+    ghost: &CommittedLog,
+    checks: &'a Checks,
+) -> impl Iterator<Item = (&'a Send, Option<BatchInfo>)> {
     let partition = ghost.partition;
     let acked = move |send: &&Send| {
         send.partition == partition && matches!(send.outcome, Outcome::Acked(..)) && !send.is_deleted
@@ -472,13 +475,13 @@ fn acked<'a>(ghost: &Ghost, checks: &'a Checks) -> impl Iterator<Item = (&'a Sen
 }
 
 /// Returns whether a batch, or a duplicate of it, is in any replica's log or below its log start offset.
-fn is_in_any_log(ghost: &Ghost, batch: BatchInfo) -> bool {
+fn is_in_any_log(ghost: &CommittedLog, batch: BatchInfo) -> bool {
     let holds = |seen: &Seen| seen.batches.iter().any(|other| other.crc == batch.crc);
     ghost.replicas.iter().any(|seen| seen.start > batch.last_offset || holds(seen))
 }
 
 /// Panics if a batch acknowledged with `acks=all` is in no log, its loss was not allowed, and no checker reported it.
-fn acked_and_gone(ghost: &Ghost, checks: &Checks) {
+fn acked_and_gone(ghost: &CommittedLog, checks: &Checks) {
     for (send, batch) in acked(ghost, checks).filter(|(send, _)| send.acks == Acks::All) {
         let Some(batch) = batch else { continue };
         let lost = ghost.lost.iter().rev().find(|(old, _)| old.batch == batch);

@@ -158,7 +158,7 @@ impl Mechanisms {
                 now.grown.push((nodes.now, end));
             }
             self.find_duplicates(partition, batches, checks, nodes, broken);
-            if nodes.broker(node).is_some_and(|broker| broker.has_ripe_produce(partition)) {
+            if nodes.broker(node).is_some_and(|broker| broker.has_completable_produce(partition)) {
                 broken.insert((ripe_produce::INFO.name, Some(partition), None));
             }
         }

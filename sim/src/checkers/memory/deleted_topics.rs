@@ -3,7 +3,7 @@
 //! A response can be in flight while its topic is deleted and created again. In KRaft mode a broker also serves the
 //! deleted topic until it has read the deletion from the metadata log.
 
-use super::ghost::Ghost;
+use super::ghost::CommittedLog;
 use kafka::ids::{Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
@@ -35,7 +35,7 @@ impl DeletedTopics {
     }
 
     /// Records the batches of a partition whose topic has just been deleted.
-    pub fn add(&mut self, ghost: &Ghost, at: Time) {
+    pub fn add(&mut self, ghost: &CommittedLog, at: Time) {
         let deleted = Arc::make_mut(self.partitions.entry(ghost.partition).or_default());
         let held = ghost.replicas.iter().flat_map(|seen| seen.batches.iter());
         held.chain(ghost.drops.iter().map(|drop| &drop.batch)).for_each(|batch| deleted.add(batch, at));

@@ -1,12 +1,12 @@
 //! The committed log of a partition, and the last observed state of its replicas.
 //!
 //! The *committed log* is the sequence of batches that some leader's high watermark has passed, whatever happens to
-//! them later. It exists only in the checkers (ghost state, hence the name [`Ghost`]). When committed batches are lost,
+//! them later. It exists only in the checkers (ghost state, hence the name [`CommittedLog`]). When committed batches are lost,
 //! whether the settings allow that ([`Declared`]) or not, the committed log follows the new leader and the batches move
-//! to [`Ghost::lost`].
+//! to [`CommittedLog::lost`].
 //!
-//! Records that an operator has asked to delete ([`Ghost::ordered`]) may be missing from every replica once one replica
-//! has deleted them ([`Ghost::deleted`]), even if a crash lowers that replica's log start offset again. A log that
+//! Records that an operator has asked to delete ([`CommittedLog::ordered`]) may be missing from every replica once one replica
+//! has deleted them ([`CommittedLog::deleted`]), even if a crash lowers that replica's log start offset again. A log that
 //! starts above the requested offset has lost records.
 //!
 //! A batch is identified by its [`BatchInfo`]: offsets, epoch and CRC. Logs are compared batch by batch, never record
@@ -158,7 +158,7 @@ pub struct StateChange {
 
 /// The checkers' view of one partition: its committed log, its replicas and its state.
 #[derive(Clone, Debug)]
-pub struct Ghost {
+pub struct CommittedLog {
     /// The partition that this value describes.
     pub partition: TopicPartition,
     /// The committed log: all committed batches, oldest first.
@@ -243,9 +243,9 @@ pub struct Link {
     pub node: NodeId,
 }
 
-impl Ghost {
-    pub(in crate::checkers) fn new(partition: TopicPartition) -> Ghost {
-        Ghost {
+impl CommittedLog {
+    pub(in crate::checkers) fn new(partition: TopicPartition) -> CommittedLog {
+        CommittedLog {
             partition,
             committed: SharedList::default(),
             by_crc: SharedIndex::default(),
@@ -398,7 +398,7 @@ impl Ghost {
     /// Returns the index of the first committed batch that a replica lacks. Resumes at, and updates,
     /// [`Seen::complete`].
     pub fn first_missing(&mut self, index: usize) -> Option<usize> {
-        let Ghost { committed, replicas, deleted, .. } = self;
+        let CommittedLog { committed, replicas, deleted, .. } = self;
         let seen = &mut replicas[index];
         while let Some(next) = committed.get(seen.complete) {
             if next.batch.last_offset >= *deleted
@@ -583,7 +583,7 @@ impl Ghost {
     }
 }
 
-impl Ghost {
+impl CommittedLog {
     /// Returns the length of the prefix of the committed log that a replica has, in batches.
     pub(in crate::checkers) fn common_prefix(&self, index: usize) -> usize {
         let seen = &self.replicas[index];
@@ -658,3 +658,7 @@ impl Ghost {
         }
     }
 }
+
+/// The former name of [`CommittedLog`].
+#[doc(hidden)]
+pub use CommittedLog as Ghost;

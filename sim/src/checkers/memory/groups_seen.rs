@@ -4,7 +4,7 @@
 //! A coordinator writes every change of a group to its partition of `__consumer_offsets`. So groups are observed when
 //! that partition changes, and when a coordinator has loaded it.
 
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use crate::world::nodes::{Nodes, Process, Status};
 use kafka::consumer::member::Member;
 use kafka::consumer::protocol;
@@ -267,7 +267,7 @@ pub(in crate::checkers) fn offsets_partition<'a>(
     history: &'a History,
     nodes: &Nodes,
     group: &str,
-) -> Option<&'a Ghost> {
+) -> Option<&'a CommittedLog> {
     let (_, broker) = nodes.brokers().next()?;
     let topic = broker.groups().topic();
     // A broker that has had no group request may not know the number of partitions, so count them here.
@@ -280,6 +280,6 @@ pub(in crate::checkers) fn led_offsets_partition<'a>(
     history: &'a History,
     nodes: &Nodes,
     group: &str,
-) -> Option<&'a Ghost> {
+) -> Option<&'a CommittedLog> {
     offsets_partition(history, nodes, group).filter(|ghost| ghost.current_leader().is_some())
 }

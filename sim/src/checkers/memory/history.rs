@@ -5,8 +5,8 @@
 
 use super::deleted_topics::DeletedTopics;
 pub use super::ghost::{
-    Committed, Declared, Deletion, Drop, Ghost, Link, Log, Read, Seen, StateChange, StateSeen, duplicate,
-    find, first_disagreement, goes_on_alike, holding,
+    Committed, CommittedLog, Declared, Deletion, Drop, Link, Log, Read, Seen, StateChange, StateSeen,
+    duplicate, find, first_disagreement, goes_on_alike, holding,
 };
 use super::seen::share_log;
 use super::{LifeEvent, restart_keeps};
@@ -26,7 +26,7 @@ use std::sync::Arc;
 pub struct Change {
     /// The node that hosts the replica.
     pub node: NodeId,
-    /// The index of the replica in [`Ghost::replicas`].
+    /// The index of the replica in [`CommittedLog::replicas`].
     pub index: usize,
     /// The number of batches that are unchanged since the last observation. The batches from this index on are new.
     pub kept: usize,
@@ -56,7 +56,7 @@ pub struct Change {
 /// The observed state of all partitions.
 #[derive(Clone, Default, Debug)]
 pub struct History {
-    ghosts: PartitionMap<Arc<Ghost>>,
+    ghosts: PartitionMap<Arc<CommittedLog>>,
     /// The version of the controller's partition states that was read last.
     pub states_version: u64,
     /// The version of the replica assignments that was read last.
@@ -76,24 +76,24 @@ impl History {
     }
 
     /// Returns the observed state of every partition.
-    pub fn ghosts(&self) -> impl Iterator<Item = &Ghost> {
+    pub fn ghosts(&self) -> impl Iterator<Item = &CommittedLog> {
         self.ghosts.values().map(|ghost| &**ghost)
     }
 
     /// Returns the observed state of a partition.
     #[inline]
-    pub fn get(&self, partition: TopicPartition) -> Option<&Ghost> {
+    pub fn get(&self, partition: TopicPartition) -> Option<&CommittedLog> {
         self.ghosts.get(partition).map(|ghost| &**ghost)
     }
 
-    /// Frees [`Ghost::links`] of every partition, which is not needed after the run.
+    /// Frees [`CommittedLog::links`] of every partition, which is not needed after the run.
     pub(in crate::checkers) fn forget_links(&mut self) {
         self.ghosts.values_mut().for_each(|ghost| Arc::make_mut(ghost).links = Default::default());
     }
 
     /// Returns the observed state of a partition for modification, and creates it if necessary.
-    pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut Ghost {
-        Arc::make_mut(self.ghosts.get_or_insert_with(partition, || Arc::new(Ghost::new(partition))))
+    pub fn ghost_mut(&mut self, partition: TopicPartition) -> &mut CommittedLog {
+        Arc::make_mut(self.ghosts.get_or_insert_with(partition, || Arc::new(CommittedLog::new(partition))))
     }
 
     /// Records that an operator has requested the deletion of a topic.
@@ -141,7 +141,11 @@ impl History {
             let ghost = self.ghosts.get_mut(partition).expect("the partition was just listed");
             self.deleted.add(ghost, nodes.now);
             // DeleteRecords names no topic id, so a request that is in flight applies to the new topic.
-            *ghost = Arc::new(Ghost { is_made_anew: true, ordered: ghost.ordered, ..Ghost::new(partition) });
+            *ghost = Arc::new(CommittedLog {
+                is_made_anew: true,
+                ordered: ghost.ordered,
+                ..CommittedLog::new(partition)
+            });
         }
         gone
     }
@@ -273,7 +277,7 @@ impl History {
         partition: TopicPartition,
         nodes: &'nodes Nodes,
         at: Time,
-    ) -> Option<(Change, ReplicaView<'nodes>, &mut Ghost)> {
+    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog)> {
         self.observe_replica(node, partition, nodes.broker(node)?, nodes, at)
     }
 
@@ -347,7 +351,7 @@ impl History {
         broker: &'nodes Broker,
         nodes: &Nodes,
         at: Time,
-    ) -> Option<(Change, ReplicaView<'nodes>, &mut Ghost)> {
+    ) -> Option<(Change, ReplicaView<'nodes>, &mut CommittedLog)> {
         let slot = nodes.slot(node);
         let view = nodes.replica(broker, partition);
         let Some(view) = view.filter(|view| !self.is_stray(node, broker.id(), partition, view, nodes)) else {
@@ -451,7 +455,7 @@ fn entered(before: &[BrokerId], now: &[BrokerId]) -> Vec<BrokerId> {
 }
 
 /// Returns why a replica dropped batches, and whether the cause was a power loss or disk damage.
-fn drop_cause(ghost: &Ghost, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
+fn drop_cause(ghost: &CommittedLog, node: NodeId, view: &ReplicaView<'_>) -> (Arc<str>, bool) {
     match view.last_cut {
         Some(decided) if view.role != Role::Idle => {
             (format!("rule {} {}", decided.rule, decided.value).into(), false)

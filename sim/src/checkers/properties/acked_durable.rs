@@ -7,7 +7,7 @@
 //! recovered.
 
 use super::audit::{Audit, Fate};
-use super::history::{Change, Ghost, History, duplicate, find};
+use super::history::{Change, CommittedLog, History, duplicate, find};
 use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::{Delivery, SendId};
@@ -78,7 +78,7 @@ fn check_ack_without_offset(
 }
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !change.cut {
         return;
     }

@@ -7,7 +7,7 @@
 //! Each new batch of a leader is compared only with the few batches before it. That is cheap, and a bug that appends a
 //! batch twice puts the two copies next to each other.
 
-use super::history::{Change, Ghost, Log};
+use super::history::{Change, CommittedLog, Log};
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Process, Status};
 use kafka::broker::view::Role;
@@ -30,7 +30,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The number of preceding batches that a new batch is compared with.
 const LOOKBACK: usize = 8;
 
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     if change.cut || seen.role != Role::Leader {
         return;
@@ -62,7 +62,7 @@ fn is_same(one: &BatchInfo, other: &BatchInfo) -> bool {
 pub(in crate::checkers) fn problem(
     batch: &BatchInfo,
     log: &Log,
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, usize)> {
     let sent = times_sent(batch, ghost, context)?;
@@ -71,7 +71,7 @@ pub(in crate::checkers) fn problem(
 }
 
 /// Returns how often a batch was sent by the producers that still hold it. `None` if that cannot be determined.
-fn times_sent(batch: &BatchInfo, ghost: &Ghost, context: &Context<'_>) -> Option<usize> {
+fn times_sent(batch: &BatchInfo, ghost: &CommittedLog, context: &Context<'_>) -> Option<usize> {
     let running = context.nodes.slots.iter().filter(|slot| slot.status != Status::Down);
     let producers = running.filter_map(|slot| match &*slot.process {
         Process::Producer(producer) => Some(producer),

@@ -10,7 +10,7 @@ use super::history::History;
 use super::{Context, Handed, LifeEvent, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Nodes, Process};
 use kafka::command::Delivery;
-use kafka::consumer::work::Portion;
+use kafka::consumer::work::RecordRange;
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,7 +66,7 @@ impl AtLeastOnce {
     pub(in crate::checkers) fn on_delivery(&mut self, node: NodeId, delivery: &Delivery, nodes: &Nodes) {
         let (partition, records) = match delivery {
             Delivery::Polled { partition, from, position, .. } => (*partition, from.0..position.0),
-            Delivery::Worked(Portion { partition, from, to }) => (*partition, from.0..to.0),
+            Delivery::Worked(RecordRange { partition, from, to }) => (*partition, from.0..to.0),
             _ => return,
         };
         let Process::Consumer(consumer) = &*nodes.slot(node).process else { return };

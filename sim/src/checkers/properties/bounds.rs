@@ -1,6 +1,6 @@
 //! `bounds`: 0 <= log start offset <= high watermark <= log end offset, and recovery point <= log end offset.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
@@ -22,7 +22,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut Ghost,
+    ghost: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     let Some(problem) = problem(view) else { return };

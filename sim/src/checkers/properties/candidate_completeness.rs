@@ -7,7 +7,7 @@
 //! not checked until it has heard from the controller, which first fences it or elects it.
 
 use super::ghost::{Committed, Drop};
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -28,14 +28,14 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 /// The maximum number of missing records that a report names.
 const MOST_NAMED: usize = 4;
 
-pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     for index in 0..ghost.replicas.len() {
         check(index, ghost, context);
     }
 }
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if change.committed_from < ghost.committed.len() {
         on_state(ghost, context);
     } else if change.cut
@@ -46,7 +46,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
     }
 }
 
-fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !is_candidate(ghost, index) {
         return;
     }
@@ -91,7 +91,7 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
 }
 
 /// Returns whether the controller may choose this replica in a clean election.
-pub(in crate::checkers) fn is_candidate(ghost: &Ghost, index: usize) -> bool {
+pub(in crate::checkers) fn is_candidate(ghost: &CommittedLog, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     let fenced = seen.role == Role::Idle && ghost.lossy.contains(&seen.node);
     seen.alive && !fenced && ghost.in_controller_isr(seen) && !ghost.is_leaving(seen)

@@ -1,6 +1,6 @@
 //! `consistent-read`: a record that a consumer has read stays in the log.
 
-use super::history::{Committed, Ghost, History};
+use super::history::{Committed, CommittedLog, History};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -41,7 +41,7 @@ pub(in crate::checkers) fn on_delivery(delivery: &Delivery, history: &History, c
 #[inline]
 pub(in crate::checkers) fn on_leader_without(
     missing: &[Committed],
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     for lost in missing.iter().filter(|lost| ghost.was_read(&lost.batch)) {
@@ -49,7 +49,7 @@ pub(in crate::checkers) fn on_leader_without(
     }
 }
 
-fn report(lost: &Committed, ghost: &Ghost, context: &mut Context<'_>) {
+fn report(lost: &Committed, ghost: &CommittedLog, context: &mut Context<'_>) {
     let name = context.ledger.name(ghost.partition, &lost.batch);
     let (partition, offset) = (ghost.partition, lost.batch.base_offset);
     context.find(&INFO, ghost, offset, || {

@@ -1,7 +1,7 @@
 //! `consumer-progress`: a consumer group keeps committing offsets while it has records to read.
 
 use super::groups_seen::{GroupsSeen, led_offsets_partition, members};
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::stable_offset_arrives::last_stable;
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::checkers::deletion::writes_to_deleted_topic;
@@ -70,7 +70,7 @@ pub(in crate::checkers) fn finish(groups: &GroupsSeen, history: &History, contex
 }
 
 /// Returns whether a member owns the partition, has processed every readable record, and is polling for more.
-fn has_processed_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes) -> bool {
+fn has_processed_all(node: NodeId, member: &Member, ghost: &CommittedLog, nodes: &Nodes) -> bool {
     let Process::Consumer(consumer) = &*nodes.slot(node).process else { return false };
     let leader = ghost.current_leader().map(|index| &ghost.replicas[index]);
     let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
@@ -84,7 +84,7 @@ fn has_processed_all(node: NodeId, member: &Member, ghost: &Ghost, nodes: &Nodes
 }
 
 /// Returns when the first record at or after `offset` was committed, if there is such a record.
-fn first_commit_time_from(ghost: &Ghost, offset: Offset) -> Option<Time> {
+fn first_commit_time_from(ghost: &CommittedLog, offset: Offset) -> Option<Time> {
     let index = ghost.committed.partition_point(|old| old.batch.last_offset < offset);
     ghost.committed.get(index).map(|committed| committed.at)
 }

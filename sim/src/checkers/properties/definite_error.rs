@@ -10,7 +10,7 @@
 //! A record is identified by its first value, so unnamed records and records that the application sent again are not
 //! checked.
 
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::ledger::{Ledger, Outcome};
 use super::{Context, PropertyInfo, PropertyKind, audit::Audit};
 use crate::record_name::RecordName;
@@ -102,7 +102,7 @@ pub(in crate::checkers) fn finish(audit: &Audit, history: &History, context: &mu
     }
 }
 
-fn report(name: &str, offset: Offset, how: &str, ghost: &Ghost, context: &mut Context<'_>) {
+fn report(name: &str, offset: Offset, how: &str, ghost: &CommittedLog, context: &mut Context<'_>) {
     let partition = ghost.partition;
     context.find(&INFO, ghost, offset, || {
         vec![

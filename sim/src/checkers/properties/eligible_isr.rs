@@ -7,7 +7,7 @@
 //! The checker uses what the controller knows when the partition state is written. Left out: a follower that has
 //! restarted since its fetch (the broker epochs of KIP-903 are checked only in KRaft mode).
 
-use super::history::{Ghost, StateChange};
+use super::history::{CommittedLog, StateChange};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
@@ -24,7 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "before 3.3; while there is no controller",
 };
 
-pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &CommittedLog, context: &mut Context<'_>) {
     if change.entered.is_empty() || !context.in_force(&INFO) {
         return;
     }

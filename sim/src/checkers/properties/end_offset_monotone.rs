@@ -2,7 +2,7 @@
 //!
 //! Up to 2.1 a new leader returned its own high watermark, which may be lower than the previous leader's (KAFKA-2334).
 
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -24,7 +24,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Returns the highest high watermark that the partition has ever had. No end offset sent to a client may exceed it.
-fn committed_end(ghost: &Ghost) -> Offset {
+fn committed_end(ghost: &CommittedLog) -> Offset {
     let committed = ghost.committed.last().map(|one| one.batch.last_offset + 1);
     let lost = ghost.lost.iter().map(|(one, _)| one.batch.last_offset + 1);
     let seen = ghost.replicas.iter().map(|seen| seen.high_watermark.max(seen.start));

@@ -1,7 +1,7 @@
 //! `epoch-monotone`: leader epochs never decrease along a log, and the leader epoch cache has each epoch's start
 //! offset.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
@@ -26,7 +26,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut Ghost,
+    ghost: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if let Some((offset, problem)) = missing_leader_epoch(change, view, context) {

@@ -8,7 +8,7 @@
 //! producer may give a batch a new sequence number, and so a new CRC, before a retry. It remembers all CRCs of the
 //! batch until the batch completes.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Process, Status};
 use kafka::era::Release;
@@ -28,7 +28,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
@@ -46,7 +46,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
 }
 
 /// Returns the offsets of the original and the duplicate, if the committed batch at `index` repeats an earlier batch.
-fn problem(ghost: &mut Ghost, index: usize) -> Option<(Offset, Offset)> {
+fn problem(ghost: &mut CommittedLog, index: usize) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let first = ghost.first_committed(index, &[again.crc], |old| has_size_and_time_of(old, &again))?;
     Some((first.base_offset, again.base_offset))
@@ -57,7 +57,7 @@ fn has_size_and_time_of(old: &BatchInfo, again: &BatchInfo) -> bool {
 }
 
 /// Like `problem`, for a batch that an idempotent producer has not completed. Also matches the batch's earlier CRCs.
-fn sent_again(ghost: &mut Ghost, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
+fn sent_again(ghost: &mut CommittedLog, index: usize, context: &Context<'_>) -> Option<(Offset, Offset)> {
     let again = ghost.committed.get(index)?.batch;
     let producers = context.nodes.slots.iter().filter_map(|slot| match &*slot.process {
         Process::Producer(producer) if slot.status != Status::Down && producer.is_idempotent() => {
@@ -82,7 +82,7 @@ fn sent_again(ghost: &mut Ghost, index: usize, context: &Context<'_>) -> Option<
     Some((same.into_iter().chain(earlier).min()?, again.base_offset))
 }
 
-impl Ghost {
+impl CommittedLog {
     /// Returns the first committed batch below `index` that has one of these CRCs and satisfies `same`.
     fn first_committed(
         &mut self,

@@ -5,7 +5,7 @@
 //! flight. Inputs whose results have the same value are counted together.
 
 use super::groups_seen::led_offsets_partition;
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::transactions::{Decided, Input, Written};
 use super::whole_transaction::has_lost_anything;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -87,7 +87,7 @@ fn results(written: &Written) -> BTreeMap<(Topic, Bytes), Results> {
 }
 
 /// Returns whether the partition has a leader that has every record that was ever committed.
-fn has_all_records(ghost: &Ghost) -> bool {
+fn has_all_records(ghost: &CommittedLog) -> bool {
     let has_start = ghost.current_leader().is_some_and(|leader| ghost.replicas[leader].start == Offset::ZERO);
     has_start && ghost.lost.is_empty() && ghost.declared().is_none()
 }

@@ -39,7 +39,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
         for partition in history.partitions() {
             let Some(ghost) = history.get(partition) else { continue };
             let Some(leader) = ghost.current_leader().map(|index| &ghost.replicas[index]) else { continue };
-            let Some((position, failed_fetches)) = consumer.fetched_in_vain(partition) else { continue };
+            let Some((position, failed_fetches)) = consumer.lost_fetches(partition) else { continue };
             let stable = last_stable(ghost, nodes).filter(|_| consumer.reads_committed());
             if is_stuck(position, stable.unwrap_or(leader.high_watermark), failed_fetches) {
                 let line = format!(

@@ -4,7 +4,7 @@
 //! that every remaining ISR member had (KAFKA-13091).
 
 use super::excuse::is_below_minimum;
-use super::history::{Ghost, History, Seen};
+use super::history::{CommittedLog, History, Seen};
 use super::{Context, PropertyInfo, PropertyKind, min_isr_high_watermark};
 use kafka::era::Release;
 use kafka::group::OFFSETS_TOPIC;
@@ -63,7 +63,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
 }
 
 /// Returns the current leader and an ISR follower that has all committed records but a lower high watermark, if any.
-fn lagging_follower(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
+fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| {
         seen.end >= leader.high_watermark && seen.high_watermark < leader.high_watermark
     })
@@ -71,7 +71,7 @@ fn lagging_follower(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
 
 /// Returns the current leader and the lowest log end offset in the ISR, if the leader's high watermark is below that
 /// offset.
-fn stalled_leader(ghost: &Ghost) -> Option<(&Seen, Offset)> {
+fn stalled_leader(ghost: &CommittedLog) -> Option<(&Seen, Offset)> {
     let leader = &ghost.replicas[ghost.current_leader()?];
     let members = ghost.replicas.iter().filter(|seen| ghost.in_controller_isr(seen));
     let end = members.map(|seen| if seen.alive { seen.end } else { Offset::NONE }).min()?;

@@ -5,7 +5,7 @@
 //! the start of the new epoch (KAFKA-7128). The checker uses what the leader knows about the follower when it proposes
 //! the change, because the leader cannot know what the follower has lost since its last fetch.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::ReplicaView;
 use kafka::era::Release;
@@ -28,7 +28,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     for member in &change.admitted {

@@ -5,7 +5,7 @@
 //! and 2.8 (KAFKA-12686).
 
 use super::excuse::excuse;
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::Offset;
@@ -42,7 +42,7 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
 }
 
 /// Returns the indexes of the assigned replicas that are running but not in the ISR.
-fn missing(ghost: &Ghost) -> Vec<usize> {
+fn missing(ghost: &CommittedLog) -> Vec<usize> {
     let runs = |index: &usize| ghost.replicas[*index].alive;
     let assigned = |index: &usize| {
         let state = ghost.state.as_ref();

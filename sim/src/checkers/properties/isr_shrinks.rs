@@ -8,7 +8,7 @@
 //! While an ISR change is pending, the leader cannot propose another. The leader measures lag with its wall clock, so a
 //! leader whose clock was changed is not checked.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
@@ -48,7 +48,7 @@ pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
     moved: &Moved,
-    ghost: &mut Ghost,
+    ghost: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if view.role != Role::Leader || !context.in_force(&INFO) || moved.contains(&change.node) {
@@ -90,7 +90,7 @@ fn report(
     member: BrokerId,
     leader: NodeId,
     (since, looked): (Time, Time),
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     let leader = context.nodes.name(leader).to_owned();

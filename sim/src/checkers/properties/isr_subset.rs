@@ -9,7 +9,7 @@
 //! assignment, and makes its write conditional on the version of the partition state that came with that assignment.
 //! The unit tests violate it with hand-made states.
 
-use super::history::{Ghost, StateSeen};
+use super::history::{CommittedLog, StateSeen};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::BrokerId;
@@ -27,7 +27,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Checks a new partition state. `added` lists the replicas that a reassignment adds, or added before it was cancelled.
-pub(in crate::checkers) fn on_state(ghost: &Ghost, added: &[BrokerId], context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(ghost: &CommittedLog, added: &[BrokerId], context: &mut Context<'_>) {
     let Some((who, why)) = ghost.state.as_ref().and_then(|state| problem(state, added)) else { return };
     let name = match context.nodes.broker_node(who) {
         Some(node) => context.nodes.name(node).to_owned(),

@@ -4,7 +4,7 @@
 //! successor may lack records that the successor committed. Missing records are removed from the checker's committed
 //! log, which then follows the new leader, so each loss is reported once.
 
-use super::history::{Change, Committed, Ghost};
+use super::history::{Change, Committed, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Checks a new partition state. Returns the committed batches that the current leader lacks.
-pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) -> Vec<Committed> {
+pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
     check(ghost, context)
 }
 
@@ -29,14 +29,14 @@ pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>
 #[inline]
 pub(in crate::checkers) fn on_change(
     change: &Change,
-    ghost: &mut Ghost,
+    ghost: &mut CommittedLog,
     context: &mut Context<'_>,
 ) -> Vec<Committed> {
     let grown = change.committed_from < ghost.committed.len();
     if grown || change.cut || change.role_changed { check(ghost, context) } else { Vec::new() }
 }
 
-fn check(ghost: &mut Ghost, context: &mut Context<'_>) -> Vec<Committed> {
+fn check(ghost: &mut CommittedLog, context: &mut Context<'_>) -> Vec<Committed> {
     let Some(leader) = ghost.current_leader() else { return Vec::new() };
     let Some(missing) = ghost.first_missing(leader) else { return Vec::new() };
     let gone = ghost.follow(leader, missing, None, context.at);

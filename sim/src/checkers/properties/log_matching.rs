@@ -1,6 +1,6 @@
 //! `log-matching`: any two replicas hold the same records at every offset below both their high watermarks.
 
-use super::history::{Change, Ghost, first_disagreement};
+use super::history::{Change, CommittedLog, first_disagreement};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
@@ -19,14 +19,14 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Compares the replicas again after an allowed loss, because the ISR then determines which replicas are compared.
-pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if ghost.has_declared_loss() {
         (0..ghost.replicas.len()).for_each(|index| check(index, ghost, context));
     }
 }
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let risen = change.high_watermark_before != Some(ghost.replicas[change.index].high_watermark);
     if !risen && !change.cut && !change.role_changed {
         return;
@@ -35,7 +35,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
 }
 
 /// Compares a replica with all others.
-fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn check(index: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     for other in 0..ghost.replicas.len() {
         if other == index || !comparable(ghost, index) || !comparable(ghost, other) {
             continue;
@@ -62,13 +62,13 @@ fn check(index: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
 
 /// Returns whether a replica's log may be compared. After an allowed loss, a returning replica may still have to
 /// truncate the lost records, so it is compared only once it is in the ISR.
-pub(in crate::checkers) fn comparable(ghost: &Ghost, index: usize) -> bool {
+pub(in crate::checkers) fn comparable(ghost: &CommittedLog, index: usize) -> bool {
     let seen = &ghost.replicas[index];
     seen.alive && (!ghost.has_declared_loss() || ghost.in_controller_isr(seen))
 }
 
 fn report(
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     pair: (NodeId, NodeId),
     offset: Offset,
     nodes: &crate::world::nodes::Nodes,

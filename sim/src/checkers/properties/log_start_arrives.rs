@@ -4,7 +4,7 @@
 //! A follower receives its leader's log start offset in every fetch response (KIP-107).
 
 use super::excuse::excuse;
-use super::history::{Ghost, History, Seen};
+use super::history::{CommittedLog, History, Seen};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
@@ -37,6 +37,6 @@ pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) 
 }
 
 /// Returns the current leader and an ISR follower with a lower log start offset, if there is one.
-fn lagging_follower(ghost: &Ghost) -> Option<(&Seen, &Seen)> {
+fn lagging_follower(ghost: &CommittedLog) -> Option<(&Seen, &Seen)> {
     ghost.follower_behind(|seen, leader| seen.start < leader.start)
 }

@@ -2,7 +2,7 @@
 //!
 //! Up to 3.6 it did advance, so a record whose send had an unknown outcome could be read and then lost (KAFKA-15583).
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     let Some(before) = change.high_watermark_before else { return };
     if seen.role != Role::Leader || change.role_changed || seen.high_watermark <= before {

@@ -17,7 +17,7 @@
 //! A notification is a position reset (by `auto.offset.reset`, or automatically after a truncation), an exception, or
 //! the application's own `assign` or `seek`. Records below the leader's log start offset may be skipped.
 
-use super::history::{Declared, Ghost, History, Read};
+use super::history::{CommittedLog, Declared, History, Read};
 use super::shared_list::SharedList;
 use super::{Context, Handed, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Nodes, Process};
@@ -63,7 +63,7 @@ struct Reader {
     reads: SharedList<Read>,
     /// The half-open offset ranges that the position moved over without returning records.
     passed: Vec<(Offset, Offset)>,
-    /// The loss count ([`Ghost::rewrites`]) and leader epoch when the reads were last compared with the committed log.
+    /// The loss count ([`CommittedLog::rewrites`]) and leader epoch when the reads were last compared with the committed log.
     compared: (u32, LeaderEpoch),
     /// Whether the consumer's position comes from a deleted topic with the same name.
     is_of_deleted_topic: bool,
@@ -162,7 +162,7 @@ impl Reader {
         from: Offset,
         position: Offset,
         batches: &[RecordBatch],
-        ghost: &Ghost,
+        ghost: &CommittedLog,
     ) -> Option<Offset> {
         if from < self.position {
             let kept = self.reads.partition_point(|read| read.last_offset < from);
@@ -201,7 +201,7 @@ impl Reader {
         &mut self,
         from: Offset,
         batches: &[RecordBatch],
-        ghost: &Ghost,
+        ghost: &CommittedLog,
     ) -> Option<Offset> {
         let epoch = batches.last()?.header.partition_leader_epoch;
         let now = (ghost.rewrites, epoch);
@@ -247,14 +247,14 @@ impl Reader {
 }
 
 /// Returns the offset of the first committed record that DeleteRecords has not deleted, ignoring transaction markers.
-fn first_record(ghost: &Ghost) -> Option<Offset> {
+fn first_record(ghost: &CommittedLog) -> Option<Offset> {
     let mut batches = ghost.committed.iter().map(|committed| &committed.batch);
     let first = batches.find(|batch| !batch.is_control && batch.last_offset >= ghost.deleted)?;
     Some(first.base_offset.max(ghost.deleted))
 }
 
 /// Returns whether a batch that was read is in the current committed log.
-pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> bool {
+pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &CommittedLog) -> bool {
     let header = &batch.header;
     ghost
         .committed_at(header.base_offset)
@@ -263,7 +263,7 @@ pub(in crate::checkers) fn is_committed(batch: &RecordBatch, ghost: &Ghost) -> b
 
 /// Returns whether the record at `gap` replaced a record of the same leader epoch after an allowed power loss. A
 /// consumer cannot tell the two records apart by offset and epoch.
-fn is_reused_in_same_epoch(gap: Offset, ghost: &Ghost) -> bool {
+fn is_reused_in_same_epoch(gap: Offset, ghost: &CommittedLog) -> bool {
     let Some(now) = ghost.committed_at(gap).map(|committed| committed.batch) else { return false };
     let covers = |old: &BatchInfo| old.base_offset <= gap && gap <= old.last_offset && old.epoch == now.epoch;
     ghost.lost.iter().any(|(old, declared)| *declared == Some(Declared::PowerLoss) && covers(&old.batch))
@@ -280,7 +280,7 @@ fn report(
     from: Offset,
     gap: Offset,
     kept_position: bool,
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     if is_reused_in_same_epoch(gap, ghost) || reads_committed(context.nodes, node) {

@@ -1,6 +1,6 @@
 //! `offset-unique`: every consumer that reads an offset receives the same record.
 
-use super::history::{Ghost, History, Read, find};
+use super::history::{CommittedLog, History, Read, find};
 use super::ledger::Outcome;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::{Delivery, SendId};
@@ -85,7 +85,7 @@ fn acked_twice(
     });
 }
 
-fn report(node: NodeId, old: Read, read: Read, ghost: &Ghost, context: &mut Context<'_>) {
+fn report(node: NodeId, old: Read, read: Read, ghost: &CommittedLog, context: &mut Context<'_>) {
     // If the record that was read first was lost in an allowed way, its offset may be reused.
     let offset = read.base_offset;
     let overlaps = |old: &BatchInfo| old.base_offset <= read.last_offset && old.last_offset >= offset;

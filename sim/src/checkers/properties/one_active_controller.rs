@@ -8,7 +8,7 @@
 //! A controller's write is recognized by the increased leader epoch. A leader that writes its ISR changes neither the
 //! leader epoch nor the controller epoch.
 
-use super::history::{Ghost, History, StateChange};
+use super::history::{CommittedLog, History, StateChange};
 use super::{Context, PropertyInfo, PropertyKind, own_orders};
 use kafka::era::Release;
 use kafka::ids::{ControllerEpoch, NodeId};
@@ -27,7 +27,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "none",
 };
 
-pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(change: &StateChange, ghost: &CommittedLog, context: &mut Context<'_>) {
     if !is_broken(change) {
         return;
     }

@@ -1,6 +1,6 @@
 //! `one-leader-per-epoch`: at most one broker ever appends as leader of one partition in one epoch.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -18,7 +18,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     // After a restart the whole log appears to be new, although the broker has not appended it.
     if seen.role != Role::Leader || change.role_changed {

@@ -4,7 +4,7 @@
 //! follow or delete replicas based on outdated state. Since 2.2 each request carries the broker epoch that it is meant
 //! for (KIP-380).
 
-use super::history::Ghost;
+use super::history::CommittedLog;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::Broker;
 use kafka::broker::control::CarriedOut;
@@ -24,7 +24,12 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Checks the controller request that a broker has just applied.
-pub(in crate::checkers) fn on_order(node: NodeId, broker: &Broker, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_order(
+    node: NodeId,
+    broker: &Broker,
+    ghost: &CommittedLog,
+    context: &mut Context<'_>,
+) {
     let order = broker.carried_out();
     let Some((former, own)) = problem(&order) else { return };
     let name = context.nodes.name(node).to_owned();

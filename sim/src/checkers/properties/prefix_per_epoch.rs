@@ -4,7 +4,7 @@
 //! This is Raft's log matching property. Comparing each batch and its predecessor is enough, because the rest follows
 //! by induction. So the checker stores every batch with its predecessor, and compares it once for each replica.
 
-use super::history::{Change, Ghost, Link, Log};
+use super::history::{Change, CommittedLog, Link, Log};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::{NodeId, Offset};
@@ -23,7 +23,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          that was deleted",
 };
 
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }

@@ -2,7 +2,7 @@
 //!
 //! The checker uses the acknowledgements: of two acknowledged sends, the earlier one must have the lower offset.
 
-use super::history::{Ghost, History, Log, find};
+use super::history::{CommittedLog, History, Log, find};
 use super::ledger::Ledger;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::{Delivery, SendId};
@@ -64,12 +64,12 @@ pub(in crate::checkers) fn on_delivery(
     }
 }
 
-/// `Ghost::sent` is pruned whenever its length reaches a multiple of this number.
+/// `CommittedLog::sent` is pruned whenever its length reaches a multiple of this number.
 const PRUNE_EVERY: usize = 128;
 
-/// Prunes `Ghost::sent`. Any future acknowledgement is for a producer's oldest pending send or a later one, so of the
+/// Prunes `CommittedLog::sent`. Any future acknowledgement is for a producer's oldest pending send or a later one, so of the
 /// sends before that only the last can still be compared with it.
-fn prune_sent(ghost: &mut Ghost, ledger: &Ledger) {
+fn prune_sent(ghost: &mut CommittedLog, ledger: &Ledger) {
     let producers: BTreeSet<NodeId> = ghost.sent.iter().map(|(producer, ..)| *producer).collect();
     let mut first_open: BTreeMap<NodeId, SendId> = BTreeMap::new();
     for send in ledger.open().filter(|send| !send.is_orphan && producers.contains(&send.producer)) {
@@ -92,7 +92,7 @@ fn prune_sent(ghost: &mut Ghost, ledger: &Ledger) {
 }
 
 /// Returns whether some replica's log contains the batches of both sends.
-fn are_in_one_log(one: SendId, two: SendId, ghost: &Ghost, context: &Context<'_>) -> bool {
+fn are_in_one_log(one: SendId, two: SendId, ghost: &CommittedLog, context: &Context<'_>) -> bool {
     let batch = |send| context.ledger.get(send).and_then(|entry| entry.batch);
     let (Some(one), Some(two)) = (batch(one), batch(two)) else { return false };
     let holds = |log: &Log, batch: &BatchInfo| find(log, batch.base_offset) == Some(batch);
@@ -111,7 +111,7 @@ mod tests {
     fn pruning_keeps_the_sends_that_a_later_ack_is_compared_with() {
         // Producer 1 sends the odd ids and producer 2 the even ids. Only send 6 is still pending.
         let partition = TopicPartition::new("orders", 0);
-        let (mut ghost, mut ledger) = (Ghost::new(partition), Ledger::default());
+        let (mut ghost, mut ledger) = (CommittedLog::new(partition), Ledger::default());
         for id in 1..10 {
             let (producer, send) = (NodeId(2 - id as u16 % 2), SendId(id));
             let handed = Handed::Records { send, partition, record: RecordName::Bytes(1), count: 1 };

@@ -3,7 +3,7 @@
 //! This is the reasoning behind the maximal ISR of KIP-497. The replication quorum (the leader's current and proposed
 //! ISR) contains the election quorum (the controller's ISR), so every candidate has every committed record.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::ReplicaView;
 use kafka::era::Release;
@@ -21,14 +21,14 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
     excused: "before 2.7, where the leader writes the ISR itself and waits for the write",
 };
 
-pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
     report(problem(ghost, context), ghost, context);
 }
 
-fn report(problem: Option<(usize, String)>, ghost: &Ghost, context: &mut Context<'_>) {
+fn report(problem: Option<(usize, String)>, ghost: &CommittedLog, context: &mut Context<'_>) {
     if let Some((index, outside)) = problem {
         let (node, offset) = (ghost.replicas[index].node, ghost.replicas[index].high_watermark);
         let name = context.nodes.name(node).to_owned();
@@ -45,7 +45,7 @@ fn report(problem: Option<(usize, String)>, ghost: &Ghost, context: &mut Context
 pub(in crate::checkers) fn on_change(
     change: &Change,
     view: &ReplicaView<'_>,
-    ghost: &mut Ghost,
+    ghost: &mut CommittedLog,
     context: &mut Context<'_>,
 ) {
     if context.in_force(&INFO) && ghost.current_leader() == Some(change.index) {
@@ -54,7 +54,7 @@ pub(in crate::checkers) fn on_change(
 }
 
 /// Returns the current leader's index and the name of an electable replica that it does not wait for, if there is one.
-pub(in crate::checkers) fn problem(ghost: &Ghost, context: &Context<'_>) -> Option<(usize, String)> {
+pub(in crate::checkers) fn problem(ghost: &CommittedLog, context: &Context<'_>) -> Option<(usize, String)> {
     let index = ghost.current_leader()?;
     let view = context.nodes.replica(context.nodes.broker(ghost.replicas[index].node)?, ghost.partition)?;
     problem_of(index, &view, ghost, context)
@@ -63,7 +63,7 @@ pub(in crate::checkers) fn problem(ghost: &Ghost, context: &Context<'_>) -> Opti
 fn problem_of(
     index: usize,
     view: &ReplicaView<'_>,
-    ghost: &Ghost,
+    ghost: &CommittedLog,
     context: &Context<'_>,
 ) -> Option<(usize, String)> {
     if view.isr.len() < view.min_insync_replicas {

@@ -5,7 +5,7 @@
 //! records, a leader must have lacked the last batch that was read, or the position. A position that the application
 //! set and has not read from is not checked.
 
-use super::history::{Change, Ghost, History, Seen, find};
+use super::history::{Change, CommittedLog, History, Seen, find};
 use super::{Context, Handed, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::command::Delivery;
@@ -78,7 +78,7 @@ impl ResetForCause {
     /// Records which positions may be reset after a replica has changed its role, truncated or raised its log start
     /// offset.
     #[inline]
-    pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &Ghost) {
+    pub(in crate::checkers) fn on_change(&mut self, change: &Change, ghost: &CommittedLog) {
         let moved = change.role_changed || change.cut || change.start_rose;
         if !moved || self.readers.is_empty() {
             return;
@@ -143,12 +143,12 @@ pub(in crate::checkers) fn is_broken(reader: &Reader, from: Offset) -> bool {
 }
 
 /// Returns whether some possible leader lacks the consumer's position or the last batch that it read.
-pub(in crate::checkers) fn has_cause(reader: &Reader, ghost: &Ghost) -> bool {
+pub(in crate::checkers) fn has_cause(reader: &Reader, ghost: &CommittedLog) -> bool {
     ghost.replicas.iter().any(|seen| may_be_leader(seen, ghost) && !has_position(seen, reader))
 }
 
 /// Returns whether a consumer may treat this replica as the leader.
-fn may_be_leader(seen: &Seen, ghost: &Ghost) -> bool {
+fn may_be_leader(seen: &Seen, ghost: &CommittedLog) -> bool {
     seen.alive
         && (seen.role == Role::Leader || ghost.appenders.iter().any(|(_, appender)| *appender == seen.node))
 }

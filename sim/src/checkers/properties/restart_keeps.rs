@@ -7,7 +7,7 @@
 //!
 //! Before 3.0 Kafka does not flush directories, so a file may be missing although its content was flushed (KAFKA-3968).
 
-use super::history::{Change, Ghost, Seen};
+use super::history::{Change, CommittedLog, Seen};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::Offset;
@@ -27,7 +27,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, context: &mut Context<'_>) {
     let Some(lost) = change.lost_over_restart else { return };
     let name = context.nodes.name(change.node).to_owned();
     context.find(&INFO, ghost, lost.base_offset, || {

@@ -4,7 +4,7 @@
 //! the high watermark or changes the ISR must try to complete the waiting requests. If it does not, the request times
 //! out and the producer retries records that are already committed.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -23,13 +23,13 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, context: &mut Context<'_>) {
     let seen = &ghost.replicas[change.index];
     if seen.role != Role::Leader {
         return;
     }
     let broker = context.nodes.broker(change.node);
-    if !broker.is_some_and(|broker| broker.has_ripe_produce(ghost.partition)) {
+    if !broker.is_some_and(|broker| broker.has_completable_produce(ghost.partition)) {
         return;
     }
     let name = context.nodes.name(change.node).to_owned();

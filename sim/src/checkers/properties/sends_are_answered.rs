@@ -1,7 +1,7 @@
 //! `sends-are-answered`: once the cluster is stable, every send has been acknowledged or has failed.
 
 use super::excuse::{is_below_minimum, knows_nobody};
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::ledger::Outcome;
 use super::stable_offset_arrives::coordinators_can_write;
 use super::{Context, PropertyInfo, PropertyKind};
@@ -31,14 +31,14 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 
 pub(in crate::checkers) fn finish(history: &History, context: &mut Context<'_>) {
     let (ledger, nodes) = (context.ledger, context.nodes);
-    let gets_markers = |ghost: &Ghost| {
+    let gets_markers = |ghost: &CommittedLog| {
         ghost.partition.topic.name() == OFFSETS_TOPIC
             || ledger
                 .sends()
                 .any(|send| send.partition == ghost.partition && ledger.transactions.of(send.id).is_some())
     };
     // A marker is written with acks=all, and the coordinator retries it for as long as it gets NOT_ENOUGH_REPLICAS.
-    let refuses_markers = |ghost: &Ghost| is_below_minimum(ghost, nodes) && gets_markers(ghost);
+    let refuses_markers = |ghost: &CommittedLog| is_below_minimum(ghost, nodes) && gets_markers(ghost);
     let mut blocked = BTreeSet::new();
     for send in ledger.sends().filter(|send| send.outcome == Outcome::Open && !send.is_orphan) {
         // `send()` blocks for a deleted topic, and the later sends of the same producer wait for that call.

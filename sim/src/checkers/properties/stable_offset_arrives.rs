@@ -4,7 +4,7 @@
 //! lost. `read_committed` consumers cannot read past it until an operator aborts it (KIP-664).
 
 use super::excuse::is_below_minimum;
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::{Context, PropertyInfo, PropertyKind};
 use crate::world::nodes::{Nodes, Status};
 use kafka::era::Release;
@@ -31,7 +31,7 @@ pub(in crate::checkers) fn coordinators_can_write(history: &History, nodes: &Nod
 }
 
 /// Returns the last stable offset of the partition's current leader, if there is one.
-pub(in crate::checkers) fn last_stable(ghost: &Ghost, nodes: &Nodes) -> Option<Offset> {
+pub(in crate::checkers) fn last_stable(ghost: &CommittedLog, nodes: &Nodes) -> Option<Offset> {
     let leader = &ghost.replicas[ghost.current_leader()?];
     let view = nodes.broker(leader.node).and_then(|broker| nodes.replica(broker, ghost.partition))?;
     Some(view.log.last_stable_offset(view.high_watermark))

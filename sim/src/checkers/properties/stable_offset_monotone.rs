@@ -3,7 +3,7 @@
 //! Every transaction below the last stable offset is complete. If that offset decreased, a `read_committed` consumer
 //! could have received records of an open transaction.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::{ReplicaView, Role};
 use kafka::era::Release;
@@ -34,7 +34,7 @@ impl StableOffsetMonotone {
         &mut self,
         change: &Change,
         view: &ReplicaView<'_>,
-        ghost: &Ghost,
+        ghost: &CommittedLog,
         context: &mut Context<'_>,
     ) {
         self.on_offset(change, view.log.last_stable_offset(view.high_watermark), ghost, context);
@@ -46,7 +46,7 @@ impl StableOffsetMonotone {
         &mut self,
         change: &Change,
         now: Offset,
-        ghost: &Ghost,
+        ghost: &CommittedLog,
         context: &mut Context<'_>,
     ) {
         let (key, seen) = ((ghost.partition, change.node), &ghost.replicas[change.index]);

@@ -3,7 +3,7 @@
 //! A log start offset rises only through DeleteRecords, or when a follower adopts its leader's. Left out: retention by
 //! time and size.
 
-use super::history::{Change, Ghost};
+use super::history::{Change, CommittedLog};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 
@@ -20,7 +20,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
 };
 
 #[inline]
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &CommittedLog, context: &mut Context<'_>) {
     if !change.start_rose || !is_broken(ghost, change.index) {
         return;
     }
@@ -35,7 +35,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &Ghost, context: &m
 }
 
 /// Returns whether a replica's log start offset is too high, and no power loss or disk damage explains it.
-pub(in crate::checkers) fn is_broken(ghost: &Ghost, index: usize) -> bool {
+pub(in crate::checkers) fn is_broken(ghost: &CommittedLog, index: usize) -> bool {
     let excused = !ghost.lossy.is_empty() || !ghost.damaged.is_empty();
     ghost.replicas[index].start > ghost.ordered && !excused
 }

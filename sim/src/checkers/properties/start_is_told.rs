@@ -5,7 +5,7 @@
 //! at the end is recognized by the end offset that it received just before.
 
 use super::end_offset_monotone::EndOffsetMonotone;
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::command::Delivery;
 use kafka::era::Release;
@@ -46,7 +46,7 @@ pub(in crate::checkers) fn on_delivery(
 }
 
 /// Returns the highest log start offset that any replica of the partition has had.
-pub(in crate::checkers) fn latest_start(ghost: &Ghost) -> Offset {
+pub(in crate::checkers) fn latest_start(ghost: &CommittedLog) -> Offset {
     let starts = ghost.replicas.iter().map(|seen| seen.start);
     starts.max().unwrap_or(Offset::ZERO).max(ghost.deleted)
 }

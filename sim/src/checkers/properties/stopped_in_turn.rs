@@ -5,7 +5,7 @@
 //! newer epoch rejects it. So a deleted replica's epoch must not be newer than the last epoch in which it was
 //! unassigned or being removed.
 
-use super::history::Ghost;
+use super::history::CommittedLog;
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
 use kafka::ids::{LeaderEpoch, NodeId};
@@ -31,7 +31,7 @@ pub struct Untimely {
     pub epoch: LeaderEpoch,
 }
 
-pub(in crate::checkers) fn on_deletion(ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_deletion(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let Some(Untimely { node, epoch }) = ghost.untimely.take() else { return };
     let name = context.nodes.name(node).to_owned();
     context.find(&INFO, ghost, ghost.committed_end(), || {

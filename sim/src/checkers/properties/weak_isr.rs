@@ -1,7 +1,7 @@
 //! `weak-isr`: a broker that acts as leader has the same records below its high watermark as every member of its own
 //! ISR.
 
-use super::history::{Change, Ghost, Log, Seen, find, first_disagreement, goes_on_alike};
+use super::history::{Change, CommittedLog, Log, Seen, find, first_disagreement, goes_on_alike};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::broker::view::Role;
 use kafka::era::Release;
@@ -21,7 +21,7 @@ pub(in crate::checkers) const INFO: PropertyInfo = PropertyInfo {
          with every committed record",
 };
 
-pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
@@ -43,7 +43,7 @@ pub(in crate::checkers) fn on_change(change: &Change, ghost: &mut Ghost, context
 }
 
 /// Compares every leader with every member of its ISR. Called when a replica that had lost records is complete again.
-pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>) {
+pub(in crate::checkers) fn on_state(ghost: &mut CommittedLog, context: &mut Context<'_>) {
     if !context.in_force(&INFO) {
         return;
     }
@@ -52,7 +52,7 @@ pub(in crate::checkers) fn on_state(ghost: &mut Ghost, context: &mut Context<'_>
     }
 }
 
-fn check(leader: usize, member: usize, ghost: &mut Ghost, context: &mut Context<'_>) {
+fn check(leader: usize, member: usize, ghost: &mut CommittedLog, context: &mut Context<'_>) {
     let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
     if leader == member || !applies(ghost, leader, member) {
         return;
@@ -83,14 +83,14 @@ fn check(leader: usize, member: usize, ghost: &mut Ghost, context: &mut Context<
 }
 
 /// Returns whether other replicas were allowed to lose the leader's batch at `offset`, as when the leader is deposed.
-pub(in crate::checkers) fn is_declared(ghost: &Ghost, leader: &Seen, offset: Offset) -> bool {
+pub(in crate::checkers) fn is_declared(ghost: &CommittedLog, leader: &Seen, offset: Offset) -> bool {
     let Some(batch) = find(&leader.batches, offset) else { return false };
     ghost.excuse(batch).is_some()
         || ghost.lost.iter().any(|(old, declared)| declared.is_some() && old.batch == *batch)
 }
 
 /// Returns whether the property applies to this leader and this member.
-pub(in crate::checkers) fn applies(ghost: &Ghost, leader: usize, member: usize) -> bool {
+pub(in crate::checkers) fn applies(ghost: &CommittedLog, leader: usize, member: usize) -> bool {
     let (leads, follows) = (&ghost.replicas[leader], &ghost.replicas[member]);
     leads.role == Role::Leader
         && leads.alive

@@ -11,7 +11,7 @@
 use super::audit::{Audit, Fate};
 use super::consumed::Consumed;
 use super::groups_seen::led_offsets_partition;
-use super::history::{Ghost, History};
+use super::history::{CommittedLog, History};
 use super::transactions::{End, Transaction};
 use super::{Context, PropertyInfo, PropertyKind};
 use kafka::era::Release;
@@ -132,7 +132,7 @@ fn report(
     (group, partition): &(Arc<str>, TopicPartition),
     wanted: Offset,
     stored: Option<Offset>,
-    offsets_partition: &Ghost,
+    offsets_partition: &CommittedLog,
     context: &mut Context<'_>,
 ) {
     let stored = stored.map_or("none".to_owned(), |offset| offset.to_string());

@@ -1,6 +1,6 @@
 //! The parameters that all parts of a search share. Parts that differ in any of them cannot be added up.
 
-use crate::explore::ground::{Ground, Own};
+use crate::explore::ground::{BaseCluster, Own};
 use crate::explore::trial::Question;
 use crate::scenario::problem::Problem;
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,7 @@ impl Search {
             Problem::new(format!("cannot read the cluster stored in the part files: {error}"))
         })?;
         let question = Question::read(&self.era, &self.rules, &self.profile, &self.properties)?;
-        Ok(Question { ground: Ground { cluster, set: self.set.clone() }, ..question })
+        Ok(Question { ground: BaseCluster { cluster, set: self.set.clone() }, ..question })
     }
 
     /// Returns the first option in which two searches differ: its value in this search and its value in `other`.

@@ -18,7 +18,7 @@ use crate::scenario::run::{is_violated_as_written, may_miss, seed_of};
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step};
 use crate::scenario::text::aliases::Scope;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Partition, Setting};
 use kafka::era::{Era, Release};
 use std::collections::BTreeSet;
@@ -52,9 +52,9 @@ pub fn first_idle_step(scenario: &Scenario, names: &Names, eras: &[Era]) -> Opti
 }
 
 fn gets_its_violation(scenario: &Scenario) -> bool {
-    // This does not recurse: `Ready::of` has no source text, and the effect check runs only for scenarios that have
+    // This does not recurse: `ValidScenario::of` has no source text, and the effect check runs only for scenarios that have
     // one.
-    let ready = Ready::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
+    let ready = ValidScenario::of(Scenario { what_if: Vec::new(), ..scenario.clone() }, "scenario");
     ready.is_ok_and(|ready| is_violated_as_written(&ready, seed_of(&ready, None)))
 }
 

@@ -3,7 +3,7 @@
 //! Notes are not errors. They are computed on demand, so that they do not slow down generated plans.
 
 use super::settings::all_of_broker;
-use super::validate::Ready;
+use super::validate::ValidScenario;
 use crate::scenario::cluster::Controllers;
 use crate::scenario::eras::{has_quorum, of_node, why_not};
 use crate::scenario::run::internal_topics;
@@ -33,7 +33,7 @@ const READ_BY_CONTROLLERS: [&str; 11] = [
 /// Broker settings that Trial reads from `cluster.settings` only.
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
 
-impl Ready {
+impl ValidScenario {
     /// Returns one sentence for each part of the file that has no effect, and for each choice that Trial has made for
     /// the author.
     pub fn notes(&self) -> Vec<String> {

@@ -87,7 +87,7 @@ mod tests {
     use crate::scenario::plan::plan;
     use crate::scenario::run::{first_era, run, seed_of};
     use crate::scenario::source::Source;
-    use crate::scenario::validate::{Ready, validate};
+    use crate::scenario::validate::{ValidScenario, validate};
     use serde_json::Value;
     use std::path::{Path, PathBuf};
 
@@ -117,13 +117,13 @@ mod tests {
         }
     }
 
-    fn ready(text: &str) -> Ready {
+    fn ready(text: &str) -> ValidScenario {
         let parsed = parse(Source::of("x.json", text)).expect("the scenario parses");
         validate(parsed, None, &[]).expect("the scenario is valid")
     }
 
     /// Describes the initial plan for each release, the order of topics, and the first expected verdict.
-    fn planned(ready: &Ready) -> String {
+    fn planned(ready: &ValidScenario) -> String {
         let eras = ready.eras.iter().map(|era| format!("{era}: {:?}", plan(ready, era)));
         let cluster = &ready.scenario().cluster;
         let topics: Vec<&str> = cluster.topics.names().collect();
@@ -131,7 +131,7 @@ mod tests {
     }
 
     /// Runs the scenario, and returns its hash, event count, verdict and the `sees` notes that did not occur.
-    fn outcome(ready: &Ready) -> (u64, u64, Verdict, Vec<String>) {
+    fn outcome(ready: &ValidScenario) -> (u64, u64, Verdict, Vec<String>) {
         let result = run(ready, first_era(ready), seed_of(ready, None), true).expect("the scenario runs");
         (result.hash, result.events, result.verdict, result.unseen)
     }

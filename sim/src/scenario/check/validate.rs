@@ -39,7 +39,7 @@ use std::sync::Arc;
 
 /// A validated scenario that is ready to run.
 #[derive(Clone, Debug)]
-pub struct Ready {
+pub struct ValidScenario {
     /// The parsed scenario with its source text and positions.
     pub parsed: Parsed,
     /// The names that the scenario defines.
@@ -56,12 +56,12 @@ pub struct Ready {
     pub unused: Vec<String>,
 }
 
-impl Ready {
+impl ValidScenario {
     /// Validates a scenario that has no source file. Error messages use `name` as the file name.
     ///
     /// # Errors
     /// The first problem in the scenario.
-    pub fn of(scenario: Scenario, name: &str) -> Result<Ready, Problem> {
+    pub fn of(scenario: Scenario, name: &str) -> Result<ValidScenario, Problem> {
         let (source, positions) = (Source::of(name, ""), Arc::new(Positions::of("")));
         validate(Parsed { scenario: Arc::new(scenario), source, positions }, None, &[])
     }
@@ -92,7 +92,11 @@ fn place(parsed: &Parsed, (path, problem): Found) -> Problem {
 ///
 /// # Errors
 /// The first problem in the scenario.
-pub fn validate(parsed: Parsed, asked: Option<&Era>, overrides: &[Override]) -> Result<Ready, Problem> {
+pub fn validate(
+    parsed: Parsed,
+    asked: Option<&Era>,
+    overrides: &[Override],
+) -> Result<ValidScenario, Problem> {
     validate_with(parsed, asked, overrides, &[])
 }
 
@@ -105,7 +109,7 @@ pub fn validate_with(
     asked: Option<&Era>,
     overrides: &[Override],
     given: &[Given],
-) -> Result<Ready, Problem> {
+) -> Result<ValidScenario, Problem> {
     let mut scenario = Arc::unwrap_or_clone(parsed.scenario);
     order::settle(&mut scenario);
     let scenario = Arc::new(scenario);
@@ -165,7 +169,7 @@ pub fn validate_with(
         unused.extend(settings::of_others(&parsed.scenario, &names, told));
     }
     let unused = unused.into_iter().collect();
-    Ok(Ready { parsed, names, eras: known, asked, set, is_changed, unused })
+    Ok(ValidScenario { parsed, names, eras: known, asked, set, is_changed, unused })
 }
 
 /// Recounts the partitions of topics and validates the scenario again, if `--set` has changed the defaults for new
@@ -477,3 +481,7 @@ pub fn replica_list(names: &Names, replicas: &[i32], path: &Path) -> Result<(), 
     }
     Ok(())
 }
+
+/// The former name of [`ValidScenario`].
+#[doc(hidden)]
+pub use ValidScenario as Ready;

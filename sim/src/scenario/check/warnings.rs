@@ -4,11 +4,11 @@ use super::effects::first_idle_step;
 use crate::scenario::eras::has_quorum;
 use crate::scenario::run::ONLY_A_WARNING;
 use crate::scenario::text::format::migration_note;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::rules::Rule;
 use kafka::rules::isr_writer::IsrWriter;
 
-impl Ready {
+impl ValidScenario {
     /// Returns warnings for the author: that the file was read in an older format, or that a step or a rule cannot have
     /// an effect.
     pub fn warnings(&self) -> Vec<String> {

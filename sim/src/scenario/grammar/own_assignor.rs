@@ -2,7 +2,7 @@
 //! `ConsumerPartitionAssignor`.
 
 use crate::scenario::words::{Many, Partition, Table};
-use kafka::consumer::assignor::{Assignor, CustomAssignor, Deals};
+use kafka::consumer::assignor::{Assignor, CustomAssignment, CustomAssignor};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::{self, Deserialize, Deserializer, Error, MapAccess, Visitor};
 use serde::{Serialize, Serializer};
@@ -25,11 +25,11 @@ impl OwnAssignor {
     /// Converts this description to the consumer's assignor type.
     pub fn assignor(&self) -> Assignor {
         let (name, deals) = match self {
-            OwnAssignor::EverythingToEveryone => (EVERYTHING, Deals::EverythingToEveryone),
+            OwnAssignor::EverythingToEveryone => (EVERYTHING, CustomAssignment::EverythingToEveryone),
             OwnAssignor::Fixed(table) => {
                 let of = |many: &Many<Partition>| many.0.iter().map(|partition| partition.0).collect();
                 let fixed = table.0.iter().map(|(name, many)| (Arc::from(name.as_str()), of(many)));
-                ("fixed", Deals::Fixed(fixed.collect()))
+                ("fixed", CustomAssignment::Fixed(fixed.collect()))
             }
         };
         Assignor::Custom(CustomAssignor { name: name.into(), deals })

@@ -6,7 +6,7 @@
 //! bytes.
 
 use super::{Runner, Stop, Unmet};
-use crate::checkers::history::Ghost;
+use crate::checkers::history::CommittedLog;
 use crate::scenario::source::Path;
 use crate::world::World;
 use crate::world::nodes::Process;
@@ -101,7 +101,7 @@ fn held(world: &World) -> u64 {
 }
 
 /// Returns the number of batch entries kept for a partition by the checkers and in the brokers' indexes.
-fn entries(ghost: &Ghost) -> usize {
+fn entries(ghost: &CommittedLog) -> usize {
     let logs: usize = ghost.replicas.iter().map(|seen| 2 * seen.batches.len()).sum();
     let once = ghost.committed.len() + ghost.links.len() + ghost.reads.len() + ghost.sent.len();
     logs + once + ghost.drops.len() + ghost.lost.len()

@@ -2,14 +2,14 @@
 
 use super::{Budget, RunResult, Unmet, run_within};
 use crate::scenario::compare::fits;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 
 /// Why a step without effect does not fail a run. This text is the last line of [`Unmet::instead`] for such a step.
 pub(in crate::scenario) const ONLY_A_WARNING: &str = "the file still gets the violation that it expects";
 
 /// Removes from `result` the failures that a run in another era excuses.
-pub(super) fn check_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+pub(super) fn check_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     excuse_by_other_eras(ready, era, seed, result);
     warn_if_violated(ready, era, seed, result);
     if !result.unseen.is_empty() && is_seen_elsewhere(ready, era, seed) {
@@ -19,7 +19,7 @@ pub(super) fn check_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut
 
 /// Excuses steps that had no effect in this era but have one in another era of the verdicts. For example, a step that
 /// guards against the behaviour of some releases has no effect in the others. The verdict still lists such steps.
-fn excuse_by_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+fn excuse_by_other_eras(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     let others = ready.eras.iter().filter(|other| result.in_vain && other.release != era.release);
     for other in others.collect::<Vec<_>>() {
         let Ok(there) = run_within(ready, other, seed, false, Budget::default()) else { continue };
@@ -43,7 +43,7 @@ fn excuse_by_other_eras(ready: &Ready, era: &Era, seed: u64, result: &mut RunRes
 
 /// Turns steps without effect into warnings if the file expects a violation and gets it: such a file cannot have passed
 /// by testing nothing. The violation may be that of another era, unless this era expects one itself.
-fn warn_if_violated(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult) {
+fn warn_if_violated(ready: &ValidScenario, era: &Era, seed: u64, result: &mut RunResult) {
     if !result.in_vain {
         return;
     }
@@ -61,7 +61,7 @@ fn warn_if_violated(ready: &Ready, era: &Era, seed: u64, result: &mut RunResult)
 }
 
 /// Whether any era whose verdict is a violation or a loss runs to its end with that verdict.
-pub(in crate::scenario) fn is_violated_as_written(ready: &Ready, seed: u64) -> bool {
+pub(in crate::scenario) fn is_violated_as_written(ready: &ValidScenario, seed: u64) -> bool {
     ready.eras.iter().any(|era| {
         let Some(verdict) = ready.verdict(era).filter(|verdict| !verdict.holds()) else { return false };
         let result = run_within(ready, era, seed, false, Budget::default());
@@ -72,7 +72,7 @@ pub(in crate::scenario) fn is_violated_as_written(ready: &Ready, seed: u64) -> b
 
 /// Returns whether all notes listed in `sees` occur in another era of the verdicts. Always false if the file names the
 /// era of its story (`told`).
-fn is_seen_elsewhere(ready: &Ready, era: &Era, seed: u64) -> bool {
+fn is_seen_elsewhere(ready: &ValidScenario, era: &Era, seed: u64) -> bool {
     let scenario = ready.scenario();
     let mut others = ready.eras.iter().filter(|other| other.release != era.release);
     scenario.told.is_none()

@@ -18,7 +18,7 @@ use crate::kernel::host::host;
 use crate::scenario::file::Scenario;
 use crate::scenario::source::Path;
 use crate::scenario::step::Step;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::verbs::time::PATIENCE;
 use crate::world::{MessageRuleId, World};
 use kafka::command::OperatorError;
@@ -112,7 +112,7 @@ pub struct Gone {
 ///
 /// # Panics
 /// If the fork does not fit the scenario (see [`Fork::fits`]).
-pub fn go<'a>(ready: &'a Ready, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
+pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
     host(seed, || {
         let mut runner = match going.from {
             Some(fork) => fork.runner(ready, era),
@@ -147,7 +147,7 @@ impl Fork {
     /// Returns whether `other` can resume this fork, which was taken from `of`. Both scenarios must have the same
     /// cluster, the same steps up to the fork, and the same kinds of tracked conditions. The caller must also use the
     /// same seed and era.
-    pub fn fits(&self, of: &Ready, other: &Ready) -> bool {
+    pub fn fits(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
         let (a, b) = (of.scenario(), other.scenario());
         let past = self.step + usize::from(self.waits_until.is_some());
         let watched = |scenario: &Scenario| {
@@ -168,7 +168,7 @@ impl Fork {
     }
 
     /// Creates a runner that resumes from this fork.
-    fn runner<'a>(&self, ready: &'a Ready, era: &'a Era) -> Runner<'a> {
+    fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
         let Fork { waits_until, quiet, quiet_since, violations_recorded, .. } = *self;
         let fork = self.clone();

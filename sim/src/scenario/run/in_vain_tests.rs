@@ -5,7 +5,7 @@ use crate::scenario::parse::parse;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{RunResult, run, run_regardless};
 use crate::scenario::source::Source;
-use crate::scenario::validate::{Ready, validate, validate_with};
+use crate::scenario::validate::{ValidScenario, validate, validate_with};
 use crate::scenario::words::Role;
 use crate::scenario::write::write;
 use kafka::ids::TopicPartition;
@@ -20,7 +20,7 @@ fn file(steps: &[&str], more: &str) -> String {
     )
 }
 
-fn ready(text: &str) -> Result<Ready, Problem> {
+fn ready(text: &str) -> Result<ValidScenario, Problem> {
     parse(Source::of("x", text)).and_then(|parsed| validate(parsed, None, &[]))
 }
 

@@ -12,7 +12,7 @@ use crate::scenario::eras;
 use crate::scenario::names::Names;
 use crate::scenario::settings::{all_of_broker, of_broker};
 use crate::scenario::source::Path;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Setting, Table};
 use kafka::config::BrokerConfig;
 use kafka::era::Era;
@@ -88,7 +88,7 @@ struct Setup {
 
 impl Setup {
     /// Plans the internal topics that a client needs and that `cluster.topics` does not list.
-    fn of(ready: &Ready, era: &Era) -> Setup {
+    fn of(ready: &ValidScenario, era: &Era) -> Setup {
         let (scenario, names) = (ready.scenario(), &ready.names);
         let is_listed = |topic: &str| scenario.cluster.topics.get(topic).is_some();
         let for_groups = has_groups(names) && !is_listed(OFFSETS_TOPIC);
@@ -146,7 +146,7 @@ fn lowered(setting: &str, default: i64, brokers: i16) -> String {
 }
 
 /// Returns the notes for the user about the internal topics of a run in `era`.
-pub(in crate::scenario) fn notes(ready: &Ready, era: &Era) -> Vec<String> {
+pub(in crate::scenario) fn notes(ready: &ValidScenario, era: &Era) -> Vec<String> {
     let (scenario, brokers) = (ready.scenario(), &ready.names.brokers);
     let mut notes = Setup::of(ready, era).notes;
     for (topic, prefix) in

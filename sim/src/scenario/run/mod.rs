@@ -51,7 +51,7 @@ use crate::scenario::plan::plan;
 use crate::scenario::source::{Found, Path};
 use crate::scenario::step::{Kind, Step, When};
 
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::recorder::Voice;
 use crate::world::{MessageRuleId, RunOptions, World};
 use groups::Applications;
@@ -86,7 +86,7 @@ pub type Onlooker<'a> = &'a mut dyn FnMut(&World) -> bool;
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
-pub fn run(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
+pub fn run(ready: &ValidScenario, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
     let mut result = run_within(ready, era, seed, record, Budget::default())?;
     check_other_eras(ready, era, seed, &mut result);
     Ok(result)
@@ -96,7 +96,12 @@ pub fn run(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResul
 ///
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
-pub fn run_measured(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result<RunResult, Box<Aborted>> {
+pub fn run_measured(
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    record: bool,
+) -> Result<RunResult, Box<Aborted>> {
     let mut result = run_strict(ready, era, seed, record, |runner| runner.world.measure())?;
     check_other_eras(ready, era, seed, &mut result);
     Ok(result)
@@ -107,7 +112,7 @@ pub fn run_measured(ready: &Ready, era: &Era, seed: u64, record: bool) -> Result
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
 pub fn run_probed(
-    ready: &Ready,
+    ready: &ValidScenario,
     era: &Era,
     seed: u64,
     probe: &Arc<Probe>,
@@ -124,7 +129,7 @@ pub fn run_probed(
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
 pub fn run_kept<'a>(
-    ready: &'a Ready,
+    ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
     onlooker: Option<Onlooker<'a>>,
@@ -142,7 +147,7 @@ pub fn run_kept<'a>(
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
 pub fn run_within(
-    ready: &Ready,
+    ready: &ValidScenario,
     era: &Era,
     seed: u64,
     record: bool,
@@ -156,7 +161,7 @@ pub fn run_within(
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
 pub fn run_prepared(
-    ready: &Ready,
+    ready: &ValidScenario,
     era: &Era,
     seed: u64,
     record: bool,
@@ -175,7 +180,7 @@ pub fn run_prepared(
 /// # Errors
 /// If a step is impossible at the moment when it is executed.
 pub fn run_watched<'a>(
-    ready: &'a Ready,
+    ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
     record: bool,
@@ -186,12 +191,17 @@ pub fn run_watched<'a>(
 
 /// Runs a scenario, and continues when an `expect` fails or a `run_until` times out. Returns `None` if a step is
 /// impossible.
-pub fn run_regardless(ready: &Ready, era: &Era, seed: u64) -> Option<RunResult> {
+pub fn run_regardless(ready: &ValidScenario, era: &Era, seed: u64) -> Option<RunResult> {
     run_regardless_within(ready, era, seed, Budget::default())
 }
 
 /// Like [`run_regardless`], with the given resource limits. A run that reaches a limit ends early.
-pub fn run_regardless_within(ready: &Ready, era: &Era, seed: u64, budget: Budget) -> Option<RunResult> {
+pub fn run_regardless_within(
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    budget: Budget,
+) -> Option<RunResult> {
     let regardless = |runner: &mut Runner<'_>| {
         (runner.regardless, runner.budget) = (true, budget);
         runner.in_vain = None;
@@ -201,7 +211,7 @@ pub fn run_regardless_within(ready: &Ready, era: &Era, seed: u64, budget: Budget
 
 /// Calls `set` on the runner, then runs the scenario from the start. An impossible step aborts the run.
 fn run_strict<'a>(
-    ready: &'a Ready,
+    ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
     record: bool,
@@ -224,7 +234,7 @@ fn run_strict<'a>(
 /// or naming a role that no node has). Returns the result and a scenario of the executed steps, which runs to the same
 /// hash.
 pub fn realise<'a>(
-    ready: &'a Ready,
+    ready: &'a ValidScenario,
     era: &'a Era,
     seed: u64,
     record: bool,
@@ -238,7 +248,7 @@ pub fn realise<'a>(
 
 /// A run in progress.
 pub(in crate::scenario) struct Runner<'a> {
-    pub ready: &'a Ready,
+    pub ready: &'a ValidScenario,
     pub era: &'a Era,
     pub world: World,
     pub operator: NodeId,
@@ -282,7 +292,7 @@ pub(in crate::scenario) struct Runner<'a> {
 }
 
 impl<'a> Runner<'a> {
-    fn new(ready: &'a Ready, era: &'a Era, seed: u64, record: bool) -> Runner<'a> {
+    fn new(ready: &'a ValidScenario, era: &'a Era, seed: u64, record: bool) -> Runner<'a> {
         let plan = plan(ready, era);
         let options = RunOptions { seed, record, check: true };
         let mut world = World::new(&plan.spec, &options);
@@ -597,11 +607,11 @@ fn any_condition(steps: &[Step], is: &dyn Fn(&Condition) -> bool) -> bool {
 }
 
 /// Returns the seed of a run: the requested seed, else the scenario's seed, else 0.
-pub fn seed_of(ready: &Ready, asked: Option<u64>) -> u64 {
+pub fn seed_of(ready: &ValidScenario, asked: Option<u64>) -> u64 {
     asked.or(ready.scenario().seed).unwrap_or(0)
 }
 
 /// Returns the era to run first: the requested era, else the first era of the verdicts.
-pub fn first_era(ready: &Ready) -> &Era {
+pub fn first_era(ready: &ValidScenario) -> &Era {
     ready.asked.as_ref().unwrap_or(&ready.eras[0])
 }

@@ -11,7 +11,7 @@ use crate::scenario::eras::{has_quorum, of_node};
 use crate::scenario::file::Scenario;
 use crate::scenario::names::ClientKind;
 use crate::scenario::settings::{BrokerConfigs, pairs};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Setting, WrittenBack};
 use crate::world::spec::{DiskSpec, NetworkSpec, NodeKind, NodeSpec, WorldSpec};
 use kafka::config::{ConsumerConfig, ProducerConfig};
@@ -49,7 +49,7 @@ pub(in crate::scenario) fn formatted_features(scenario: &Scenario) -> features::
 }
 
 /// Plans the world of a run in `era`.
-pub fn plan(ready: &Ready, era: &Era) -> Plan {
+pub fn plan(ready: &ValidScenario, era: &Era) -> Plan {
     const CHECKED: &str = "settings are checked in every era before it runs";
     let scenario = ready.scenario();
     let node = |name: &str, kind: NodeKind, starts_at: Time| NodeSpec {

@@ -10,7 +10,7 @@ use crate::record_name;
 use crate::world::nodes::Nodes;
 use bytes::Bytes;
 use kafka::command::{ClientError, Command, Delivery, ProducerRecord, SendId};
-use kafka::consumer::work::Portion;
+use kafka::consumer::work::RecordRange;
 use kafka::era::Era;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::batch::RecordBatch;
@@ -199,7 +199,7 @@ impl Sends {
                     }
                 }
             }
-            Delivery::Worked(Portion { partition, from, to }) => {
+            Delivery::Worked(RecordRange { partition, from, to }) => {
                 for (_, key) in self.keys.range((*partition, *from)..(*partition, *to)) {
                     *self.done.entry((key.clone(), node)).or_default() += 1;
                 }

@@ -26,7 +26,7 @@ use crate::scenario::verbs::transactions::next_to_read;
 use crate::scenario::words::Many;
 use crate::world::nodes::Status;
 use kafka::command::{ClientError, Command, Delivery, MemberCommand, StartAt, TransactionCommand};
-use kafka::consumer::work::Portion;
+use kafka::consumer::work::RecordRange;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use std::collections::{BTreeMap, VecDeque};
@@ -124,7 +124,7 @@ impl Transform {
                 self.returned.began.entry(*partition).or_insert(*from);
                 self.returned.ended.insert(*partition, *position);
             }
-            Delivery::Worked(Portion { partition, from, to }) if reads => {
+            Delivery::Worked(RecordRange { partition, from, to }) if reads => {
                 let polls = self.polls.iter_mut().map(|(_, poll)| poll).chain([&mut self.returned]);
                 for result in polls.flat_map(|poll| &mut poll.results) {
                     result.is_done |= result.of.0 == *partition && (*from..*to).contains(&result.of.1);

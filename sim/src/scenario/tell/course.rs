@@ -5,7 +5,7 @@
 //! This file defines the chapters and the lessons of each. A scenario that no chapter lists is a test of one Kafka bug
 //! fix or of one detail. The course page omits it; the matrix and the search include it, after the chapter's lessons.
 
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::{PAGE, wrapped};
 
 pub use super::matrix::{Cell, Row, demanded, matrix, matrix_page, rows};
@@ -430,7 +430,7 @@ pub(crate) fn is_lesson(story: &str) -> bool {
 }
 
 /// Returns a scenario's path relative to `directory`, without the extension: `truncation/high-watermark`.
-pub(super) fn path_of(ready: &Ready, directory: &str) -> String {
+pub(super) fn path_of(ready: &ValidScenario, directory: &str) -> String {
     let name = ready.parsed.source.name.as_str();
     let directory = directory.trim_end_matches('/');
     let below = name.strip_prefix(directory).map_or(name, |below| below.trim_start_matches('/'));
@@ -438,8 +438,8 @@ pub(super) fn path_of(ready: &Ready, directory: &str) -> String {
 }
 
 /// Returns the course page as Markdown.
-pub fn page(all: &[Ready], directory: &str) -> String {
-    let mut sorted: Vec<(String, &Ready)> =
+pub fn page(all: &[ValidScenario], directory: &str) -> String {
+    let mut sorted: Vec<(String, &ValidScenario)> =
         all.iter().map(|ready| (path_of(ready, directory), ready)).collect();
     sorted.retain(|(path, _)| is_lesson(path));
     sorted.sort_by_key(|(path, _)| place(path));
@@ -480,7 +480,7 @@ pub(super) fn link(name: &str, path: &str, directory: &str) -> String {
 }
 
 /// Returns a scenario's entry on the course page: its link, title and lesson.
-fn entry(name: &str, path: &str, ready: &Ready, directory: &str) -> String {
+fn entry(name: &str, path: &str, ready: &ValidScenario, directory: &str) -> String {
     let scenario = ready.scenario();
     let mut text = format!("{}: *{}*.", link(name, path, directory), scenario.title.trim_end_matches('.'));
     text.extend(scenario.lesson.iter().map(|lesson| format!(" {lesson}")));

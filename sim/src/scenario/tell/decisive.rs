@@ -25,7 +25,7 @@ use crate::scenario::eras;
 use crate::scenario::file::{Batches, Verdict};
 use crate::scenario::find::what_is_read;
 use crate::scenario::run::RunResult;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 use kafka::rules::{Rules, quorum};
 use runs::{Runs, Spent};
@@ -72,7 +72,7 @@ impl Deciding {
     }
 
     /// Returns the line of a story's heading that explains why `era` ends differently from the era of the story.
-    pub fn of_neighbour(&self, ready: &Ready, era: &Era) -> String {
+    pub fn of_neighbour(&self, ready: &ValidScenario, era: &Era) -> String {
         let file = &ready.parsed.source.name;
         let of = |rule: &'static str| {
             let values = era.rules.values();
@@ -91,7 +91,7 @@ impl Deciding {
     }
 
     /// Returns the sentence below a table of eras that explains the difference between two eras.
-    pub fn between_eras(&self, ready: &Ready, earlier: &Era, later: &Era) -> String {
+    pub fn between_eras(&self, ready: &ValidScenario, earlier: &Era, later: &Era) -> String {
         let file = &ready.parsed.source.name;
         let what = match self.known {
             Known::Chance => format!(
@@ -118,7 +118,7 @@ const SAMPLED_SEEDS: u64 = 32;
 const MIN_DIFFERING_SEEDS: usize = 6;
 
 /// Returns the entries of the file's `read` list. Rules named there are tried first.
-fn read_of(ready: &Ready) -> BTreeSet<String> {
+fn read_of(ready: &ValidScenario) -> BTreeSet<String> {
     ready.scenario().read.iter().map(|read| what_is_read(read)).collect()
 }
 
@@ -155,7 +155,7 @@ fn deciding_rules(runs: &Runs<'_>, earlier: Came<'_>, later: Came<'_>) -> Result
 
 /// Returns the indexes of the rules whose values differ between two eras. KRaft rules count only if both eras use
 /// KRaft.
-fn differing(ready: &Ready, one: &Era, other: &Era) -> Vec<usize> {
+fn differing(ready: &ValidScenario, one: &Era, other: &Era) -> Vec<usize> {
     let has_quorum = [one, other].into_iter().all(|era| eras::has_quorum(ready.scenario(), era));
     let (one, other) = (one.rules.values(), other.rules.values());
     let of_quorum = quorum::names();
@@ -303,7 +303,7 @@ fn violations(one: &Verdict, other: &Verdict) -> bool {
 
 /// Finds adjacent eras, in release order, with different verdicts. Returns their indexes in `results` and the cause of
 /// each difference. Runs that were "not reached" are skipped.
-pub fn differences(ready: &Ready, results: &[RunResult]) -> Vec<(usize, usize, Deciding)> {
+pub fn differences(ready: &ValidScenario, results: &[RunResult]) -> Vec<(usize, usize, Deciding)> {
     let mut order: Vec<usize> = (0..results.len()).filter(|index| results[*index].unmet.is_none()).collect();
     order.sort_by_key(|index| results[*index].era.release);
     let Some(seed) = results.first().map(|result| result.seed) else { return Vec::new() };
@@ -323,7 +323,7 @@ pub fn differences(ready: &Ready, results: &[RunResult]) -> Vec<(usize, usize, D
 
 /// The rules that make two releases end differently from this seed. `earlier` is the older release.
 #[deprecated(since = "0.1.1", note = "use `differences`")]
-pub fn between(ready: &Ready, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
+pub fn between(ready: &ValidScenario, seed: u64, earlier: Came<'_>, later: Came<'_>) -> Deciding {
     let runs = Runs::new(ready, seed, None, &[]);
     deciding_rules(&runs, earlier, later).unwrap_or_else(|Spent| Deciding::only(Known::Open))
 }
@@ -341,7 +341,7 @@ const MIN_SEARCH_EVENTS: u64 = 50_000;
 
 /// Returns the eras of the file's verdicts that are adjacent to this run's era and end differently, each with the
 /// cause.
-pub fn neighbours(ready: &Ready, result: &RunResult) -> Vec<(Era, Deciding)> {
+pub fn neighbours(ready: &ValidScenario, result: &RunResult) -> Vec<(Era, Deciding)> {
     let mut own = Era { release: result.era.release, rules: Rules::of(result.era.release) };
     let as_written = eras::apply(&mut own, &ready.scenario().rules).is_ok() && own == result.era;
     if !as_written || !ready.set.is_empty() || result.unmet.is_some() {

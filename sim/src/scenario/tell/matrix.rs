@@ -5,7 +5,7 @@
 
 use crate::scenario::course::{about, chapter_of, link, path_of, place};
 use crate::scenario::file::Verdict;
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::layout::table;
 use kafka::era::Release;
 
@@ -32,7 +32,7 @@ impl Cell {
 pub type Row = (String, Vec<(Release, Cell)>);
 
 /// Returns the rows of the verdicts that the files expect, in reading order.
-pub fn demanded(all: &[Ready], directory: &str) -> Vec<Row> {
+pub fn demanded(all: &[ValidScenario], directory: &str) -> Vec<Row> {
     let cells = all.iter().map(|ready| {
         let cells = ready.eras.iter().zip(&ready.scenario().verdicts.0);
         cells.map(|(era, (_, verdict))| (era.release, Cell::Came(verdict.clone()))).collect()
@@ -46,14 +46,14 @@ const OVERRIDES: &str = "* overrides a rule of the release";
 
 /// Pairs each scenario with its cells, and returns the rows in reading order.
 pub fn rows(
-    all: &[Ready],
+    all: &[ValidScenario],
     directory: &str,
     cells: impl IntoIterator<Item = Vec<(Release, Cell)>>,
 ) -> Vec<Row> {
-    let mut rows: Vec<(&Ready, Row)> =
+    let mut rows: Vec<(&ValidScenario, Row)> =
         all.iter().zip(cells).map(|(ready, cells)| (ready, (path_of(ready, directory), cells))).collect();
     rows.sort_by_key(|(_, (path, _))| place(path));
-    let marked = |(ready, (path, cells)): (&Ready, Row)| {
+    let marked = |(ready, (path, cells)): (&ValidScenario, Row)| {
         let mark = if ready.scenario().rules.0.is_empty() { "" } else { OVERRIDDEN };
         (format!("{path}{mark}"), cells)
     };
@@ -105,7 +105,7 @@ pub fn matrix(rows: &[Row]) -> String {
 }
 
 /// Returns the matrix page as Markdown: an introduction, a table of contents, and a table for each chapter.
-pub fn matrix_page(all: &[Ready], directory: &str) -> String {
+pub fn matrix_page(all: &[ValidScenario], directory: &str) -> String {
     let mut contents = String::new();
     let mut text = String::new();
     let mut chapter = None;

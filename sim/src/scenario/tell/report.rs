@@ -6,10 +6,10 @@ use crate::scenario::compare::{differences, fits};
 use crate::scenario::decisive::{differences as differences_of_eras, neighbours};
 use crate::scenario::file::{NOTHING_BROKEN, Verdict};
 use crate::scenario::run::{Aborted, RunResult, Unmet};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::trace::Zoom;
 use crate::trace::layout::{PAGE, page, table, wrapped};
-use crate::trace::story::{Ending, Telling, tell};
+use crate::trace::story::{Ending, StoryInput, tell};
 use crate::world::World;
 use kafka::era::Era;
 use kafka::rules::Rules;
@@ -22,7 +22,7 @@ pub const ELSEWHERE: &str = "not as in the file";
 const ROOM_FOR_RULES: usize = 72;
 
 /// The story of a recorded run, with its verdict.
-pub fn story(ready: &Ready, result: &RunResult, zoom: Zoom, color: bool) -> String {
+pub fn story(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     // The effect on clients comes first, then the verdict.
     let mut verdict = vec![format!("clients: {}", result.figures.in_words())];
     verdict.extend(noticed_by_clients(result));
@@ -65,17 +65,17 @@ fn noticed_by_clients(result: &RunResult) -> Option<String> {
 }
 
 /// Returns the story of a recorded run up to the point where it was aborted.
-pub fn story_so_far(ready: &Ready, aborted: &Aborted, zoom: Zoom, color: bool) -> String {
+pub fn story_so_far(ready: &ValidScenario, aborted: &Aborted, zoom: Zoom, color: bool) -> String {
     render_story(ready, &aborted.era, &aborted.world, None, Vec::new(), zoom, color)
 }
 
 /// Returns the story of a recorded run that an observer stopped early. It has no verdict.
-pub fn story_until(ready: &Ready, result: &RunResult, zoom: Zoom, color: bool) -> String {
+pub fn story_until(ready: &ValidScenario, result: &RunResult, zoom: Zoom, color: bool) -> String {
     render_story(ready, &result.era, &result.world, None, Vec::new(), zoom, color)
 }
 
 fn render_story(
-    ready: &Ready,
+    ready: &ValidScenario,
     era: &Era,
     world: &World,
     ending: Option<Ending<'_>>,
@@ -89,7 +89,7 @@ fn render_story(
     let rules = era.rules.values().into_iter().filter(|value| !own.contains(value));
     // These lines are printed in the heading, so the reader sees the set-up before any question.
     let otherwise: Vec<String> = std::iter::once(setup::describe(ready, era)).chain(otherwise).collect();
-    tell(&Telling {
+    tell(&StoryInput {
         title: &scenario.title,
         about: &scenario.about,
         era: era.to_string(),
@@ -202,7 +202,7 @@ fn kept(result: &RunResult) -> String {
 ///
 /// Rules that cause a difference between verdicts come first, then other rules that were applied. The text below the
 /// table lists the rules that did not fit, and which rule causes which difference.
-pub fn era_table(ready: &Ready, results: &[RunResult]) -> String {
+pub fn era_table(ready: &ValidScenario, results: &[RunResult]) -> String {
     let deciding = if ready.set.is_empty() { differences_of_eras(ready, results) } else { Vec::new() };
     let decided = |rule: &str| {
         results
@@ -255,7 +255,7 @@ pub fn era_table(ready: &Ready, results: &[RunResult]) -> String {
 }
 
 /// The table of eras with the columns of these rules.
-fn rows_of_eras(ready: &Ready, results: &[RunResult], columns: &[usize]) -> String {
+fn rows_of_eras(ready: &ValidScenario, results: &[RunResult], columns: &[usize]) -> String {
     let rules = Rules::list();
     let head = ["era".to_owned()].into_iter();
     let head = head.chain(columns.iter().map(|index| rules[*index].name.to_owned()));
@@ -333,7 +333,12 @@ fn in_json(unmet: &Unmet) -> Value {
 }
 
 /// Returns a run and its story as JSON.
-pub fn json_with_story(ready: &Ready, result: &RunResult, expected: Option<&Verdict>, zoom: Zoom) -> Value {
+pub fn json_with_story(
+    ready: &ValidScenario,
+    result: &RunResult,
+    expected: Option<&Verdict>,
+    zoom: Zoom,
+) -> Value {
     let mut object = json(ready, result, expected);
     let entries = result.world.recorder.entries();
     object["story"] = crate::trace::json::story(entries, &result.world.nodes, zoom).into();
@@ -341,7 +346,7 @@ pub fn json_with_story(ready: &Ready, result: &RunResult, expected: Option<&Verd
 }
 
 /// Returns a run as JSON.
-pub fn json(ready: &Ready, result: &RunResult, expected: Option<&Verdict>) -> Value {
+pub fn json(ready: &ValidScenario, result: &RunResult, expected: Option<&Verdict>) -> Value {
     let source = &ready.parsed.source;
     let verdict = |verdict: &Verdict| {
         json!({

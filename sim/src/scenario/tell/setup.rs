@@ -5,7 +5,7 @@
 use crate::scenario::cluster::{ClientSpec, TopicSpec};
 use crate::scenario::eras::has_quorum;
 use crate::scenario::names::{Client, ClientKind};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use crate::scenario::words::{Setting, Table};
 use kafka::coordinator::is_internal;
 use kafka::era::Era;
@@ -24,7 +24,7 @@ const INTERNAL_TOPIC_SETTINGS: [&str; 2] = ["offsets.topic.", "transaction.state
 type Entry = (String, Vec<String>);
 
 /// Returns the set-up, such as `set-up: 3 brokers, KRaft; orders: 1 partition, 3 replicas; producer-1: acks=1`.
-pub(super) fn describe(ready: &Ready, era: &Era) -> String {
+pub(super) fn describe(ready: &ValidScenario, era: &Era) -> String {
     let (scenario, names) = (ready.scenario(), &ready.names);
     let mode = if has_quorum(scenario, era) { "KRaft" } else { "ZooKeeper" };
     let mut cluster = vec![counted(names.brokers.len(), "broker"), mode.to_owned()];

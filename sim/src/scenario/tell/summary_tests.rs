@@ -5,11 +5,11 @@ use crate::scenario::report;
 use crate::scenario::run::{RunResult, run_measured};
 use crate::scenario::source::Source;
 use crate::scenario::sweep::{Row, Sample, Spread, example, text as table_of, text_of_seeds};
-use crate::scenario::validate::{Ready, validate_with};
+use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::scenario::what_if;
 use serde_json::{Value, json};
 
-fn ready(cluster: &str, steps: &str, more: &str, set: &[(&str, &str)]) -> Ready {
+fn ready(cluster: &str, steps: &str, more: &str, set: &[(&str, &str)]) -> ValidScenario {
     let text = format!(
         r#"{{ "title": "t", "cluster": {{ {cluster} }}, "steps": [{steps}], {more} "verdicts": {{ "3.9": "holds" }} }}"#
     );
@@ -18,7 +18,7 @@ fn ready(cluster: &str, steps: &str, more: &str, set: &[(&str, &str)]) -> Ready 
     validate_with(parsed, None, &[], &set).unwrap_or_else(|problem| panic!("{problem}"))
 }
 
-fn run(ready: &Ready, seed: u64) -> RunResult {
+fn run(ready: &ValidScenario, seed: u64) -> RunResult {
     run_measured(ready, &ready.eras[0], seed, false).unwrap_or_else(|aborted| panic!("{aborted}"))
 }
 

@@ -11,7 +11,7 @@ use crate::scenario::parse::Parsed;
 use crate::scenario::problem::Problem;
 use crate::scenario::run::{RunResult, run_regardless};
 use crate::scenario::strict::objects;
-use crate::scenario::validate::{Ready, validate_with};
+use crate::scenario::validate::{ValidScenario, validate_with};
 use crate::scenario::words::{Setting, Table};
 use crate::trace::layout::table;
 use schemars::JsonSchema;
@@ -41,7 +41,7 @@ objects!(WhatIf);
 ///
 /// # Errors
 /// If the variation names an invalid release, setting or rule.
-pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<Ready, Problem> {
+pub fn changed(parsed: &Parsed, change: &WhatIf) -> Result<ValidScenario, Problem> {
     let first = parsed.scenario.verdicts.names().next().expect("a scenario has verdicts");
     let era = eras::read(change.era.as_deref().unwrap_or(first))?;
     let given: Vec<(String, String)> =
@@ -74,7 +74,7 @@ impl Outcome {
 
 /// Formats the table of variations, starting with the unchanged scenario. Returns an empty string if there are no
 /// variations.
-pub fn text(ready: &Ready, seed: u64, as_it_is: &RunResult) -> String {
+pub fn text(ready: &ValidScenario, seed: u64, as_it_is: &RunResult) -> String {
     let changes = &ready.scenario().what_if;
     if changes.is_empty() {
         return String::new();

@@ -26,7 +26,7 @@ pub struct Parsed {
 }
 
 /// Parses the text of a scenario. A file that uses `drop` and has no format number is also run, to detect its format.
-/// [`Ready::warnings`](crate::scenario::validate::Ready::warnings) reports if that is the older format.
+/// [`ValidScenario::warnings`](crate::scenario::validate::Ready::warnings) reports if that is the older format.
 ///
 /// # Errors
 /// The first problem in the text.
@@ -84,7 +84,7 @@ pub fn read(
     path: &std::path::Path,
     asked: Option<&kafka::era::Era>,
     overrides: &[crate::scenario::eras::Override],
-) -> Result<crate::scenario::validate::Ready, Problem> {
+) -> Result<crate::scenario::validate::ValidScenario, Problem> {
     read_with(path, asked, overrides, &[])
 }
 
@@ -97,7 +97,7 @@ pub fn read_with(
     asked: Option<&kafka::era::Era>,
     overrides: &[crate::scenario::eras::Override],
     given: &[crate::scenario::given::Given],
-) -> Result<crate::scenario::validate::Ready, Problem> {
+) -> Result<crate::scenario::validate::ValidScenario, Problem> {
     read_text(Source::read(path)?, asked, overrides, given)
 }
 
@@ -110,7 +110,7 @@ pub fn read_text(
     asked: Option<&kafka::era::Era>,
     overrides: &[crate::scenario::eras::Override],
     given: &[crate::scenario::given::Given],
-) -> Result<crate::scenario::validate::Ready, Problem> {
+) -> Result<crate::scenario::validate::ValidScenario, Problem> {
     crate::scenario::validate::validate_with(to_run(source)?, asked, overrides, given)
 }
 

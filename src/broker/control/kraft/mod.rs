@@ -20,7 +20,7 @@ mod lifecycle;
 mod publisher;
 
 use crate::broker::apis::RequestContext;
-use crate::broker::data_plane::{DataPlane, Wish};
+use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::broker::groups::InternalTopic;
 use crate::client::backoff::ExponentialBackoff;
 use crate::client::{ClientSettings, NetworkClient};
@@ -419,13 +419,17 @@ impl KRaftControl {
         let epoch = self.lifecycle.epoch;
         while let Some(wish) = data.next_control_request() {
             match (wish, epoch) {
-                (Wish::ProducerIds, Some(epoch)) => {
+                (ControlPlaneRequest::ProducerIds, Some(epoch)) => {
                     let request = AllocateProducerIdsRequest { broker: data.config.id, epoch };
                     self.own_requests.enqueue(request.into(), RequestKind::ProducerIds, Time::NEVER);
                 }
-                (Wish::InternalTopic(topic), _) => self.create_internal_topic(topic, data, env),
-                (Wish::ProducerIds, None) => data.producer_ids.on_block(None, env),
-                (Wish::WriteIsr(_), _) => unreachable!("a KRaft broker cannot write an ISR to ZooKeeper"),
+                (ControlPlaneRequest::InternalTopic(topic), _) => {
+                    self.create_internal_topic(topic, data, env)
+                }
+                (ControlPlaneRequest::ProducerIds, None) => data.producer_ids.on_block(None, env),
+                (ControlPlaneRequest::WriteIsr(_), _) => {
+                    unreachable!("a KRaft broker cannot write an ISR to ZooKeeper")
+                }
             }
         }
         if let Some(epoch) = epoch.filter(|_| self.own_requests.is_idle()) {

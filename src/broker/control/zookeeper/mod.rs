@@ -25,7 +25,7 @@ pub mod topic_configs;
 
 pub use requests::{CarriedOut, Control};
 
-use crate::broker::data_plane::{DataPlane, Wish};
+use crate::broker::data_plane::{ControlPlaneRequest, DataPlane};
 use crate::common::Component;
 use crate::config::BrokerConfig;
 use crate::controller::KafkaController;
@@ -231,9 +231,9 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn serve(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         while let Some(wish) = data.next_control_request() {
             match wish {
-                Wish::WriteIsr(write) => self.isr_writer.write(write, &mut self.session, env),
-                Wish::InternalTopic(topic) => self.create_internal_topic(topic, data, env),
-                Wish::ProducerIds => self.request_producer_ids(data, env),
+                ControlPlaneRequest::WriteIsr(write) => self.isr_writer.write(write, &mut self.session, env),
+                ControlPlaneRequest::InternalTopic(topic) => self.create_internal_topic(topic, data, env),
+                ControlPlaneRequest::ProducerIds => self.request_producer_ids(data, env),
             }
         }
         self.to_controller.on_metadata(&data.replicas.metadata);

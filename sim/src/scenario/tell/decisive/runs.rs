@@ -2,7 +2,7 @@
 
 use crate::scenario::file::Verdict;
 use crate::scenario::run::{Budget, RunResult, run_regardless_within};
-use crate::scenario::validate::Ready;
+use crate::scenario::validate::ValidScenario;
 use kafka::era::Era;
 use std::cell::{Cell, RefCell};
 
@@ -12,7 +12,7 @@ pub struct Spent;
 /// Runs of one scenario.
 pub struct Runs<'a> {
     /// The validated scenario.
-    pub ready: &'a Ready,
+    pub ready: &'a ValidScenario,
     seed: u64,
     /// The number of events in a typical run: the maximum of the known runs.
     usual: u64,
@@ -26,7 +26,7 @@ const PATIENCE: (u64, u64) = (4, 200_000);
 
 impl<'a> Runs<'a> {
     /// Creates the cache with the `known` results, which all used `seed`. `most` is the event budget.
-    pub fn new(ready: &'a Ready, seed: u64, most: Option<u64>, known: &[RunResult]) -> Runs<'a> {
+    pub fn new(ready: &'a ValidScenario, seed: u64, most: Option<u64>, known: &[RunResult]) -> Runs<'a> {
         let usual = known.iter().map(|result| result.events).max().unwrap_or(0);
         let known = known.iter().filter(|result| result.unmet.is_none());
         let known = known.map(|result| (result.era.clone(), seed, Some(result.verdict.clone())));
